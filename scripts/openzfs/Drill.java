@@ -126,7 +126,7 @@ final class Drill extends TwoPools {
     write("$A/www/alone", 2);
     snapshot(a);
     cut(a, b, MB);
-    b.beginPromotionAndGetLiveDatasetId(common, 2);
+    b.beginPromotion(common, 2);
     b.makeAvailableToApplications(2);
     a.makeUnavailableToApplications(2);
     a.convertLiveDatasetToReplica(2);
@@ -238,7 +238,7 @@ final class Drill extends TwoPools {
       sh("echo 1 >/proc/" + pid + "/cwd/late");
       a.convertLiveDatasetToReplica(1);
       sh("! touch /proc/" + pid + "/cwd/later");
-      b.beginPromotionAndGetLiveDatasetId(last, 1);
+      b.beginPromotion(last, 1);
       b.makeAvailableToApplications(1);
       copy(b, a, MB);
       is("set aside", a.diskStatus().preservedCopies(), List.of("www.lost-1"));
@@ -254,7 +254,7 @@ final class Drill extends TwoPools {
     a.makeUnavailableToApplications(1);
     copy(a, b, MB);
     a.convertLiveDatasetToReplica(1);
-    b.beginPromotionAndGetLiveDatasetId(last, 1);
+    b.beginPromotion(last, 1);
     b.makeAvailableToApplications(1);
     is("the fsynced file", sh("cat /$B/www/child/logged"), "acknowledged");
   }
@@ -263,7 +263,7 @@ final class Drill extends TwoPools {
   void intentLogAtReturn() throws Exception {
     crashAfterFsync("/$A/www");
     GenerationName common = last;
-    b.beginPromotionAndGetLiveDatasetId(common, 1);
+    b.beginPromotion(common, 1);
     b.makeAvailableToApplications(1);
     a.makeUnavailableToApplications(1);
     GenerationName retired = new GenerationName(0, common.number() + 1);
@@ -284,7 +284,7 @@ final class Drill extends TwoPools {
   void intentLogOfCopy() throws Exception {
     crashAfterFsync("/$A/www");
     sh("zfs rename $A/www $A/copies/www");
-    b.beginPromotionAndGetLiveDatasetId(last, 1);
+    b.beginPromotion(last, 1);
     b.makeAvailableToApplications(1);
     copy(b, a, MB);
     is("set aside", a.diskStatus().preservedCopies(), List.of("www.lost-1"));
@@ -343,7 +343,7 @@ final class Drill extends TwoPools {
     String ofCopy = get + "$A/copies/www $A/copies/www/child";
     copy(a, b, MB);
     GenerationName common = last;
-    b.beginPromotionAndGetLiveDatasetId(common, 1);
+    b.beginPromotion(common, 1);
     b.makeAvailableToApplications(1);
     sh("echo 1 >/$A/www/alone");
     a.makeUnavailableToApplications(1);
@@ -371,7 +371,7 @@ final class Drill extends TwoPools {
     a.convertLiveDatasetToReplica(1);
     sh("mkdir -p /$B/www /mnt/$A/child; echo 1 >/$B/www/here; echo 2 >/mnt/$A/child/late");
     DatasetDriver.DiskStatus before = b.diskStatus();
-    b.beginPromotionAndGetLiveDatasetId(last, 1);
+    b.beginPromotion(last, 1);
     b.makeAvailableToApplications(1);
     is("set aside", b.diskStatus().preservedCopies(), List.of("www.lost-1", "www.lost-1-2"));
     is("reported", before.strayPaths(), List.of("/b/" + top + "/www", "/mnt/a/" + top + "/child"));
@@ -420,7 +420,7 @@ final class Drill extends TwoPools {
     snapshot(a);
     cut(a, b, MB);
     writeInto("$B/copies/www/child");
-    b.beginPromotionAndGetLiveDatasetId(whole, 1);
+    b.beginPromotion(whole, 1);
     is("set aside", b.diskStatus().preservedCopies(), List.of("www.lost-1"));
     is("kept", readAside("$B/copies/www.lost-1/child", "by-hand"), "1");
   }
@@ -443,7 +443,7 @@ final class Drill extends TwoPools {
     sh("mount -t tmpfs none /$A/www/cache; mount -t tmpfs none /$B/www; touch /$B/www/f");
     is("unreplicated", a.diskStatus().unreplicatedPaths(), List.of("/a/" + top + "/www/cache"));
     is("obstacles", b.diskStatus().promotionBlockers().size(), 1);
-    fails(FailureReason.REFUSED, () -> b.beginPromotionAndGetLiveDatasetId(last, 1));
+    fails(FailureReason.REFUSED, () -> b.beginPromotion(last, 1));
     sh("umount /$A/www/cache /$B/www");
     is("obstacles", b.diskStatus().promotionBlockers(), List.of());
     handOver(a, b);

@@ -23,7 +23,7 @@ final class InUnit {
     from.takeSnapshot(LAST, FIRST);
     from.convertLiveDatasetToReplica(1);
     to.pullSnapshot(LAST, from.createSnapshotOffer(LAST), 1);
-    to.beginPromotionAndGetLiveDatasetId(LAST, 1);
+    to.beginPromotion(LAST, 1);
     to.makeAvailableToApplications(1);
     to.pruneSnapshots(Set.of(FIRST), Set.of(FIRST));
   }

@@ -150,7 +150,7 @@ class TwoPools {
     String before = files(from);
     from.makeUnavailableToApplications(1);
     from.convertLiveDatasetToReplica(1);
-    String id = to.beginPromotionAndGetLiveDatasetId(last, 1);
+    String id = to.beginPromotion(last, 1);
     to.makeAvailableToApplications(1);
     is("live", to.liveDatasetId(), id);
     is("files", files(to), before);

@@ -36,7 +36,7 @@ final class BenchmarkResults {
    * Writes the median of each measurement to the JSON object, and the individual values to the
    * object's {@code rounds} field.
    */
-  void writeMediansAndPerRoundValues(ObjectNode to) {
+  void writeToJson(ObjectNode to) {
     values.keySet().forEach(name -> to.put(name, roundForReport(median(name))));
     ObjectNode rounds = to.putObject("rounds");
     values.forEach(

@@ -77,7 +77,7 @@ final class DatasetCopyBenchmark {
         SystemBench.deleteRecursively(round);
       }
     }
-    rounds.writeMediansAndPerRoundValues(out);
+    rounds.writeToJson(out);
     rounds.writeRatio(out, "unlimitedToPipe", "unlimitedS", "pipeS");
   }
 
@@ -88,7 +88,7 @@ final class DatasetCopyBenchmark {
     ClusterSpec spec =
         SystemBench.threeMemberSpec(roundDirectory)
             .enableTls()
-            .slowDownSessionWritesToMatchRealPound()
+            .simulateRealPoundWriteLatency()
             .electionTimeout(Duration.ofSeconds(5));
     if (method == CopyMethod.UNLIMITED) {
       spec.addConfigLine("data.limit = off");

@@ -3,7 +3,7 @@ package io.ssyncd.bench;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.SimulatorSessionType;
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.FarmChange;
+import io.ssyncd.testkit.FarmConfigChangeTestCase;
 import io.ssyncd.testkit.PoundTraffic;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -39,7 +39,7 @@ final class DrillClients {
    * @param key the session key in the client's requests, or the client's address if the service
    *     tracks sessions by IP address
    */
-  record Client(FarmChange change, Farm.Service service, String key) {
+  record Client(FarmConfigChangeTestCase change, Farm.SimulatedService service, String key) {
     private int listenerPort() {
       return change.before().listeners().get(0).port();
     }
@@ -58,11 +58,12 @@ final class DrillClients {
   /** A client that reached a different backend although its previous backend still exists. */
   record ReassignedClient(Client client, String previousBackend, String newBackend) {}
 
-  DrillClients(List<FarmChange> changes) {
-    for (FarmChange change : changes) {
-      List<Farm.Service> services = new ArrayList<>(change.before().listeners().get(0).services());
+  DrillClients(List<FarmConfigChangeTestCase> changes) {
+    for (FarmConfigChangeTestCase change : changes) {
+      List<Farm.SimulatedService> services =
+          new ArrayList<>(change.before().listeners().get(0).services());
       services.addAll(change.before().globalServices());
-      for (Farm.Service service : services) {
+      for (Farm.SimulatedService service : services) {
         for (int i = 0; i < CLIENTS_PER_SERVICE; i++) {
           reached.put(new Client(change, service, sessionKeyForClient(service.type(), i)), "");
         }
@@ -86,12 +87,12 @@ final class DrillClients {
    * Returns how many sessions the test case's Pound farm holds after every client has sent a
    * request.
    */
-  static int expectedSessionCount(FarmChange testCase) {
+  static int expectedSessionCount(FarmConfigChangeTestCase testCase) {
     return CLIENTS_PER_SERVICE * testCase.before().listeners().get(0).services().size();
   }
 
   /** Returns the number of clients that send requests to the test case's Pound farm. */
-  long clientCount(FarmChange testCase) {
+  long clientCount(FarmConfigChangeTestCase testCase) {
     return reached.keySet().stream().filter(client -> client.change().equals(testCase)).count();
   }
 
@@ -99,7 +100,7 @@ final class DrillClients {
    * Returns how many clients may change backends without failing the test case. These are the
    * clients whose original backend no longer exists after the test case has edited pound.cfg.
    */
-  long countClientsWhoseBackendIsGone(FarmChange testCase) {
+  long countClientsWhoseBackendIsGone(FarmConfigChangeTestCase testCase) {
     return first.entrySet().stream()
         .filter(one -> one.getKey().change().equals(testCase))
         .filter(
@@ -115,8 +116,9 @@ final class DrillClients {
    * @return the clients that reached a different backend although their previous backend still
    *     exists
    */
-  List<ReassignedClient> sendRequestsAndFindReassignedClients(
-      String balancerAddress, List<FarmChange> testCases) throws InterruptedException {
+  List<ReassignedClient> probeForReassignedClients(
+      String balancerAddress, List<FarmConfigChangeTestCase> testCases)
+      throws InterruptedException {
     ExecutorService threads = Executors.newFixedThreadPool(CONCURRENT_REQUESTS);
     try {
       Map<Client, Future<String>> responses = new LinkedHashMap<>();

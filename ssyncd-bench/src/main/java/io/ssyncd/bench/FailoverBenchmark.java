@@ -60,7 +60,7 @@ final class FailoverBenchmark {
       ObjectNode each = out.withArray("sizes").addObject();
       each.put("sessions", size);
       each.put("atAnotherBackend", moved);
-      results.writeMediansAndPerRoundValues(each);
+      results.writeToJson(each);
       totalMoved += moved;
     }
     return totalMoved == 0;

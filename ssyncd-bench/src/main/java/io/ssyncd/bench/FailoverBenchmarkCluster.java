@@ -59,7 +59,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
    */
   FailoverBenchmarkCluster(Path directory, int sessions) throws IOException, InterruptedException {
     this.sessions = sessions;
-    for (Farm.Backend backend : service().backends()) {
+    for (Farm.SimulatedBackend backend : service().backends()) {
       clientNamespace().run("ip", "addr", "add", backend.address() + "/24", "dev", "eth0");
       Void unused =
           clientNamespace()
@@ -81,18 +81,18 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
   }
 
   private static Farm farm() {
-    List<Farm.Backend> backends =
+    List<Farm.SimulatedBackend> backends =
         IntStream.range(0, BACKENDS)
             .mapToObj(i -> BalancerNetwork.PREFIX + (FIRST_BACKEND + i))
-            .map(address -> Farm.Backend.of(address, BACKEND_PORT))
+            .map(address -> Farm.SimulatedBackend.of(address, BACKEND_PORT))
             .toList();
-    Farm.Service service =
-        new Farm.Service("web", SimulatorSessionType.COOKIE, "sid", DAY_SECONDS, backends);
+    Farm.SimulatedService service =
+        new Farm.SimulatedService("web", SimulatorSessionType.COOKIE, "sid", DAY_SECONDS, backends);
     return new Farm(
-        SystemBench.FARM, List.of(new Farm.Listener("0.0.0.0", HTTP, List.of(service))));
+        SystemBench.FARM, List.of(new Farm.SimulatedListener("0.0.0.0", HTTP, List.of(service))));
   }
 
-  private Farm.Service service() {
+  private Farm.SimulatedService service() {
     return farm.listeners().get(0).services().get(0);
   }
 
@@ -106,7 +106,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
   }
 
   /** Returns the backend to which the client's session is assigned. */
-  static Farm.Backend assignedBackend(Farm.Service service, int client) {
+  static Farm.SimulatedBackend assignedBackend(Farm.SimulatedService service, int client) {
     return service.backends().get(client % BACKENDS);
   }
 

@@ -1,7 +1,7 @@
 package io.ssyncd.bench;
 
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.testkit.FarmChange;
+import io.ssyncd.testkit.FarmConfigChangeTestCase;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.PoundTraffic;
 import java.io.IOException;
@@ -28,7 +28,7 @@ final class FailoverClients implements AutoCloseable {
   private static final int REQUEST_INTERVAL_MS = 20;
 
   private final InetSocketAddress at;
-  private final Farm.Service service;
+  private final Farm.SimulatedService service;
   private final int count;
   private final int timeoutMs;
   private final Random random = new Random(1);
@@ -56,7 +56,7 @@ final class FailoverClients implements AutoCloseable {
   FailoverClients(
       NetworkNamespace from,
       InetSocketAddress at,
-      Farm.Service service,
+      Farm.SimulatedService service,
       int count,
       Duration timeout)
       throws IOException, InterruptedException {
@@ -87,11 +87,11 @@ final class FailoverClients implements AutoCloseable {
           FailoverBenchmarkCluster.sessionCookie(client).getBytes(StandardCharsets.US_ASCII);
       String response =
           PoundTraffic.sendRequestAndReadResponse(
-              at, service, service.urlPrefixAsListenerService(0), cookie, timeoutMs);
+              at, service, service.listenerScopedUrlPrefix(0), cookie, timeoutMs);
       String status = response.lines().findFirst().orElse("nothing");
       if (status.contains(" 200 ")) {
         String expectedBackend =
-            FarmChange.backendAddressAndPort(
+            FarmConfigChangeTestCase.backendAddressAndPort(
                 FailoverBenchmarkCluster.assignedBackend(service, client));
         receivedResponses.add(
             new Response(Instant.now(), response.endsWith("\r\n\r\n" + expectedBackend)));

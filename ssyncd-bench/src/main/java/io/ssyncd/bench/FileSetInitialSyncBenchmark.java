@@ -45,13 +45,13 @@ final class FileSetInitialSyncBenchmark {
       System.err.println("bench: filling, round " + i + " of " + roundCount);
       runRound(Files.createDirectory(directory.resolve("filling" + i)));
     }
-    rounds.writeMediansAndPerRoundValues(out);
+    rounds.writeToJson(out);
   }
 
   private void runRound(Path roundDirectory) throws IOException {
     ClusterSpec spec =
         SystemBench.threeMemberSpec(roundDirectory.resolve("ssyncd"))
-            .slowDownSessionWritesToMatchRealPound();
+            .simulateRealPoundWriteLatency();
     for (String member : List.of("lb1", "lb2", "lb3")) {
       Path memberDirectory = Files.createDirectory(roundDirectory.resolve(member));
       spec.addMemberConfigLine(
@@ -70,7 +70,7 @@ final class FileSetInitialSyncBenchmark {
       long start = System.nanoTime();
       CompletableFuture<Double> written =
           CompletableFuture.supplyAsync(() -> publishFileSet(leader))
-              .thenApply(ExternalCommand.Result::assertSuccess)
+              .thenApply(ExternalCommand.ExitCodeAndOutput::assertSuccess)
               .thenApply(unused -> LatencyBenchmark.secondsSince(start));
       ReplicationLatencyProbe.Latencies duringInitialSync =
           latency.measure("filling", RATE, (int) TIMEOUT.toSeconds(), written::isDone);
@@ -88,7 +88,7 @@ final class FileSetInitialSyncBenchmark {
   /**
    * Runs {@code ssyncdctl files write}, which blocks until the new version is accepted or rejected.
    */
-  private static ExternalCommand.Result publishFileSet(DaemonMember member) {
+  private static ExternalCommand.ExitCodeAndOutput publishFileSet(DaemonMember member) {
     String tool = UnpackedDistribution.currentBuild().ssyncdctlPath().toString();
     String socket = member.controlSocket().toString();
     return ExternalCommand.run(

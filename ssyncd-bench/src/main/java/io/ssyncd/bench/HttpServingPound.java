@@ -3,7 +3,7 @@ package io.ssyncd.bench;
 import com.sun.net.httpserver.HttpServer;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.FarmChange;
+import io.ssyncd.testkit.FarmConfigChangeTestCase;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.PoundProcess;
 import io.ssyncd.testkit.PoundSessionSocketClient;
@@ -66,8 +66,8 @@ final class HttpServingPound implements AutoCloseable {
   }
 
   private HttpServer startHttpServer(PoundSimulatorProcess simulator) throws IOException {
-    Farm.Listener listener = simulator.farm().listeners().get(0);
-    Farm.Service service = listener.services().get(0);
+    Farm.SimulatedListener listener = simulator.farm().listeners().get(0);
+    Farm.SimulatedService service = listener.services().get(0);
     HttpServer server =
         HttpServer.create(new InetSocketAddress(listener.address(), listener.port()), BACKLOG);
     server.setExecutor(httpExecutor);
@@ -93,8 +93,9 @@ final class HttpServingPound implements AutoCloseable {
     return server;
   }
 
-  private static byte[] backendNameBytes(Farm.Backend backend) {
-    return FarmChange.backendAddressAndPort(backend).getBytes(StandardCharsets.US_ASCII);
+  private static byte[] backendNameBytes(Farm.SimulatedBackend backend) {
+    return FarmConfigChangeTestCase.backendAddressAndPort(backend)
+        .getBytes(StandardCharsets.US_ASCII);
   }
 
   /**

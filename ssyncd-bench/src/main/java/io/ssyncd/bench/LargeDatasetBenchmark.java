@@ -89,7 +89,7 @@ final class LargeDatasetBenchmark {
     }
     out.put("files", directories * FILES_PER_DIRECTORY);
     out.put("bytes", (long) directories * FILES_PER_DIRECTORY * FILE_BYTES);
-    rounds.writeMediansAndPerRoundValues(out);
+    rounds.writeToJson(out);
   }
 
   private static DaemonCluster createCluster(

@@ -52,7 +52,7 @@ final class LatencyBenchmark {
       }
       SystemBench.deleteRecursively(round);
     }
-    rounds.writeMediansAndPerRoundValues(out);
+    rounds.writeToJson(out);
   }
 
   private void measureRound(DaemonCluster cluster) throws IOException {
@@ -74,7 +74,7 @@ final class LatencyBenchmark {
     killed.kill();
     start = System.nanoTime();
     killed.start();
-    cluster.awaitSameReplicatedStateOnRunningMembers();
+    cluster.awaitReplicatedStateConvergence();
     rounds.add("killedMemberAgreesS", secondsSince(start));
   }
 

@@ -8,7 +8,7 @@ import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.FarmChange;
+import io.ssyncd.testkit.FarmConfigChangeTestCase;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
@@ -29,7 +29,7 @@ import org.awaitility.core.ConditionTimeoutException;
  * and failovers.
  *
  * <p>The cluster has a witness and two balancers. Each balancer runs in its own namespaces and has
- * one farm for each test case ({@link FarmChange}).
+ * one farm for each test case ({@link FarmConfigChangeTestCase}).
  *
  * <p>The drill changes pound.cfg, kills the leader, restarts the killed member and makes it the
  * leader again. After each step, the clients repeat their requests.
@@ -49,13 +49,13 @@ public final class PoundDrill {
   private static final Duration REPLICATION_TIMEOUT = Duration.ofSeconds(20);
   private static final int USAGE = 64;
 
-  private final List<FarmChange> changes;
+  private final List<FarmConfigChangeTestCase> changes;
   private final DaemonCluster cluster;
   private final List<RealPoundProcess> pounds = new ArrayList<>();
   private final DrillClients clients;
   private final PoundDrillReport report;
 
-  private PoundDrill(Path binary, List<FarmChange> changes, DaemonCluster cluster) {
+  private PoundDrill(Path binary, List<FarmConfigChangeTestCase> changes, DaemonCluster cluster) {
     this.changes = changes;
     this.cluster = cluster;
     this.clients = new DrillClients(changes);
@@ -72,11 +72,12 @@ public final class PoundDrill {
    *     run; the default is all test cases
    */
   public static void main(String[] args) throws IOException, InterruptedException {
-    List<FarmChange> all = FarmChange.allTestCases("0.0.0.0", FIRST_PORT, BalancerNetwork.PREFIX);
+    List<FarmConfigChangeTestCase> all =
+        FarmConfigChangeTestCase.allTestCases("0.0.0.0", FIRST_PORT, BalancerNetwork.PREFIX);
     List<String> names = List.of(args).subList(Math.min(1, args.length), args.length);
-    List<FarmChange> chosen =
+    List<FarmConfigChangeTestCase> chosen =
         all.stream().filter(c -> names.isEmpty() || names.contains(c.name())).toList();
-    boolean known = all.stream().map(FarmChange::name).toList().containsAll(names);
+    boolean known = all.stream().map(FarmConfigChangeTestCase::name).toList().containsAll(names);
     if (args.length == 0 || !Files.isExecutable(Path.of(args[0])) || !known) {
       System.err.println("usage: scripts/pound-drill POUND [CASE...], with CASE one of");
       all.forEach(change -> System.err.println("  " + change.name()));
@@ -93,19 +94,22 @@ public final class PoundDrill {
     System.exit(passed ? 0 : 1);
   }
 
-  private static boolean run(Path poundBinary, List<FarmChange> testCases, Path directory)
+  private static boolean run(
+      Path poundBinary, List<FarmConfigChangeTestCase> testCases, Path directory)
       throws IOException, InterruptedException {
     Path binary =
         Files.copy(poundBinary, directory.resolve("pound"), StandardCopyOption.COPY_ATTRIBUTES);
     try (BalancerNetwork network = BalancerNetwork.createWithBalancers(3);
         BackendServers servers = new BackendServers()) {
-      Set<Farm.Backend> backends = new LinkedHashSet<>();
-      testCases.forEach(change -> backends.addAll(FarmChange.allBackendsOf(change.before())));
-      testCases.forEach(change -> backends.addAll(FarmChange.allBackendsOf(change.after())));
+      Set<Farm.SimulatedBackend> backends = new LinkedHashSet<>();
+      testCases.forEach(
+          change -> backends.addAll(FarmConfigChangeTestCase.allBackendsOf(change.before())));
+      testCases.forEach(
+          change -> backends.addAll(FarmConfigChangeTestCase.allBackendsOf(change.after())));
       Set<String> addresses = new LinkedHashSet<>(DrillClients.clientSourceAddresses());
       backends.forEach(backend -> addresses.add(backend.address()));
       network.connectTestProcessToBridge(addresses);
-      for (Farm.Backend backend : backends) {
+      for (Farm.SimulatedBackend backend : backends) {
         servers.start(backend);
       }
       ClusterSpec spec =
@@ -133,7 +137,7 @@ public final class PoundDrill {
     for (NetworkNamespace namespace : network.namespaces()) {
       Path tmp = Files.createDirectory(directory.resolve("tmp" + (hosts.size() + 1)));
       String address = network.hosts().get(hosts.size()).address();
-      hosts.add(new Host(address, namespace.mountTmpAndReturnCommandPrefix(tmp)));
+      hosts.add(new Host(address, namespace.mountPrivateTmpDirectory(tmp)));
     }
     return hosts;
   }
@@ -149,7 +153,7 @@ public final class PoundDrill {
     cluster.awaitThat("all answer", () -> cluster.statuses().size() == cluster.members().size());
     DaemonMember first = awaitServingLeader();
     printProgress("all clients ask " + first.name() + ", which leads");
-    clients.sendRequestsAndFindReassignedClients(first.host().address(), changes);
+    clients.probeForReassignedClients(first.host().address(), changes);
     awaitSessionsReplicated();
 
     printProgress("the files are changed, and some Pounds restarted");
@@ -157,7 +161,7 @@ public final class PoundDrill {
     // Look up the leader again, because restarting the leader's Pound may have made that member
     // transfer its leadership.
     DaemonMember second = awaitServingLeader();
-    sendRequestsAndReportReassignedClients(
+    checkSessionStickiness(
         "restart",
         second,
         changes.stream().filter(c -> c.poundsToRestart().includesLeader()).toList());
@@ -165,7 +169,7 @@ public final class PoundDrill {
     printProgress(second.name() + " dies");
     second.kill();
     poundsRunningOn(second).forEach(RealPoundProcess::close);
-    sendRequestsAndReportReassignedClients("death", awaitServingLeader(), changes);
+    checkSessionStickiness("death", awaitServingLeader(), changes);
 
     printProgress(second.name() + " comes back, and is made the leader");
     restartPounds(second, changes);
@@ -173,7 +177,7 @@ public final class PoundDrill {
     awaitSessionsReplicated();
     cluster.awaitThat("it takes over", () -> second.runCtl("switch", "master").exitCode() == 0);
     cluster.awaitThat(second.name() + " leads", () -> awaitServingLeader() == second);
-    sendRequestsAndReportReassignedClients("return", second, changes);
+    checkSessionStickiness("return", second, changes);
   }
 
   /**
@@ -198,7 +202,8 @@ public final class PoundDrill {
   private void applyConfigChanges(DaemonMember leader) throws IOException {
     for (DaemonMember member : membersExceptWitness()) {
       for (RealPoundProcess pound : poundsRunningOn(member)) {
-        if (pound.testCase().poundsToRestart() != FarmChange.PoundsToRestart.UNTOUCHED) {
+        if (pound.testCase().poundsToRestart()
+            != FarmConfigChangeTestCase.PoundsToRestart.UNTOUCHED) {
           pound.writeConfigFile(pound.testCase().after());
         }
       }
@@ -214,7 +219,8 @@ public final class PoundDrill {
     }
   }
 
-  private void restartPounds(DaemonMember member, List<FarmChange> testCases) throws IOException {
+  private void restartPounds(DaemonMember member, List<FarmConfigChangeTestCase> testCases)
+      throws IOException {
     List<RealPoundProcess> some =
         poundsRunningOn(member).stream()
             .filter(pound -> testCases.contains(pound.testCase()))
@@ -233,13 +239,11 @@ public final class PoundDrill {
     return pounds.stream().filter(pound -> pound.member() == member).toList();
   }
 
-  private void sendRequestsAndReportReassignedClients(
-      String stepName, DaemonMember leader, List<FarmChange> testCases)
+  private void checkSessionStickiness(
+      String stepName, DaemonMember leader, List<FarmConfigChangeTestCase> testCases)
       throws InterruptedException {
     report.addStep(
-        stepName,
-        testCases,
-        clients.sendRequestsAndFindReassignedClients(leader.host().address(), testCases));
+        stepName, testCases, clients.probeForReassignedClients(leader.host().address(), testCases));
     awaitSessionsReplicated();
   }
 

@@ -1,7 +1,7 @@
 package io.ssyncd.bench;
 
 import io.ssyncd.bench.DrillClients.ReassignedClient;
-import io.ssyncd.testkit.FarmChange;
+import io.ssyncd.testkit.FarmConfigChangeTestCase;
 import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,9 +14,9 @@ import java.util.Locale;
 final class PoundDrillReport {
   private static final int EXAMPLES = 3;
 
-  private final List<FarmChange> changes;
+  private final List<FarmConfigChangeTestCase> changes;
   private final DrillClients clients;
-  private final List<Step> steps = new ArrayList<>();
+  private final List<StepResult> steps = new ArrayList<>();
 
   /**
    * The result of one step of the drill, such as a Pound restart or a failover.
@@ -24,22 +24,24 @@ final class PoundDrillReport {
    * @param testedFarms the farms whose clients sent requests after the step
    * @param reassignedClients the clients that reached a different backend than before the step
    */
-  private record Step(
-      String name, List<FarmChange> testedFarms, List<ReassignedClient> reassignedClients) {
-    List<ReassignedClient> reassignedClientsInTestCase(FarmChange testCase) {
+  private record StepResult(
+      String name,
+      List<FarmConfigChangeTestCase> testedFarms,
+      List<ReassignedClient> reassignedClients) {
+    List<ReassignedClient> reassignedClientsInTestCase(FarmConfigChangeTestCase testCase) {
       return reassignedClients.stream()
           .filter(one -> one.client().change().equals(testCase))
           .toList();
     }
 
-    String formatReassignedClientCount(FarmChange testCase) {
+    String formatReassignedClientCount(FarmConfigChangeTestCase testCase) {
       return testedFarms.contains(testCase)
           ? Integer.toString(reassignedClientsInTestCase(testCase).size())
           : "-";
     }
   }
 
-  PoundDrillReport(List<FarmChange> changes, DrillClients clients) {
+  PoundDrillReport(List<FarmConfigChangeTestCase> changes, DrillClients clients) {
     this.changes = changes;
     this.clients = clients;
   }
@@ -51,8 +53,10 @@ final class PoundDrillReport {
    * @param reassignedClients the clients that reached a different backend than before the step
    */
   void addStep(
-      String stepName, List<FarmChange> testCases, List<ReassignedClient> reassignedClients) {
-    steps.add(new Step(stepName, testCases, reassignedClients));
+      String stepName,
+      List<FarmConfigChangeTestCase> testCases,
+      List<ReassignedClient> reassignedClients) {
+    steps.add(new StepResult(stepName, testCases, reassignedClients));
   }
 
   /** Prints the report. Returns true if no client wrongly changed backends. */
@@ -67,7 +71,7 @@ final class PoundDrillReport {
     out.printf("%-22s %8s %8s", "CASE", "CLIENTS", "FREE");
     steps.forEach(step -> out.printf(" %8s", step.name().toUpperCase(Locale.ROOT)));
     out.println();
-    for (FarmChange change : changes) {
+    for (FarmConfigChangeTestCase change : changes) {
       out.printf(
           "%-22s %8d %8d",
           change.name(),
@@ -82,7 +86,7 @@ final class PoundDrillReport {
   }
 
   private static void printExamplesOfReassignedClients(
-      Step step, FarmChange testCase, PrintStream out) {
+      StepResult step, FarmConfigChangeTestCase testCase, PrintStream out) {
     step.reassignedClientsInTestCase(testCase).stream()
         .limit(EXAMPLES)
         .forEach(

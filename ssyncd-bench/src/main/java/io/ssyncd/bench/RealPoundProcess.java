@@ -3,7 +3,7 @@ package io.ssyncd.bench;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgWriter;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.FarmChange;
+import io.ssyncd.testkit.FarmConfigChangeTestCase;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -24,10 +24,10 @@ final class RealPoundProcess implements AutoCloseable {
 
   private final Path binary;
   private final DaemonMember member;
-  private final FarmChange change;
+  private final FarmConfigChangeTestCase change;
   private @Nullable Process process;
 
-  RealPoundProcess(Path binary, DaemonMember member, FarmChange change) {
+  RealPoundProcess(Path binary, DaemonMember member, FarmConfigChangeTestCase change) {
     this.binary = binary;
     this.member = member;
     this.change = change;
@@ -37,7 +37,7 @@ final class RealPoundProcess implements AutoCloseable {
     return member;
   }
 
-  FarmChange testCase() {
+  FarmConfigChangeTestCase testCase() {
     return change;
   }
 

@@ -90,7 +90,7 @@ final class ReplicationLatencyProbe {
     for (WatchStream stream : streams) {
       stream.close();
     }
-    return computeLatenciesFromArrivalTimes(Arrays.copyOf(due, sent), toPound, arrivals);
+    return computeLatencies(Arrays.copyOf(due, sent), toPound, arrivals);
   }
 
   /**
@@ -120,7 +120,7 @@ final class ReplicationLatencyProbe {
     return scheduledNanos.length;
   }
 
-  private static Latencies computeLatenciesFromArrivalTimes(
+  private static Latencies computeLatencies(
       long[] scheduledNanos,
       long[] poundArrivalNanos,
       List<AtomicLongArray> arrivalNanosPerMember) {

@@ -31,7 +31,7 @@ final class ReplicationPauseMonitor implements AutoCloseable {
     private final AtomicLong last = new AtomicLong(System.nanoTime());
     private final AtomicLong longest = new AtomicLong();
 
-    void recordWatchEventArrival(long arrivalTimeNanos) {
+    void onChangeReceived(long arrivalTimeNanos) {
       longest.accumulateAndGet(arrivalTimeNanos - last.getAndSet(arrivalTimeNanos), Math::max);
     }
   }
@@ -50,7 +50,7 @@ final class ReplicationPauseMonitor implements AutoCloseable {
       trackers.add(tracker);
       streams.add(
           WatchStream.open(
-              member.controlSocket(), (key, nanos) -> tracker.recordWatchEventArrival(nanos)));
+              member.controlSocket(), (key, nanos) -> tracker.onChangeReceived(nanos)));
     }
     pound.runSimulatorCommand(
         "rate "

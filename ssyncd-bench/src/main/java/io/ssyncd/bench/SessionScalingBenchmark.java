@@ -54,7 +54,7 @@ final class SessionScalingBenchmark {
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
   private final int[] sizes =
-      SystemBench.configuredSessionOrFileCounts("10000,100000,500000,1000000,2000000");
+      SystemBench.configuredWorkloadSizes("10000,100000,500000,1000000,2000000");
 
   private final Path directory;
 
@@ -95,16 +95,15 @@ final class SessionScalingBenchmark {
     printAndRecordResult(out, "diskMb", toMebibytes(directorySizeBytes(follower.dataDirectory())));
 
     follower.kill();
-    printAndRecordResult(out, "restartS", startMemberAndMeasureCatchUpSeconds(cluster, follower));
+    printAndRecordResult(out, "restartS", measureStartupCatchUpSeconds(cluster, follower));
     follower.kill();
     follower.deleteDataDirectory();
-    printAndRecordResult(
-        out, "freshMemberS", startMemberAndMeasureCatchUpSeconds(cluster, follower));
+    printAndRecordResult(out, "freshMemberS", measureStartupCatchUpSeconds(cluster, follower));
     printAndRecordResult(out, "followerLiveMb", toMebibytes(LiveHeap.measureBytes(follower)));
     // Measure the leader's heap last, because the full garbage collection may make it lose
     // leadership.
     printAndRecordResult(out, "leaderLiveMb", toMebibytes(LiveHeap.measureBytes(leader)));
-    cluster.awaitSameReplicatedStateOnRunningMembers();
+    cluster.awaitReplicatedStateConvergence();
     cluster.awaitThat("a standby is current", () -> isAnyStandbyInSync(cluster));
 
     DaemonMember next = cluster.awaitLeader();
@@ -112,7 +111,7 @@ final class SessionScalingBenchmark {
     start = System.nanoTime();
     cluster.awaitLeader();
     printAndRecordResult(out, "promotionS", LatencyBenchmark.secondsSince(start));
-    startMemberAndMeasureCatchUpSeconds(cluster, next);
+    measureStartupCatchUpSeconds(cluster, next);
   }
 
   private static void addSessionsAndMeasureRate(
@@ -145,12 +144,11 @@ final class SessionScalingBenchmark {
   private static void measureRaftSnapshotUnderLoad(
       DaemonCluster cluster, DaemonMember leader, int sessionCount, ObjectNode out)
       throws IOException {
-    long before = countCompletedPurgesInDaemonLog(leader);
+    long before = countCompletedPurges(leader);
     try (ReplicationPauseMonitor gapMonitor =
         new ReplicationPauseMonitor(cluster, leader, "during" + sessionCount)) {
       CompletableFuture<Void> purge = CompletableFuture.runAsync(() -> triggerRaftSnapshot(leader));
-      cluster.awaitThat(
-          "the purge is committed", () -> countCompletedPurgesInDaemonLog(leader) > before);
+      cluster.awaitThat("the purge is committed", () -> countCompletedPurges(leader) > before);
       gapMonitor.reset();
       long start = System.nanoTime();
       purge.join();
@@ -170,7 +168,7 @@ final class SessionScalingBenchmark {
     }
   }
 
-  private static long countCompletedPurgesInDaemonLog(DaemonMember leader) {
+  private static long countCompletedPurges(DaemonMember leader) {
     return leader
         .readDaemonLog()
         .lines()
@@ -178,11 +176,10 @@ final class SessionScalingBenchmark {
         .count();
   }
 
-  private static double startMemberAndMeasureCatchUpSeconds(
-      DaemonCluster cluster, DaemonMember member) {
+  private static double measureStartupCatchUpSeconds(DaemonCluster cluster, DaemonMember member) {
     long start = System.nanoTime();
     member.start();
-    cluster.awaitSameReplicatedStateOnRunningMembers();
+    cluster.awaitReplicatedStateConvergence();
     return LatencyBenchmark.secondsSince(start);
   }
 

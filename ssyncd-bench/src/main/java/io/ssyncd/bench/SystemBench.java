@@ -87,7 +87,7 @@ public final class SystemBench {
             passed =
                 new FailoverBenchmark(directory)
                     .run(
-                        configuredSessionOrFileCounts("50000"),
+                        configuredWorkloadSizes("50000"),
                         configuredRoundCount(3),
                         addResultSection("failover"));
         case "upgrade" -> {
@@ -95,7 +95,7 @@ public final class SystemBench {
               UnpackedDistribution.fromDirectory(Path.of(System.getProperty("ssyncd.bench.from")));
           passed =
               new RollingUpgradeBenchmark(directory, from)
-                  .run(configuredSessionOrFileCounts("10000")[0], addResultSection("upgrade"));
+                  .run(configuredWorkloadSizes("10000")[0], addResultSection("upgrade"));
         }
         case "parser" -> ParserBenchmarkRunner.run(addResultSection("parser"));
         case "recent-sink" -> XtRecentWriteBenchmark.run(addResultSection("recentSink"));
@@ -111,7 +111,7 @@ public final class SystemBench {
   private void runLargeDatasetBenchmark() throws IOException {
     LargeDatasetBenchmark.run(
         directory,
-        configuredSessionOrFileCounts("100000")[0],
+        configuredWorkloadSizes("100000")[0],
         configuredRoundCount(1),
         addResultSection("dataLarge"));
   }
@@ -128,7 +128,7 @@ public final class SystemBench {
    * Returns the sizes to benchmark, from the property {@code ssyncd.bench.sizes}. A size is a
    * number of sessions, or of files in a dataset.
    */
-  static int[] configuredSessionOrFileCounts(String defaultValue) {
+  static int[] configuredWorkloadSizes(String defaultValue) {
     return Arrays.stream(System.getProperty("ssyncd.bench.sizes", defaultValue).split(",", -1))
         .mapToInt(Integer::parseInt)
         .toArray();
@@ -157,7 +157,7 @@ public final class SystemBench {
    * Pounds. The simulators are slowed down to the write speed of a real Pound.
    */
   private static DaemonCluster clusterWithStandbySync(Path directory) {
-    return threeMemberSpec(directory).slowDownSessionWritesToMatchRealPound().build();
+    return threeMemberSpec(directory).simulateRealPoundWriteLatency().build();
   }
 
   /**

@@ -89,7 +89,7 @@ final class ThroughputBenchmark {
       SystemBench.deleteRecursively(round);
     }
     out.put("sessions", SESSIONS).put("keyBytes", SessionKeyGenerator.LENGTH);
-    rounds.writeMediansAndPerRoundValues(out);
+    rounds.writeToJson(out);
     ObjectNode ratios = out.putObject("ratios");
     rounds.writeRatio(ratios, "toHaproxy", "sessionsPerSecond", "haproxyPerSecond");
     rounds.writeRatio(
@@ -131,7 +131,7 @@ final class ThroughputBenchmark {
       long emptyLeader = LiveHeap.measureBytes(leader);
       double unused = measureSessionRate(cluster, leader, "warm", SESSIONS);
       long pound = leader.pound(SystemBench.FARM).process().pid();
-      measureRateAndLoadGeneratorCpu(
+      runAndRecordThroughput(
           "sessions", pound, () -> measureSessionRate(cluster, leader, "client", SESSIONS));
       // Measure the heap last, because a full garbage collection may make the leader lose
       // leadership.
@@ -168,7 +168,7 @@ final class ThroughputBenchmark {
   /** Waits until the members have the same replicated state, and returns its number of sessions. */
   static int awaitConvergenceAndCountSessions(DaemonCluster cluster) {
     return cluster
-        .awaitSameReplicatedStateOnRunningMembers()
+        .awaitReplicatedStateConvergence()
         .path("sessions")
         .path("http")
         .path(SystemBench.FARM)
@@ -181,7 +181,7 @@ final class ThroughputBenchmark {
           SessionKeyGenerator.withPaddedPrefix("warm"),
           SESSIONS,
           HaproxyPeers.MAX_KEYS_PER_REQUEST);
-      measureRateAndLoadGeneratorCpu(
+      runAndRecordThroughput(
           "haproxy",
           OWN_PID,
           () ->
@@ -190,7 +190,7 @@ final class ThroughputBenchmark {
                   SESSIONS,
                   HaproxyPeers.MAX_KEYS_PER_REQUEST));
       int fewer = SESSIONS / HaproxyPeers.MAX_KEYS_PER_REQUEST;
-      measureRateAndLoadGeneratorCpu(
+      runAndRecordThroughput(
           "haproxyOneARequest",
           OWN_PID,
           () -> peers.measureInsertRate(SessionKeyGenerator.withPaddedPrefix("one"), fewer, 1));
@@ -202,7 +202,7 @@ final class ThroughputBenchmark {
       members.measurePutRate(
           SessionKeyGenerator.withPaddedPrefix("warm"), PUTS / 4, ETCD_CLIENTS[0]);
       for (int clients : ETCD_CLIENTS) {
-        measureRateAndLoadGeneratorCpu(
+        runAndRecordThroughput(
             "etcd" + clients,
             OWN_PID,
             () ->
@@ -216,7 +216,7 @@ final class ThroughputBenchmark {
    * Runs the measurement, and records its rate and the number of CPU cores that the load generator
    * used.
    */
-  private void measureRateAndLoadGeneratorCpu(
+  private void runAndRecordThroughput(
       String name, long loadGeneratorPid, RateMeasurement measurement)
       throws IOException, InterruptedException {
     long before = cpuNanos(loadGeneratorPid);

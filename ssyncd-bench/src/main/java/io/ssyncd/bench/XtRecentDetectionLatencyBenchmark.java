@@ -56,14 +56,14 @@ final class XtRecentDetectionLatencyBenchmark {
         // Before measuring, give ARP time to resolve addresses. ssyncd also needs time to subscribe
         // to conntrack events and to calibrate its view of the kernel clock.
         TimeUnit.SECONDS.sleep(3);
-        long unused = measureNanosUntilNewClientIsDetected(network, intake, CLIENTS + 1);
+        long unused = measureDetectionLatencyNanos(network, intake, CLIENTS + 1);
         SplittableRandom random = new SplittableRandom(1);
         long[] nanos = new long[CLIENTS];
         long[] after = new long[CLIENTS];
         for (int i = 0; i < CLIENTS; i++) {
           TimeUnit.MILLISECONDS.sleep(random.nextInt(200, 1200));
           long wall = System.currentTimeMillis();
-          nanos[i] = measureNanosUntilNewClientIsDetected(network, intake, i + 1);
+          nanos[i] = measureDetectionLatencyNanos(network, intake, i + 1);
           // Compute how long the client's packet took to reach the xt_recent table, accurate to one
           // kernel tick. ssyncd cannot influence this time, so the result "sinceRow" excludes it.
           // The result "sincePacket" includes it.
@@ -98,7 +98,7 @@ final class XtRecentDetectionLatencyBenchmark {
     return new RecentKey("T", Bytes.of(address));
   }
 
-  private static long measureNanosUntilNewClientIsDetected(
+  private static long measureDetectionLatencyNanos(
       ClientNetwork network, InMemoryIntake intake, int clientIndex)
       throws IOException, InterruptedException {
     RecentKey key = recentKeyOfClient(clientIndex);

@@ -44,11 +44,10 @@ final class XtRecentPollingCpuBenchmark {
   }
 
   static void run(Path directory, ObjectNode out) throws IOException, InterruptedException {
-    new XtRecentPollingCpuBenchmark(directory).measureCpuWithAndWithoutXtRecentTables(out);
+    new XtRecentPollingCpuBenchmark(directory).measurePollingOverhead(out);
   }
 
-  private void measureCpuWithAndWithoutXtRecentTables(ObjectNode out)
-      throws IOException, InterruptedException {
+  private void measurePollingOverhead(ObjectNode out) throws IOException, InterruptedException {
     out.put("tables", TABLES).put("rowsEach", XtRecentTablesFixture.ROWS_PER_TABLE);
     CpuUsage without =
         measureCpuUsage(
@@ -84,9 +83,9 @@ final class XtRecentPollingCpuBenchmark {
       DaemonMember member = cluster.start().awaitLeader();
       cluster.awaitThat(
           "all entries collected", () -> countRecentEntries(member) == expectedEntryCount);
-      double first = measureCpuUsageAsFractionOfOneCore(member, WARM_UP_SECONDS);
+      double first = measureCpuCoresUsed(member, WARM_UP_SECONDS);
       double before = expectedEntryCount == 0 ? 0 : fetchXtRecentPollCount();
-      double steady = measureCpuUsageAsFractionOfOneCore(member, SECONDS);
+      double steady = measureCpuCoresUsed(member, SECONDS);
       pollsPerSecond = expectedEntryCount == 0 ? 0 : (fetchXtRecentPollCount() - before) / SECONDS;
       return new CpuUsage(first, steady);
     }
@@ -104,7 +103,7 @@ final class XtRecentPollingCpuBenchmark {
     return Double.parseDouble(found.group(1));
   }
 
-  private static double measureCpuUsageAsFractionOfOneCore(DaemonMember member, long seconds)
+  private static double measureCpuCoresUsed(DaemonMember member, long seconds)
       throws InterruptedException {
     Duration before = readDaemonCpuTime(member);
     long start = System.nanoTime();

@@ -87,8 +87,8 @@ public final class LegacyListingWriter {
   /** Writes one item of {@code show}, in the format of its record kind. */
   public void writeRecord(JsonNode json) {
     RecordView item = new RecordView(json);
-    if (item.hasValueAsDisplayText()) {
-      writeRecordWithPreformattedValue(item);
+    if (item.hasFormattedValue()) {
+      writeGenericRecord(item);
     } else if (item.hasPacketTimestamps()) {
       writeXtRecentEntry(json);
     } else {
@@ -100,10 +100,10 @@ public final class LegacyListingWriter {
    * Writes a record of a kind that the legacy daemon did not support, such as an nftables element.
    * The daemon supplies the record's value as ready-made text.
    */
-  private void writeRecordWithPreformattedValue(RecordView item) {
+  private void writeGenericRecord(RecordView item) {
     writeHeaderIfTableChanged(item);
     String recordKey = item.hasKey() ? formatKeyOrAlias(item) : item.backendOrClientAddress();
-    String text = item.valueAsDisplayText();
+    String text = item.formattedValue();
     String to = text.startsWith("->") ? " " : ": ";
     writeLatin1(" " + recordKey + to + TerminalEscaper.escapeByteString(text) + "\n");
   }

@@ -103,7 +103,7 @@ enum CommandGroup {
    * all commands takes longer than the request itself. Returns all classes if the arguments name no
    * command or ask for help.
    */
-  static List<Class<?>> commandClassesNeededForArguments(String... args) {
+  static List<Class<?>> commandClassesToLoad(String... args) {
     Map<String, Class<?>> all = allCommandsByName();
     List<String> words = Arrays.asList(args);
     List<Class<?>> named = new ArrayList<>();

@@ -115,7 +115,7 @@ public final class Main implements Runnable, CliContext.Provider {
 
   public static int run(Terminal terminal, PrintStream out, PrintStream err, String... args) {
     Main main = new Main(out, err, terminal);
-    CommandLine line = main.commandLine(CommandGroup.commandClassesNeededForArguments(args));
+    CommandLine line = main.commandLine(CommandGroup.commandClassesToLoad(args));
     line.setExecutionExceptionHandler(
         (e, command, result) -> {
           if (e instanceof ControlException refused) {
@@ -132,7 +132,7 @@ public final class Main implements Runnable, CliContext.Provider {
    */
   public static CommandLine commandLine() {
     return new Main(System.out, System.err, Terminal.current())
-        .commandLine(CommandGroup.commandClassesNeededForArguments());
+        .commandLine(CommandGroup.commandClassesToLoad());
   }
 
   /** Returns the command names grouped by help heading, in the order of the help output. */

@@ -94,7 +94,7 @@ final class DaemonRunner {
         FreeDiskSpaceWaiter disk = new FreeDiskSpaceWaiter(settings);
         boolean full;
         try {
-          full = runMemberAndCheckIfDiskFilledUp(disk, systemd);
+          full = runMemberUntilStopped(disk, systemd);
         } catch (LogRefusedException e) {
           full = disk.isFreeSpaceBelowConfiguredMinimum();
           if (!full) {
@@ -118,7 +118,7 @@ final class DaemonRunner {
    * Starts this cluster member and blocks until it stops. Returns true if it stopped with an error
    * while free disk space was low, which suggests that a full disk was the cause.
    */
-  private boolean runMemberAndCheckIfDiskFilledUp(FreeDiskSpaceWaiter disk, SystemdNotifier systemd)
+  private boolean runMemberUntilStopped(FreeDiskSpaceWaiter disk, SystemdNotifier systemd)
       throws IOException, LogRefusedException, InterruptedException {
     Process markerProcess = null;
     ReloadHandler reload = new ReloadHandler(files.configFile(), settings, this::replaceSettings);
@@ -150,22 +150,21 @@ final class DaemonRunner {
         ProcessRenamer.renameCurrentProcess("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");
         markerProcess =
-            ProcessRenamer.startNamedChildProcessIfKernelIsOld(
+            ProcessRenamer.startKeepalivedMarkerProcessIfNeeded(
                 System.getProperty("os.version"), link);
       }
       reload
-          .registerComponentForConfigKeys(
+          .registerComponent(
               ReloadableKeys.HOOKS, (next, changed) -> hooks.reconfigure(next.hooks()))
-          .registerComponentForConfigKeys(
+          .registerComponent(
               ReloadableKeys.CONTROL, (next, changed) -> control.reconfigure(next.control()))
-          .registerComponentForConfigKeys(
+          .registerComponent(
               ReloadableKeys.METRICS,
               (next, changed) -> restartMetricsServer(node, hooks, legacy, optionalServices))
-          .registerComponentForConfigKeys(
+          .registerComponent(
               ReloadableKeys.regexForReloadableReplicationKeys(),
               (next, changed) ->
-                  node.exchange(
-                      next.node(), next.kinds(), new ReconnectAfterConfigReloadPredicate(changed)));
+                  node.exchange(next.node(), next.kinds(), new ReconnectOnReloadPolicy(changed)));
       synchronized (this) {
         metrics = startMetricsServer(node, hooks, legacy, optionalServices);
       }
@@ -214,7 +213,7 @@ final class DaemonRunner {
     LogConfig log = settings.node().log();
     for (FileSet set : settings.files().orElse(List.of())) {
       boolean replicatedHere = set.isReplicatedTo(log.member(), log.self().witness());
-      reload.registerComponentForConfigKeys(
+      reload.registerComponent(
           ReloadableKeys.regexForReloadableKeysOfFileSet(set.name()),
           (next, changed) -> {
             // A member that does not replicate this file set has nothing to reconfigure. On such a
@@ -298,9 +297,7 @@ final class DaemonRunner {
           new MetricsServer(
               listen,
               new StatusPage(
-                  listen.getHostString(),
-                  overview::currentStatus,
-                  overview::currentValueOfEachChartSeries),
+                  listen.getHostString(), overview::currentStatus, overview::currentChartValues),
               node::status,
               node::counters,
               node::logFigures,

@@ -83,7 +83,7 @@ final class FilePermissionMonitor implements StatusPart {
   public List<Warning> warnings() {
     boolean due = System.nanoTime() - lastScanNanos >= RESCAN_INTERVAL.toNanos();
     if (due && scanRunning.compareAndSet(false, true)) {
-      Threads.startDaemon("ssyncd-files", this::rescanPermissionsAndLogNewWarnings);
+      Threads.startDaemon("ssyncd-files", this::rescanPermissions);
     }
     return latestWarnings;
   }
@@ -93,7 +93,7 @@ final class FilePermissionMonitor implements StatusPart {
     return List.of();
   }
 
-  private void rescanPermissionsAndLogNewWarnings() {
+  private void rescanPermissions() {
     List<Warning> before = latestWarnings;
     latestWarnings = findFilesWritableByOthers();
     latestWarnings.stream()
@@ -150,7 +150,7 @@ final class FilePermissionMonitor implements StatusPart {
         .hooks()
         .commands()
         .forEach((on, run) -> files.put("hooks." + on.configKey(), run.get(0)));
-    settings.files().ifPresent(sets -> sets.forEach(set -> addPathsOfFileSetPrograms(set, files)));
+    settings.files().ifPresent(sets -> sets.forEach(set -> addFileSetCommandPaths(set, files)));
     LogConfig cluster = settings.node().log();
     cluster.tls().ifPresent(tls -> files.put("cluster.tls.certificate", tls.certificate()));
     cluster.tls().ifPresent(tls -> files.put("cluster.tls.key", tls.key()));
@@ -161,8 +161,7 @@ final class FilePermissionMonitor implements StatusPart {
     return files;
   }
 
-  private static void addPathsOfFileSetPrograms(
-      FileSet set, Map<String, Object> pathsBySettingName) {
+  private static void addFileSetCommandPaths(FileSet set, Map<String, Object> pathsBySettingName) {
     String name = "files.sets." + set.name();
     set.check().stream()
         .limit(1)
@@ -178,11 +177,10 @@ final class FilePermissionMonitor implements StatusPart {
     promotion
         .trackFile()
         .ifPresent(
-            file ->
-                addFileAndParentToCheckedPaths(pathsBySettingName, "promotion.track-file", file));
+            file -> addFileAndParentDirectory(pathsBySettingName, "promotion.track-file", file));
     Optional<Path> fifo = promotion.following().notifyFifo();
     fifo.ifPresent(
-        file -> addFileAndParentToCheckedPaths(pathsBySettingName, "promotion.notify-fifo", file));
+        file -> addFileAndParentDirectory(pathsBySettingName, "promotion.notify-fifo", file));
   }
 
   /**
@@ -190,7 +188,7 @@ final class FilePermissionMonitor implements StatusPart {
    * the file's directory, because any user who can write to the directory could create the file
    * first.
    */
-  private static void addFileAndParentToCheckedPaths(
+  private static void addFileAndParentDirectory(
       Map<String, Object> pathsBySettingName, String settingName, Path file) {
     pathsBySettingName.put(settingName, file);
     pathsBySettingName.put("the directory of " + settingName, file.resolveSibling(""));

@@ -249,7 +249,7 @@ public final class Main implements Callable<Integer> {
     }
     String verdict = fine ? " is fine" : " can start, but has warnings";
     System.out.println(file + ": " + settings.node().name() + verdict);
-    System.out.println(TerminalEscaper.escape(setup.describeReplicatedDataAndListenAddresses()));
+    System.out.println(TerminalEscaper.escape(setup.summarizeConfiguration()));
   }
 
   private int startDaemonInBackground(Path socket, boolean awaitLeadership)

@@ -29,7 +29,7 @@ final class OptionalServices implements AutoCloseable {
   OptionalServices(Settings settings, HookRunner hooks) {
     services = new ArrayList<>(Services.createEnabledServices(settings));
     if (settings.files().isPresent()) {
-      parts.add(FileSetControlAndMonitoring.forFileSetServiceIn(services));
+      parts.add(FileSetControlAndMonitoring.fromServices(services));
     }
     if (settings.data().isPresent()) {
       parts.add(DatasetServiceFactory.create(settings, hooks, services::add));

@@ -60,7 +60,7 @@ public final class ProcessRenamer {
    * @return the child, or null if none is needed or its start failed, which is logged. The caller
    *     must keep the reference, or else the child exits.
    */
-  static @Nullable Process startNamedChildProcessIfKernelIsOld(
+  static @Nullable Process startKeepalivedMarkerProcessIfNeeded(
       String kernelRelease, Path executableSymlink) {
     Matcher release = RELEASE.matcher(kernelRelease);
     if (!release.lookingAt()

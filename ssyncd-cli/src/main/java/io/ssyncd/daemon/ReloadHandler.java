@@ -66,7 +66,7 @@ public final class ReloadHandler implements ControlHandler {
    * @param file the configuration file, or null if the daemon was started without one
    * @param settings the settings at startup
    * @param settingsListener receives the complete new settings on a reload, before they are passed
-   *     to the components registered with {@link #registerComponentForConfigKeys}
+   *     to the components registered with {@link #registerComponent}
    */
   ReloadHandler(@Nullable Path file, Settings settings, Consumer<Settings> settingsListener) {
     this.file = file;
@@ -80,7 +80,7 @@ public final class ReloadHandler implements ControlHandler {
    *
    * @param keyRegex a regular expression that matches the component's configuration keys
    */
-  ReloadHandler registerComponentForConfigKeys(String keyRegex, Reloadable component) {
+  ReloadHandler registerComponent(String keyRegex, Reloadable component) {
     components.put(Pattern.compile(keyRegex), component);
     return this;
   }

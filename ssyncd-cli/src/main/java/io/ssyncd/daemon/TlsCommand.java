@@ -195,11 +195,12 @@ final class TlsCommand implements Callable<Integer> {
     commandLine.getErr().flush();
   }
 
-  private interface IoAction {
+  private interface CertificateOperation {
     void run() throws IOException;
   }
 
-  private static int runAndMapIoErrorToExitCode(CommandLine commandLine, IoAction work) {
+  private static int runAndMapIoErrorToExitCode(
+      CommandLine commandLine, CertificateOperation work) {
     try {
       work.run();
       return ExitCode.OK;

@@ -5,7 +5,7 @@ import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgException;
 import io.ssyncd.pound.standin.PoundCfgWriter;
-import io.ssyncd.pound.standin.Session;
+import io.ssyncd.pound.standin.SimulatedSession;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
@@ -124,7 +124,7 @@ public final class Demo {
     List<DemoNode> others = nodes.stream().filter(node -> node != leader).toList();
     // ssyncd writes a dummy session to test whether Pound sends session events. Exclude that
     // session, which is recognisable by its last access time of 1.
-    List<Session> sessionsAtCrash =
+    List<SimulatedSession> sessionsAtCrash =
         leader.pound().sessions().stream().filter(session -> session.lastAccess() > 1).toList();
     long killed = System.nanoTime();
     leader.crash();
@@ -138,7 +138,9 @@ public final class Demo {
     long tookMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - killed);
     DemoNode newLeader = next.get();
     Set<String> newLeaderSessions =
-        newLeader.pound().sessions().stream().map(Session::toDumpLine).collect(Collectors.toSet());
+        newLeader.pound().sessions().stream()
+            .map(SimulatedSession::toDumpLine)
+            .collect(Collectors.toSet());
     long lost = 0;
     for (SessionRecord acknowledged : newLeader.node().table().records(Scope.farm(FARM))) {
       var inPound = newLeader.node().known().here(acknowledged);
@@ -152,7 +154,7 @@ public final class Demo {
     }
     long kept =
         sessionsAtCrash.stream()
-            .map(Session::toDumpLine)
+            .map(SimulatedSession::toDumpLine)
             .filter(newLeaderSessions::contains)
             .count();
     out.printf(
@@ -170,7 +172,7 @@ public final class Demo {
     return lost == 0 ? 0 : 1;
   }
 
-  /** Formats a session in the same way as {@link Session#toDumpLine}. */
+  /** Formats a session in the same way as {@link SimulatedSession#toDumpLine}. */
   private static String toDumpLine(HttpSession session) {
     return session.key().listener()
         + " "

@@ -152,15 +152,14 @@ final class CommandManPageRenderer {
   private static String formatDescription(ArgSpec argument) {
     String text = String.join(" ", argument.description()).replace("%%", "%");
     String fallback = argument.defaultValue();
-    return text.replace(
-        "${DEFAULT-VALUE}", fallback == null ? "" : replaceEnvPlaceholderWithItsDefault(fallback));
+    return text.replace("${DEFAULT-VALUE}", fallback == null ? "" : stripEnvPlaceholder(fallback));
   }
 
   /**
    * Reduces {@code ${env:NAME:-value}} to {@code value}, so that the page does not depend on the
    * build environment.
    */
-  private static String replaceEnvPlaceholderWithItsDefault(String defaultValue) {
+  private static String stripEnvPlaceholder(String defaultValue) {
     return defaultValue.replaceFirst("^\\$\\{env:[^:}]*:-(.*)}$", "$1");
   }
 

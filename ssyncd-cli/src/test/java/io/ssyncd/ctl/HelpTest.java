@@ -102,11 +102,11 @@ class HelpTest {
 
   @Test
   void loadsOnlyTheClassOfTheRequestedCommand() {
-    assertThat(CommandGroup.commandClassesNeededForArguments("-o", "json", "status"))
+    assertThat(CommandGroup.commandClassesToLoad("-o", "json", "status"))
         .isEqualTo(List.of(StatusCommand.class));
-    assertThat(CommandGroup.commandClassesNeededForArguments("statsu"))
+    assertThat(CommandGroup.commandClassesToLoad("statsu"))
         .hasSameSizeAs(CommandGroup.allCommandsByName().keySet());
-    assertThat(CommandGroup.commandClassesNeededForArguments("status", "--help"))
+    assertThat(CommandGroup.commandClassesToLoad("status", "--help"))
         .hasSameSizeAs(CommandGroup.allCommandsByName().keySet());
   }
 

@@ -43,8 +43,8 @@ public class ReloadHandlerTest {
     write("hooks.timeout = 5 s");
     handler =
         new ReloadHandler(file, SettingsFile.read(file), read::add)
-            .registerComponentForConfigKeys("hooks\\..*", (next, changed) -> hooks.addAll(changed))
-            .registerComponentForConfigKeys(
+            .registerComponent("hooks\\..*", (next, changed) -> hooks.addAll(changed))
+            .registerComponent(
                 "metrics\\.listen",
                 (next, changed) -> {
                   throw new IOException("that port is taken");
@@ -125,16 +125,15 @@ public class ReloadHandlerTest {
   void reloadReopensFarmOnlyWhenItsSettingsChanged() {
     Feed shop = Feed.farm("shop");
     Feed other = Feed.farm("my shop");
-    assertThat(new ReconnectAfterConfigReloadPredicate(Set.of("http.farms.shop.config")))
+    assertThat(new ReconnectOnReloadPolicy(Set.of("http.farms.shop.config")))
         .accepts(shop)
         .rejects(other);
-    assertThat(new ReconnectAfterConfigReloadPredicate(Set.of("http.farms.\"my shop\"")))
+    assertThat(new ReconnectOnReloadPolicy(Set.of("http.farms.\"my shop\"")))
         .accepts(other)
         .rejects(shop);
-    assertThat(new ReconnectAfterConfigReloadPredicate(Set.of("http.thinning.least")))
-        .accepts(shop, other);
+    assertThat(new ReconnectOnReloadPolicy(Set.of("http.thinning.least"))).accepts(shop, other);
     assertThat(
-            new ReconnectAfterConfigReloadPredicate(
+            new ReconnectOnReloadPolicy(
                 Set.of("http.materialise", "follower.cpu-percent", "recent.interval")))
         .rejects(shop, other);
   }

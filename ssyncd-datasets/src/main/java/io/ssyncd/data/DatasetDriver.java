@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * Manages one ZFS or btrfs dataset on the local disk. The dataset is either live (writable by
  * applications) or a read-only replica. Used by one thread.
  *
- * <p>To make a replica live, call {@link #beginPromotionAndGetLiveDatasetId} and then {@link
+ * <p>To make a replica live, call {@link #beginPromotion} and then {@link
  * #makeAvailableToApplications}. To turn a live dataset into a replica, call {@link
  * #makeUnavailableToApplications}, take a last snapshot, and call {@link
  * #convertLiveDatasetToReplica}.
@@ -120,12 +120,11 @@ public interface DatasetDriver {
    *     any preserved copy that this call creates.
    * @return the ZFS GUID or btrfs UUID that the writable dataset will have
    */
-  String beginPromotionAndGetLiveDatasetId(GenerationName newestSnapshot, long epoch)
-      throws IOException;
+  String beginPromotion(GenerationName newestSnapshot, long epoch) throws IOException;
 
   /**
    * Moves the dataset to the location that applications use, and verifies that it is accessible
-   * there. Call this after {@link #beginPromotionAndGetLiveDatasetId}, or to undo {@link
+   * there. Call this after {@link #beginPromotion}, or to undo {@link
    * #makeUnavailableToApplications}.
    *
    * @param epoch the Raft log index at which the leadership began. It becomes part of the name of

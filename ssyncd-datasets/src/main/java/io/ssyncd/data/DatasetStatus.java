@@ -48,13 +48,13 @@ public record DatasetStatus(
   public record Replica(
       String member,
       boolean reachable,
-      State state,
+      ReplicaSyncState state,
       @Nullable GenerationName generation,
       @Nullable Duration timeSinceInSync,
       long bytesBehind) {}
 
   /** How a replica compares with the leader's newest snapshot of the dataset. */
-  public enum State {
+  public enum ReplicaSyncState {
     /** The replica has the leader's newest snapshot. */
     SAME,
     /** The replica's newest snapshot is older than the leader's. */

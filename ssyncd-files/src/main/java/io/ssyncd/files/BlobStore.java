@@ -13,7 +13,7 @@ import java.util.function.BooleanSupplier;
  */
 public interface BlobStore {
   /** Stores a sequence of blobs. They are available once the batch is closed. Not thread-safe. */
-  interface Batch extends Closeable {
+  interface BlobBatch extends Closeable {
     /**
      * Stores a blob after verifying its hash. The blob is made durable later, when a version that
      * contains it is staged or prepared for publishing.
@@ -23,11 +23,11 @@ public interface BlobStore {
     void put(Hash expectedHash, InputStream from) throws IOException;
   }
 
-  Batch newBatch();
+  BlobBatch newBatch();
 
   /** Stores a single blob after verifying its hash. */
   default void put(Hash expectedHash, InputStream from) throws IOException {
-    try (Batch one = newBatch()) {
+    try (BlobBatch one = newBatch()) {
       one.put(expectedHash, from);
     }
   }
@@ -48,7 +48,7 @@ public interface BlobStore {
   byte[] read(Hash hash, long offset, int maxBytes) throws IOException;
 
   /** Marks blobs to be verified before their next use. A corrupt blob then counts as missing. */
-  void markForHashCheckBeforeNextUse(Collection<Hash> hashes);
+  void markUnverified(Collection<Hash> hashes);
 
   /** Returns the blob's length in bytes, or -1 if it is not stored. */
   long size(Hash hash);

@@ -20,11 +20,11 @@ public record FileSetVersion(
     String author,
     String note,
     long atMs,
-    State state,
+    RolloutState state,
     @Nullable String why) {
 
   /** The stages of a version's rollout. */
-  public enum State {
+  public enum RolloutState {
     /** The members are fetching and checking the version. */
     STAGED,
     /** The members install the version and reload their services one at a time. */

@@ -42,7 +42,7 @@ public final class LocalEditHistory {
         .keySet()
         .removeIf(path -> !localEntries.containsKey(path) && !installedEntries.containsKey(path));
     historyByPath.forEach(
-        (path, seen) -> trimHistoryThroughInstalledContent(installedEntries, path, seen));
+        (path, seen) -> discardEditsUpToInstalledVersion(installedEntries, path, seen));
     for (TreeEntry entry : localEntries.values()) {
       if (ThreeWayMerge.hasSameContent(entry, installedEntries.get(entry.path()))) {
         historyByPath.remove(entry.path());
@@ -63,7 +63,7 @@ public final class LocalEditHistory {
    * that reverts the file to A is thus treated as a new change, not as an edit that C has
    * superseded.
    */
-  private static void trimHistoryThroughInstalledContent(
+  private static void discardEditsUpToInstalledVersion(
       Map<String, TreeEntry> installedEntries, String path, List<TreeEntry> observedEntries) {
     for (int at = observedEntries.size() - 1; at >= 0; at--) {
       if (ThreeWayMerge.hasSameContent(observedEntries.get(at), installedEntries.get(path))) {
@@ -82,7 +82,7 @@ public final class LocalEditHistory {
    * Returns whether the local file at the entry's path had the same content as the entry at some
    * time since the base version was installed.
    */
-  boolean wasContentSeenLocallySinceBaseVersion(TreeEntry entry) {
+  boolean containsEditWithSameContent(TreeEntry entry) {
     return historyByPath.getOrDefault(entry.path(), List.of()).stream()
         .anyMatch(seen -> ThreeWayMerge.hasSameContent(seen, entry));
   }

@@ -53,7 +53,7 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    * <p>The result can be false even if {@link #isScanDue} returned true, because periodic scans are
    * also due while files are changing.
    */
-  boolean isUnchangedForSettleTime();
+  boolean haveFilesStoppedChanging();
 
   /**
    * Returns the paths whose local changes the last scan excluded from replication, such as files
@@ -65,8 +65,8 @@ public interface LocalFileSetDirectory extends AutoCloseable {
 
   /**
    * Returns the locally changed paths that the last call of {@link
-   * #storeAndCheckFilesToPublish(Manifest, boolean)} left out of the new version, such as files
-   * that were still being written.
+   * #prepareFilesForPublishing(Manifest, boolean)} left out of the new version, such as files that
+   * were still being written.
    */
   default List<UnpublishablePath> pathsOmittedFromLastPublish() {
     return List.of();
@@ -87,26 +87,26 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    * @param allowMassDeletion whether to accept the directory however many files are missing
    * @return the file list of the version to publish
    */
-  Manifest storeAndCheckFilesToPublish(Manifest previousVersion, boolean allowMassDeletion)
+  Manifest prepareFilesForPublishing(Manifest previousVersion, boolean allowMassDeletion)
       throws IOException, FileSetRefusedException;
 
   /**
-   * Prepares the live directory for publishing, like {@link #storeAndCheckFilesToPublish(Manifest,
+   * Prepares the live directory for publishing, like {@link #prepareFilesForPublishing(Manifest,
    * boolean)} with {@code allowMassDeletion} set to false. Reuses the last scan if no file change
    * has been reported since that scan.
    */
-  default Manifest storeAndCheckFilesFromLastScan(Manifest previousVersion)
+  default Manifest prepareScannedFilesForPublishing(Manifest previousVersion)
       throws IOException, FileSetRefusedException {
-    return storeAndCheckFilesToPublish(previousVersion, /* allowMassDeletion= */ false);
+    return prepareFilesForPublishing(previousVersion, /* allowMassDeletion= */ false);
   }
 
   /**
-   * Works like {@link #storeAndCheckFilesToPublish(Manifest, boolean)}, but reads the files from
+   * Works like {@link #prepareFilesForPublishing(Manifest, boolean)}, but reads the files from
    * {@code sourceDirectory} instead of the file set's own directory.
    *
    * @param sourceDirectory an absolute path
    */
-  Manifest storeAndCheckFilesToPublish(
+  Manifest prepareFilesForPublishing(
       Path sourceDirectory, Manifest previousVersion, boolean allowMassDeletion)
       throws IOException, FileSetRefusedException;
 
@@ -143,14 +143,17 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    * version are kept.
    *
    * @param cause the reason for the installation; see {@link
-   *     OverwrittenLocalEdit.Cause#mergesNonConflictingLocalEdits}
+   *     OverwrittenLocalEdit.OverwriteCause#mergesNonConflictingLocalEdits}
    * @param backUpReplacedVersion whether to also save the replaced version's files as conflict
    *     copies. This is needed if this member published the replaced version and its rollout never
    *     completed.
    * @return whether a conflict copy was saved
    */
   boolean installVersion(
-      long version, Manifest next, OverwrittenLocalEdit.Cause cause, boolean backUpReplacedVersion)
+      long version,
+      Manifest next,
+      OverwrittenLocalEdit.OverwriteCause cause,
+      boolean backUpReplacedVersion)
       throws IOException;
 
   /**
@@ -172,7 +175,10 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    */
   default boolean installVersionMergingLocalEdits(long version, Manifest next) throws IOException {
     return installVersion(
-        version, next, OverwrittenLocalEdit.Cause.CONFLICT, /* backUpReplacedVersion= */ false);
+        version,
+        next,
+        OverwrittenLocalEdit.OverwriteCause.CONFLICT,
+        /* backUpReplacedVersion= */ false);
   }
 
   /**
@@ -182,7 +188,7 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    * @return the number of the last version that was completely installed, or 0 for none. After a
    *     failed attempt, this is the version from before the interruption.
    */
-  long resumeInstallAndGetLastCompleteVersion() throws IOException;
+  long resumeInterruptedInstall() throws IOException;
 
   /** Adds the current content of each locally edited file to the {@link LocalEditHistory}. */
   void recordLocalEditsInHistory() throws IOException, FileSetRefusedException;
@@ -203,7 +209,7 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    *
    * @return false if a copy is still open for writing; the caller must then retry
    */
-  boolean deleteConflictCopiesContainedInVersion(long version, Manifest rolledOutManifest)
+  boolean deleteRedundantConflictCopies(long version, Manifest rolledOutManifest)
       throws IOException;
 
   /**
@@ -225,7 +231,7 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    * Runs the configured reload command, so that the service picks up the files in the file set's
    * directory.
    *
-   * @throws LocalEditsBlockReloadException if the directory contains local edits and the check
+   * @throws ReloadBlockedByLocalEditsException if the directory contains local edits and the check
    *     command rejects it
    */
   void runReloadCommand() throws IOException, FileSetRefusedException;

@@ -16,12 +16,13 @@ package io.ssyncd.files;
 public record OverwrittenLocalEdit(
     String path,
     String conflictCopyPath,
-    Cause cause,
+    OverwriteCause cause,
     long previousVersion,
     long overwritingVersion,
     String undoneOwnerAndMode) {
   /** Creates the record for an edit that has a conflict copy. */
-  public OverwrittenLocalEdit(String path, String copy, Cause cause, long base, long version) {
+  public OverwrittenLocalEdit(
+      String path, String copy, OverwriteCause cause, long base, long version) {
     this(path, copy, cause, base, version, "");
   }
 
@@ -33,7 +34,7 @@ public record OverwrittenLocalEdit(
    * Why the installation of a version overwrote local content. The constant names are stored on
    * disk.
    */
-  public enum Cause {
+  public enum OverwriteCause {
     CONFLICT("version %d of the file set changed the same path"),
     ROLLED_BACK("the file set was rolled back to version %d"),
     FIRST_VERSION("the file existed before this member first received the file set (version %d)"),
@@ -50,7 +51,7 @@ public record OverwrittenLocalEdit(
 
     private final String format;
 
-    Cause(String format) {
+    OverwriteCause(String format) {
       this.format = format;
     }
 

@@ -38,7 +38,7 @@ public final class RevertedLocalChanges {
       TreeEntry wanted = afterLocalEdits.get(now.path());
       if (wanted == null
           ? before != null && before.type() == now.type()
-          : didInstallRevertOwnerOrModeEdit(before, wanted, now)) {
+          : wasOwnerOrModeEditReverted(before, wanted, now)) {
         undone.put(now.path(), describeOwnerAndMode(wanted));
       }
     }
@@ -49,7 +49,7 @@ public final class RevertedLocalChanges {
     return undone;
   }
 
-  private static boolean didInstallRevertOwnerOrModeEdit(
+  private static boolean wasOwnerOrModeEditReverted(
       @Nullable TreeEntry beforeLocalEdit, TreeEntry afterLocalEdit, TreeEntry afterInstall) {
     if (afterLocalEdit.type() != afterInstall.type()) {
       return false;

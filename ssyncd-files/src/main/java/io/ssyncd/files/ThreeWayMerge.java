@@ -81,7 +81,7 @@ public final class ThreeWayMerge {
             && !hasSameContent(local, incoming)
             && (incoming == null
                 || hasSameContent(incoming, base)
-                || history.wasContentSeenLocallySinceBaseVersion(incoming));
+                || history.containsEditWithSameContent(incoming));
     TreeEntry content = keepsLocal ? local : incoming;
     if (local == null || incoming == null || content == null || local.type() != incoming.type()) {
       return content;

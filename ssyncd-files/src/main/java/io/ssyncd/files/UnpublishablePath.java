@@ -11,11 +11,11 @@ import java.util.stream.Collectors;
  * @param path relative to the file set's directory; it contains no control characters, so it is
  *     safe to print
  */
-public record UnpublishablePath(String path, Cause cause) {
+public record UnpublishablePath(String path, UnpublishableReason cause) {
   private static final int MAX_LISTED_PATHS = 5;
 
   /** Why a path is left out of published versions, and what the operator can do about it. */
-  public enum Cause {
+  public enum UnpublishableReason {
     OPEN("is still being written: close it, or exclude it"),
     CHANGING("keeps changing: wait until the writes stop, or exclude it"),
     NAME("has a name that is not UTF-8 or has a control character: rename it, or exclude it"),
@@ -28,7 +28,7 @@ public record UnpublishablePath(String path, Cause cause) {
 
     private final String text;
 
-    Cause(String text) {
+    UnpublishableReason(String text) {
       this.text = text;
     }
   }
@@ -53,7 +53,10 @@ public record UnpublishablePath(String path, Cause cause) {
       String messagePrefix, List<UnpublishablePath> withheldPaths) {
     boolean temporary =
         withheldPaths.stream()
-            .allMatch(each -> each.cause == Cause.OPEN || each.cause == Cause.CHANGING);
+            .allMatch(
+                each ->
+                    each.cause == UnpublishableReason.OPEN
+                        || each.cause == UnpublishableReason.CHANGING);
     return new FileSetRefusedException(
         temporary
             ? FileSetRefusedException.RefusalReason.BUSY

@@ -80,7 +80,7 @@ class ThreeWayMergeTest {
   }
 
   @Test
-  void keepsNewerLocalEditIfIncomingFileEqualsOlderLocalEdit() {
+  void incomingCopyOfEarlierEditDoesNotOverwriteLatestEdit() {
     observe("a=0", "a=1");
     observe("a=0", "a=2");
     assertThat(merge("a=0", "a=2", "a=1")).isEqualTo(tree("a=2"));
@@ -88,7 +88,7 @@ class ThreeWayMergeTest {
   }
 
   @Test
-  void incomingFileWinsIfMatchingLocalEditPredatesMergeBase() {
+  void ignoresEditHistoryOlderThanMergeBase() {
     observe("a=0", "a=1");
     observe("a=0", "a=2");
     observe("a=2", "a=3");

@@ -44,19 +44,19 @@ final class ByteReader {
   }
 
   int readU8(String description) throws MalformedEntryException {
-    return from[consumeBytesAndReturnStart(1, description)] & 0xFF;
+    return from[consumeBytes(1, description)] & 0xFF;
   }
 
   int readU16(String description) throws MalformedEntryException {
-    return (short) SHORT.get(from, consumeBytesAndReturnStart(2, description)) & 0xFFFF;
+    return (short) SHORT.get(from, consumeBytes(2, description)) & 0xFFFF;
   }
 
   long readU32(String description) throws MalformedEntryException {
-    return (int) INT.get(from, consumeBytesAndReturnStart(4, description)) & 0xFFFF_FFFFL;
+    return (int) INT.get(from, consumeBytes(4, description)) & 0xFFFF_FFFFL;
   }
 
   long readI64(String description) throws MalformedEntryException {
-    return (long) LONG.get(from, consumeBytesAndReturnStart(8, description));
+    return (long) LONG.get(from, consumeBytes(8, description));
   }
 
   UUID readUuid(String description) throws MalformedEntryException {
@@ -65,11 +65,11 @@ final class ByteReader {
   }
 
   Bytes readBytes(int length, String description) throws MalformedEntryException {
-    return Bytes.of(from, consumeBytesAndReturnStart(length, description), length);
+    return Bytes.of(from, consumeBytes(length, description), length);
   }
 
   long[] readLongs(int count, String description) throws MalformedEntryException {
-    int first = consumeBytesAndReturnStart(count * Long.BYTES, description);
+    int first = consumeBytes(count * Long.BYTES, description);
     long[] longs = new long[count];
     for (int i = 0; i < count; i++) {
       longs[i] = (long) LONG.get(from, first + i * Long.BYTES);
@@ -80,7 +80,7 @@ final class ByteReader {
   /** Reads a string with a one-byte length prefix, and rejects invalid UTF-8. */
   String readString(String description) throws MalformedEntryException {
     int length = readU8(description);
-    int first = consumeBytesAndReturnStart(length, description);
+    int first = consumeBytes(length, description);
     String text = new String(from, first, length, StandardCharsets.UTF_8);
     if (text.indexOf('\uFFFD') >= 0
         && !Arrays.equals(
@@ -93,7 +93,7 @@ final class ByteReader {
 
   /** Consumes {@code length} bytes, and throws if any of them is not zero. */
   void requireZeros(int length, String description) throws MalformedEntryException {
-    int first = consumeBytesAndReturnStart(length, description);
+    int first = consumeBytes(length, description);
     for (int i = first; i < first + length; i++) {
       if (from[i] != 0) {
         throw malformedException("the field \"" + description + "\" must be zero");
@@ -112,8 +112,7 @@ final class ByteReader {
     return new MalformedEntryException(offset(), description);
   }
 
-  private int consumeBytesAndReturnStart(int length, String description)
-      throws MalformedEntryException {
+  private int consumeBytes(int length, String description) throws MalformedEntryException {
     if (length > end - position) {
       throw malformedException(
           "the field \""

@@ -80,7 +80,7 @@ public final class OwnFiles {
             Integer.toOctalString(mode));
         return;
       }
-      if (removeGroupAndOtherPermissionsIfAny(directory)) {
+      if (restrictPermissionsToOwner(directory)) {
         log.warn(
             "Other users could access {} (mode {}). ssyncd has removed their permissions.",
             directory,
@@ -110,9 +110,7 @@ public final class OwnFiles {
   public static void closeOne(Path file) {
     try {
       boolean unused =
-          !Files.isSymbolicLink(file)
-              && Files.exists(file)
-              && removeGroupAndOtherPermissionsIfAny(file);
+          !Files.isSymbolicLink(file) && Files.exists(file) && restrictPermissionsToOwner(file);
     } catch (IOException e) {
       log.debug("Cannot remove other users' permissions from {}.", file, e);
     }
@@ -151,7 +149,7 @@ public final class OwnFiles {
   }
 
   /** Removes group and other permissions, and returns whether the file had any. */
-  private static boolean removeGroupAndOtherPermissionsIfAny(Path file) throws IOException {
+  private static boolean restrictPermissionsToOwner(Path file) throws IOException {
     int mode = permissionBits(file);
     if ((mode & GROUP_AND_OTHER_BITS) == 0) {
       return false;

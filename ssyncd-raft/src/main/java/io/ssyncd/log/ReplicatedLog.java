@@ -87,7 +87,7 @@ public interface ReplicatedLog extends AutoCloseable {
    * timeout and not through {@link #transfer}. The result is valid only for a few seconds after the
    * election. An implementation that does not track the reason returns false.
    */
-  default boolean wasElectedAfterElectionTimeout() {
+  default boolean wasElectedByFailover() {
     return false;
   }
 

@@ -137,7 +137,7 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    * @return a map from each feature's description to whether the feature is present. A description
    *     is a noun phrase for operators, has at most 255 bytes, and is the same on all members.
    */
-  default Map<String, Boolean> presenceOfOptionalHostFeatures() {
+  default Map<String, Boolean> optionalHostFeatures() {
     return Map.of();
   }
 

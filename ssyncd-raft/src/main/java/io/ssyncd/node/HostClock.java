@@ -126,7 +126,7 @@ public final class HostClock {
   /**
    * Returns the cluster time, which approximates the median of all members' wall clocks, in
    * milliseconds since 1970. It is computed as the local wall-clock time minus {@link
-   * #aheadOfClusterTimeMillis}. A step of one member's clock does not change the cluster time.
+   * #offsetFromClusterTimeMillis}. A step of one member's clock does not change the cluster time.
    */
   public synchronized long clusterTimeMillis() {
     long wall = millis();
@@ -142,7 +142,7 @@ public final class HostClock {
    * For example, it is -5000 after this host's clock was set back by 5 s, and zero after the clock
    * was only set forward.
    */
-  public synchronized long aheadOfClusterTimeMillis() {
+  public synchronized long offsetFromClusterTimeMillis() {
     long unused = millis();
     return errorMs;
   }
@@ -154,7 +154,7 @@ public final class HostClock {
    *     host's monotonic clock, {@link #steadyMillis}
    */
   public synchronized void setPeerClockOffsets(Collection<Long> offsetsFromMonotonicClockMs) {
-    long before = aheadOfClusterTimeMillis();
+    long before = offsetFromClusterTimeMillis();
     peerClockOffsetsMs = List.copyOf(offsetsFromMonotonicClockMs);
     recomputeOffsetFromClusterTime();
     if (before - errorMs >= LEAST_JUMP.toMillis()) {
@@ -176,7 +176,7 @@ public final class HostClock {
     long measured =
         peerClockOffsetsMs.isEmpty()
             ? -netBackwardClockStepMs()
-            : wallMinusMonotonicMs - medianWallClockOffsetOfMembersMs();
+            : wallMinusMonotonicMs - medianWallClockOffsetMs();
     // Update the offset between this host's clock and the cluster time. Treat an offset close to
     // zero as zero, and ignore small changes. Otherwise measurement jitter would shift record
     // timestamps.
@@ -187,7 +187,7 @@ public final class HostClock {
     }
   }
 
-  private long medianWallClockOffsetOfMembersMs() {
+  private long medianWallClockOffsetMs() {
     List<Long> clocks = new ArrayList<>(peerClockOffsetsMs);
     clocks.add(wallMinusMonotonicMs);
     if (clocks.size() % 2 == 0) {

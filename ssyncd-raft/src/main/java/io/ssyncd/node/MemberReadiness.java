@@ -60,7 +60,7 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
    * Creates the readiness of a member that runs ssyncd 1.0.0 or earlier. Such a member sends no
    * readiness report, so the caller passes inferred values.
    */
-  public static MemberReadiness inferredForMemberThatSendsNoReport(
+  public static MemberReadiness inferredForLegacyMember(
       Map<String, Readiness> readinessByResource) {
     return new MemberReadiness(new TreeMap<>(readinessByResource), /* reported= */ false);
   }
@@ -77,18 +77,18 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
    * Returns the resources that are not ready for a failover because of a fault. A resource is
    * omitted if the operator deliberately configured it in a way that leaves it unready.
    */
-  public SortedMap<String, Readiness> resourcesUnreadyDueToFault() {
+  public SortedMap<String, Readiness> resourcesWithProblems() {
     SortedMap<String, Readiness> problems = new TreeMap<>(subjects);
     problems.values().removeIf(readiness -> !readiness.isProblem());
     return problems;
   }
 
   /**
-   * Returns the worst readiness state among {@link #resourcesUnreadyDueToFault}. A limitation that
-   * the operator configured deliberately does not make the member unready.
+   * Returns the worst readiness state among {@link #resourcesWithProblems}. A limitation that the
+   * operator configured deliberately does not make the member unready.
    */
   public Readiness.State worstProblemState() {
-    return resourcesUnreadyDueToFault().values().stream()
+    return resourcesWithProblems().values().stream()
         .reduce(Readiness.READY, Readiness::worseOf)
         .state();
   }
@@ -117,7 +117,7 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
    * the reason. An example is {@code nft: the map is missing}.
    */
   public String describe() {
-    return resourcesUnreadyDueToFault().entrySet().stream()
+    return resourcesWithProblems().entrySet().stream()
         .map(problem -> problem.getKey() + ": " + problem.getValue().describe())
         .collect(Collectors.joining("; "));
   }

@@ -114,7 +114,7 @@ public record Readiness(
    * Returns a copy that reports the failover impact as a limitation that the operator configured on
    * purpose, and not as a fault.
    */
-  public Readiness asDeliberateLimitation() {
+  public Readiness markedAsIntentional() {
     return new Readiness(impact, reason, backlog, estimate, impact != Impact.NONE);
   }
 

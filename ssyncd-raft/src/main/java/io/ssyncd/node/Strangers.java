@@ -75,12 +75,12 @@ public final class Strangers {
     }
     List<Way> ways = new ArrayList<>();
     for (Path at : all) {
-      findHowUntrustedUsersCanModify(at, at.equals(file)).ifPresent(ways::add);
+      findUntrustedWriteAccess(at, at.equals(file)).ifPresent(ways::add);
     }
     return ways;
   }
 
-  private Optional<Way> findHowUntrustedUsersCanModify(Path path, boolean isLastPathElement)
+  private Optional<Way> findUntrustedWriteAccess(Path path, boolean isLastPathElement)
       throws IOException {
     int mode = (int) unixAttribute(path, "mode");
     boolean sticky = (mode & STICKY) != 0;

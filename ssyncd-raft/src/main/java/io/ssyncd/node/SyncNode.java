@@ -111,8 +111,8 @@ public final class SyncNode implements AutoCloseable {
    *     cluster rejects this member
    */
   public void start() throws LogRefusedException {
-    NodeComponents.ListenersAndStatusContributors observers =
-        new NodeComponents.ListenersAndStatusContributors(listeners, statusParts);
+    NodeComponents.NodeExtensions observers =
+        new NodeComponents.NodeExtensions(listeners, statusParts);
     lifecycle.start(
         directory ->
             new NodeComponents(

@@ -88,7 +88,7 @@ public record WriteOrder(
    * Creates the parameters of a follower's periodic write (standby sync) to a proxy that may be
    * serving clients during the write.
    */
-  public static WriteOrder ofStandbySyncToPossiblyActiveProxy(
+  public static WriteOrder ofStandbySyncAllowingClientTraffic(
       TableView table, Set<Scope> scopes, Fence fence) {
     return new WriteOrder(
         table, scopes, /* dryRun= */ false, /* force= */ true, fence, /* routine= */ true);
@@ -96,9 +96,9 @@ public record WriteOrder(
 
   /**
    * Returns whether the destination may be serving clients during the write; see {@link
-   * #ofStandbySyncToPossiblyActiveProxy}.
+   * #ofStandbySyncAllowingClientTraffic}.
    */
-  public boolean mayProxyBeServingClients() {
+  public boolean allowsConcurrentClientTraffic() {
     return routine && force;
   }
 

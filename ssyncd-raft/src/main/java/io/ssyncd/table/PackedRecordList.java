@@ -66,7 +66,7 @@ final class PackedRecordList extends AbstractList<SessionRecord> {
    * Counts the records that share each fixed-length key prefix; for Pound, the prefix is the
    * listener and service. Returns a map from one representative record per prefix to the count.
    */
-  Map<SessionRecord, Integer> countRecordsSharingEachKeyPrefix() {
+  Map<SessionRecord, Integer> countRecordsByKeyPrefix() {
     int length = RecordCodec.countedAt(scope.kind());
     Map<Long, KeyPrefixGroup> found = new HashMap<>();
     PackedView.Cursor each = records.cursor();

@@ -72,7 +72,7 @@ final class RestoreStagingArea {
     }
   }
 
-  long digestOfRequestAndStagedRecords() {
+  long computeDigest() {
     byte[] bytes =
         ByteBuffer.allocate(16 + 8 + 4 + 8)
             .putLong(request.getMostSignificantBits())

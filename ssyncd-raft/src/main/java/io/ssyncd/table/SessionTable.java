@@ -326,7 +326,7 @@ public final class SessionTable implements TableView, StateMachine {
     // IDs, count the records per prefix without decoding them.
     return RecordCodec.countedAt(scope.kind()) > 0
             && records(scope) instanceof PackedRecordList records
-        ? records.countRecordsSharingEachKeyPrefix()
+        ? records.countRecordsByKeyPrefix()
         : TableView.super.groups(scope);
   }
 

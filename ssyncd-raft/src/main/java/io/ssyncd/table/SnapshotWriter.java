@@ -42,7 +42,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
    * @throws IOException if an additional state machine cannot take its snapshot
    */
   SnapshotWriter(TableState state) throws IOException {
-    bufferHeaderAndCollectRecordLists(state);
+    captureState(state);
     headerBytes = headerBuffer.toByteArray();
     hasOptionalFormats = !state.forms.isEmpty();
     for (int form : state.forms.tailSet(EntryCodec.FIRST_SERVICE)) {
@@ -73,7 +73,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     out.flush();
   }
 
-  private void bufferHeaderAndCollectRecordLists(TableState state) throws IOException {
+  private void captureState(TableState state) throws IOException {
     to.writeLong(SnapshotFormat.MAGIC);
     boolean forms = !state.forms.isEmpty();
     to.writeShort(forms ? SnapshotFormat.VERSION_WITH_OPTIONAL_FORMATS : SnapshotFormat.VERSION);

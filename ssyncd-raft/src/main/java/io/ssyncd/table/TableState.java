@@ -77,7 +77,7 @@ final class TableState {
           index, open.request(), () -> startNewLeaderEpoch(index, open.ingester()));
     } else if (entry instanceof Entry.Command command) {
       return applyUnlessDuplicateRequest(
-          index, command.request(), () -> applyStartStopOrClearOperation(command.operation()));
+          index, command.request(), () -> applyOperation(command.operation()));
     } else if (entry instanceof Entry.Restore restore) {
       return apply(index, restore);
     } else if (entry instanceof Entry.Purge purge) {
@@ -174,7 +174,7 @@ final class TableState {
     ingester = leaderName;
   }
 
-  private void applyStartStopOrClearOperation(Entry.Operation operation) {
+  private void applyOperation(Entry.Operation operation) {
     if (operation instanceof Entry.Operation.StartFeed start) {
       startedFeeds.add(start.feed());
       stoppedFeeds.remove(start.feed());
@@ -215,7 +215,7 @@ final class TableState {
       byte[] encodedDigest = ByteBuffer.allocate(Long.BYTES).putLong(state).array();
       sum += TableDigest.hash(form, encodedDigest, encodedDigest.length);
     }
-    return staged == null ? sum : sum + staged.digestOfRequestAndStagedRecords();
+    return staged == null ? sum : sum + staged.computeDigest();
   }
 
   private long metadataDigest() {

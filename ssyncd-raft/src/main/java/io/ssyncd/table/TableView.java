@@ -60,7 +60,7 @@ public interface TableView {
    *
    * @param record the local record, with the key under which it would be replicated
    */
-  default boolean wasLastUsedBeforeClearOrPurge(SessionRecord record) {
+  default boolean isStaleCopyOfDeletedRecord(SessionRecord record) {
     SessionKey key = record.key();
     long droppedMs =
         Math.max(

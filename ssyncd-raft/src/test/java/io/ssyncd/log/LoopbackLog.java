@@ -178,7 +178,7 @@ public final class LoopbackLog implements ReplicatedLog {
   }
 
   @Override
-  public boolean wasElectedAfterElectionTimeout() {
+  public boolean wasElectedByFailover() {
     return electedAfterTimeout;
   }
 

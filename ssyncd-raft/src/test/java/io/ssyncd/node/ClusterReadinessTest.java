@@ -118,7 +118,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void standbyWithoutKernelRulesIsReportedNotReadyAndRefusedAsSuccessor() throws Exception {
+  void refusesHandoverToStandbyWithoutFirewallRules() throws Exception {
     start();
     cluster.endpoint("b", Feed.RECENT).readiness = NO_RULES;
 
@@ -148,7 +148,7 @@ class ClusterReadinessTest {
         "b",
         "recent",
         Readiness.unavailable("a rule exists on a but is missing on this member")::equals);
-    assertThat(readinessSeenBy("a", "c").resourcesUnreadyDueToFault())
+    assertThat(readinessSeenBy("a", "c").resourcesWithProblems())
         .as("c does not have the farm")
         .isEmpty();
 
@@ -233,7 +233,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void memberIsNotReadyIfOnlyOtherMembersEnablePoundReplication() throws Exception {
+  void memberIsNotReadyIfItAloneHasPoundReplicationDisabled() throws Exception {
     start("a", List.of(F1));
     start("b", List.of(F1));
     start("c", List.of(Feed.RECENT));
@@ -259,7 +259,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void disablingStandbySyncOrStoppingFarmCausesNoReadinessWarning() throws Exception {
+  void deliberatelyDisabledReplicationCausesNoReadinessWarning() throws Exception {
     cluster.materialise = NodeConfig.Materialise.ON_PROMOTION;
     start();
     addSessions();

@@ -51,7 +51,7 @@ class CrossKindWriteTest extends PromotionFixture {
   }
 
   @Test
-  void sessionsDoNotCountAsCopiedIfXtRecentWritesAreDisabled() throws Exception {
+  void reportsNoSessionMirroringWhenXtRecentWritesAreDisabled() throws Exception {
     cluster.order = List.of(Kind.HTTP);
     cluster.startAll();
     mirrorFarmIntoRecentTables("b");

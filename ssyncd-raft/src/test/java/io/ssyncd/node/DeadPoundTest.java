@@ -149,7 +149,7 @@ class DeadPoundTest {
    * another host has a higher priority.
    */
   @Test
-  void leaderWithFailedKeepalivedCheckHandsOverOnlyToHealthierFollower() throws Exception {
+  void degradedLeaderHandsOverOnlyToMemberWithHigherVrrpPriority() throws Exception {
     startWithStrictGate("a", "b");
     // Member b's low priority above comes from its own track file, which holds keepalived in FAULT.
     sendKeepalivedState("b", "BACKUP_PRIORITY", 1);

@@ -92,7 +92,7 @@ class FollowVipTest {
   }
 
   @Test
-  void leadershipMovesFromMemberInVrrpFaultToNewVrrpMaster() throws Exception {
+  void leadershipFollowsVipAfterVrrpFault() throws Exception {
     startWithNotifyFifos();
     sendKeepalivedState("a", "MASTER");
     cluster.electAndAwaitIngest("a");

@@ -38,7 +38,7 @@ class HostClockTest {
   }
 
   @Test
-  void reportsForwardClockStepOnlyIfItIsRecentEnough() {
+  void reportsForwardClockStepOnlyWithinRequestedPeriod() {
     wallOffsetMs += HOUR;
     assertThat(clock.wasSetForwardWithin(300_000)).isTrue();
     advance(300_000);
@@ -75,7 +75,7 @@ class HostClockTest {
   }
 
   @Test
-  void clusterTimeIgnoresLocalClockStepThatOtherMembersDoNotShare() {
+  void clusterTimeIsUnaffectedWhenOnlyLocalClockJumps() {
     long rightMs = clock.millis();
     for (List<Long> peers :
         List.of(List.of(wallOffsetMs), List.of(wallOffsetMs, wallOffsetMs + 40))) {
@@ -84,26 +84,26 @@ class HostClockTest {
         wallOffsetMs += stepMs;
         assertThat(clock.clusterTimeMillis()).as("%d peers", peers.size()).isEqualTo(rightMs);
       }
-      assertThat(clock.aheadOfClusterTimeMillis()).isZero();
+      assertThat(clock.offsetFromClusterTimeMillis()).isZero();
     }
   }
 
   @Test
   void clusterTimeIsUnaffectedWhenOnlyOnePeerClockJumps() {
     clock.setPeerClockOffsets(List.of(wallOffsetMs + HOUR));
-    assertThat(clock.aheadOfClusterTimeMillis()).isZero();
+    assertThat(clock.offsetFromClusterTimeMillis()).isZero();
     clock.setPeerClockOffsets(List.of(wallOffsetMs + HOUR, wallOffsetMs));
-    assertThat(clock.aheadOfClusterTimeMillis()).isZero();
+    assertThat(clock.offsetFromClusterTimeMillis()).isZero();
   }
 
   @Test
   void clusterTimeFollowsPeersIfLocalClockWasWrongAtStartup() {
     clock.setPeerClockOffsets(List.of(wallOffsetMs + HOUR, wallOffsetMs + HOUR));
-    assertThat(clock.aheadOfClusterTimeMillis()).isEqualTo(-HOUR);
+    assertThat(clock.offsetFromClusterTimeMillis()).isEqualTo(-HOUR);
     assertThat(clock.wasSetForwardWithin(1000)).as("cluster time stepped forward").isTrue();
 
     wallOffsetMs += HOUR;
-    assertThat(clock.aheadOfClusterTimeMillis()).isZero();
+    assertThat(clock.offsetFromClusterTimeMillis()).isZero();
   }
 
   @Test
@@ -111,9 +111,9 @@ class HostClockTest {
     long rightMs = wallOffsetMs;
     wallOffsetMs += HOUR + 500;
     clock.setPeerClockOffsets(List.of(rightMs + 20, rightMs + 20));
-    long error = clock.aheadOfClusterTimeMillis();
+    long error = clock.offsetFromClusterTimeMillis();
     clock.setPeerClockOffsets(List.of(rightMs - 20, rightMs - 20));
-    assertThat(clock.aheadOfClusterTimeMillis()).isEqualTo(error).isEqualTo(HOUR);
+    assertThat(clock.offsetFromClusterTimeMillis()).isEqualTo(error).isEqualTo(HOUR);
   }
 
   @Test

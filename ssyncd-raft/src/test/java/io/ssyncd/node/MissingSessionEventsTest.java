@@ -70,7 +70,7 @@ class MissingSessionEventsTest {
   }
 
   @Test
-  void leaderWarnsInsteadOfHandingOverIfNoPoundSendsEvents() throws Exception {
+  void warnsWithoutHandoverIfAllBalancersLackSessionEvents() throws Exception {
     start("a", "b", "w");
     cluster.farmEndpoint("b").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
@@ -116,7 +116,7 @@ class MissingSessionEventsTest {
   }
 
   @Test
-  void leaderStaysDespiteMissingSessionEventsIfItCannotMoveVip() throws Exception {
+  void doesNotHandOverIfVipCannotBeMoved() throws Exception {
     InetAddress vip = InetAddress.getByName("10.99.0.1");
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.vip = List.of(vip);
@@ -178,7 +178,7 @@ class MissingSessionEventsTest {
 
   /** Many installations start a standby's Pound only after the standby becomes the leader. */
   @Test
-  void manualHandoverAcceptsStoppedPoundIfNoTrackFileIsConfigured() throws Exception {
+  void allowsHandoverToMemberWithStoppedPoundIfVipIsUnmanaged() throws Exception {
     cluster = new TestCluster(directory, "a", "b");
     cluster.usesTrackFile = false;
     cluster.startAll();
@@ -194,7 +194,7 @@ class MissingSessionEventsTest {
    * space.
    */
   @Test
-  void ranksSuccessorsBySessionEventHealthThenLogProgress() throws Exception {
+  void prefersHealthyAndUpToDateSuccessors() throws Exception {
     start("a", "b", "c");
     cluster.farmEndpoint("c").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");

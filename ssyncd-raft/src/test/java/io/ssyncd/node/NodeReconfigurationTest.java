@@ -43,7 +43,7 @@ class NodeReconfigurationTest extends PromotionFixture {
   }
 
   @Test
-  void sessionOverRecordLimitReplicatesAfterReloadRaisesLimit() throws Exception {
+  void raisingRecordLimitReplicatesPreviouslyRejectedSession() throws Exception {
     cluster.limits = new NodeConfig.Limits(1, 1);
     startWithSessionsOnLeaderA(1);
     cluster.farmEndpoint("a").putRecord(session("refused", 5_000));

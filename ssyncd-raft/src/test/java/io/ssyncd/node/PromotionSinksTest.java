@@ -43,7 +43,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void leaderReplicatesOnlyRestoredFarmsAfterRestoreTimeout() throws Exception {
+  void restoreTimeoutOfOneFarmDoesNotBlockOtherFarms() throws Exception {
     cluster.feeds = List.of(F1, F2);
     cluster.deadline = Duration.ofMillis(300);
     cluster.startAll();
@@ -128,7 +128,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void newLeaderReplicatesXtRecentEvenIfConfiguredNotToRestoreIt() throws Exception {
+  void disablingXtRecentRestoreDoesNotDisableItsReplication() throws Exception {
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.order = List.of(Kind.HTTP);
     cluster.startAll();
@@ -148,7 +148,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void clearingSessionsRemovesWarningThatPoundRejectedSome() throws Exception {
+  void clearCommandRemovesWarningAboutRejectedSessions() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.farmEndpoint("b").refusals = 2;
     cluster.electAndAwaitIngest("b");

@@ -77,7 +77,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderKeepsReplicatingAfterFormerLeadersDelayedProposalCommits() throws Exception {
+  void leaderRecoversFromDelayedProposalOfPreviousLeader() throws Exception {
     cluster.startAll();
     cluster.log.holdProposals("a");
     cluster.log.elect("a");
@@ -98,7 +98,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void reelectedLeaderReplicatesDespiteItsDelayedProposalFromEarlierTerm() throws Exception {
+  void reelectedLeaderToleratesDelayedProposalFromEarlierTerm() throws Exception {
     cluster.startAll();
     cluster.log.holdProposals("a");
     cluster.log.elect("a");
@@ -290,7 +290,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void afterFullClusterRestartSessionsAreRestoredToPoundBeforeIngestStarts() throws Exception {
+  void restoresSessionsToPoundAfterFullClusterRestart() throws Exception {
     startWithSessionsOnLeaderA(3);
     for (String name : List.of("a", "b", "c")) {
       cluster.log.crash(name);
@@ -320,7 +320,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderKeepsReplicatingAfterUnexpectedBatchCommitsInItsName() throws Exception {
+  void leaderRecoversFromCommittedBatchThatItDidNotPropose() throws Exception {
     startWithSessionsOnLeaderA(1);
     long epoch = cluster.node("a").table().epoch();
     cluster.log.commit(
@@ -333,7 +333,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderResumesReplicatingAfterStrayLeaderAnnouncementCommits() throws Exception {
+  void leaderRecoversFromStaleLeadershipClaimInLog() throws Exception {
     startWithSessionsOnLeaderA(1);
     cluster.log.commit(EntryCodec.encode(new Entry.Open("b", UUID.randomUUID())));
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("start") == 2);

@@ -90,7 +90,7 @@ class QuorumLossRecoveryTest {
   }
 
   @Test
-  void memberThatServedClientsWithoutQuorumStaysFollowerIfVipMoves() throws Exception {
+  void formerVipHolderStaysFollowerWhenQuorumReturns() throws Exception {
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");

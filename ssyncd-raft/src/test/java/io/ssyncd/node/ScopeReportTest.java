@@ -53,7 +53,7 @@ class ScopeReportTest {
   }
 
   @Test
-  void recordIsNotReportedMissingIfExpiredOrItsBackendWasRemoved() {
+  void missingRecordCountsExcludeObsoleteRecords() {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.farm("shop"));
     for (Reason reason : Reason.values()) {
       tally.refused(reason, "one");

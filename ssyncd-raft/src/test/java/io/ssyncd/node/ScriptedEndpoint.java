@@ -177,7 +177,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   }
 
   @Override
-  public Map<String, Boolean> presenceOfOptionalHostFeatures() {
+  public Map<String, Boolean> optionalHostFeatures() {
     return optionalParts;
   }
 

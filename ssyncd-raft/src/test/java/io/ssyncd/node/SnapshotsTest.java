@@ -125,7 +125,7 @@ class SnapshotsTest {
   }
 
   @Test
-  void interruptedBackupRestoreWarnsUntilAbandonedOrRepeated() throws Exception {
+  void warnsWhileABackupRestoreIsUnfinished() throws Exception {
     byte[] file = save("a");
     Entry begin = new Entry.Restore(UUID.randomUUID(), new Entry.RestoreStep.Begin(1));
     long unused = cluster.log.commit(EntryCodec.encode(begin));

@@ -68,7 +68,7 @@ class UnwrittenRecordsTest extends PromotionFixture {
 
   @Test
   @Tag("long")
-  void unwrittenSessionsCauseNoWarningIfCopiedToXtRecent() throws Exception {
+  void doesNotWarnAboutSessionsThatAnotherEndpointWrites() throws Exception {
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.order = List.of(Kind.RECENT);
     leadWithSession();

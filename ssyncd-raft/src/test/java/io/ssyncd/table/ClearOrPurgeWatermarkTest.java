@@ -55,19 +55,19 @@ class ClearOrPurgeWatermarkTest {
     watermark(Kind.HTTP, SHOP, AT_MS);
 
     SessionTable restarted = fromSnapshot();
-    assertThat(restarted.wasLastUsedBeforeClearOrPurge(session("shop", AT_MS))).isTrue();
-    assertThat(restarted.wasLastUsedBeforeClearOrPurge(session("shop", AT_MS + 1))).isFalse();
-    assertThat(restarted.wasLastUsedBeforeClearOrPurge(session("blog", AT_MS))).isFalse();
+    assertThat(restarted.isStaleCopyOfDeletedRecord(session("shop", AT_MS))).isTrue();
+    assertThat(restarted.isStaleCopyOfDeletedRecord(session("shop", AT_MS + 1))).isFalse();
+    assertThat(restarted.isStaleCopyOfDeletedRecord(session("blog", AT_MS))).isFalse();
     assertThat(restarted.forms()).as("formats that older releases cannot read").isEmpty();
   }
 
   @Test
-  void purgeTimeDoesNotApplyToSessionThatIsStillReplicated() {
+  void sessionStillInReplicatedStateDoesNotCountAsPurged() {
     apply(new Entry.Open("lb1", UUID.randomUUID()));
     apply(new Entry.Batch("lb1", index, 1, List.of(new Mutation.Put(session("shop", AT_MS - 9)))));
     watermark(Kind.HTTP, SHOP, AT_MS);
 
-    assertThat(table.wasLastUsedBeforeClearOrPurge(session("shop", AT_MS - 1))).isFalse();
+    assertThat(table.isStaleCopyOfDeletedRecord(session("shop", AT_MS - 1))).isFalse();
   }
 
   @Test
@@ -82,7 +82,7 @@ class ClearOrPurgeWatermarkTest {
   }
 
   @Test
-  void remembersClearCommandOnlyForALimitedNumberOfLaterCommands() throws IOException {
+  void forgetsTimeOfClearCommandWhenRequestHistoryOverflows() throws IOException {
     watermark(Kind.HTTP, SHOP, AT_MS + 1);
     watermark(Kind.HTTP, SHOP, AT_MS);
     for (int i = 1; i < AppliedRequests.MAX_REQUESTS; i++) {

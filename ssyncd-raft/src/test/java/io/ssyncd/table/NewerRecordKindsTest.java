@@ -150,7 +150,7 @@ class NewerRecordKindsTest {
   }
 
   @Test
-  void commandForCustomRecordsDeclaresTheirKindInEntryHeader() throws Exception {
+  void logEntryHeaderDeclaresCustomRecordKind() throws Exception {
     Feed feed = new Feed(Kind.CUSTOM, Feed.ALL_TABLES);
     for (Entry.Operation operation :
         List.of(

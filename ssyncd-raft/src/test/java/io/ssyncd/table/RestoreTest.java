@@ -81,7 +81,7 @@ class RestoreTest {
   }
 
   @Test
-  void backupRestoreDropsExistingRecordsUnlessUsedSinceTheBackup() {
+  void restoringBackupKeepsOnlyExistingRecordsThatAreNewer() {
     putSessions(session("same", SAVED + 1), session("older", SAVED), session("new", SAVED + 2));
     fixture.apply(new Mutation.Put(entry(1, 5, SAVED + 1, 7)), new Mutation.Put(entry(2, 5, 6)));
     HttpSession same = session("same", SAVED - 1);

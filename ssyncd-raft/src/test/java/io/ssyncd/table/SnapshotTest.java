@@ -95,7 +95,7 @@ class SnapshotTest {
   }
 
   @Test
-  void memberRestoredFromSnapshotEvictsRequestIdsInSameOrderAsOriginal() throws Exception {
+  void snapshotPreservesEvictionOrderOfRequestIds() throws Exception {
     for (int i = 0; i < AppliedRequests.MAX_REQUESTS; i++) {
       fixture.apply(
           new Entry.Command(generator.uuid(), new Entry.Operation.StartFeed(Feed.RECENT)));

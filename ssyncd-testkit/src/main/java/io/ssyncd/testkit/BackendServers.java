@@ -14,7 +14,7 @@ import java.util.concurrent.Executors;
 
 /**
  * Runs a small HTTP server for each backend of a farm, for tests with a real Pound. Each server
- * responds with its {@linkplain FarmChange#backendAddressAndPort address and port}.
+ * responds with its {@linkplain FarmConfigChangeTestCase#backendAddressAndPort address and port}.
  */
 public final class BackendServers implements Closeable {
   private static final int BACKLOG = 128;
@@ -29,8 +29,9 @@ public final class BackendServers implements Closeable {
           });
 
   /** Starts the HTTP server for one backend. */
-  public void start(Farm.Backend backend) throws IOException {
-    byte[] body = FarmChange.backendAddressAndPort(backend).getBytes(StandardCharsets.US_ASCII);
+  public void start(Farm.SimulatedBackend backend) throws IOException {
+    byte[] body =
+        FarmConfigChangeTestCase.backendAddressAndPort(backend).getBytes(StandardCharsets.US_ASCII);
     InetAddress address = InetAddress.getByName(backend.address());
     HttpServer server = HttpServer.create(new InetSocketAddress(address, backend.port()), BACKLOG);
     server.setExecutor(threads);
@@ -43,12 +44,12 @@ public final class BackendServers implements Closeable {
           }
         });
     server.start();
-    servers.put(FarmChange.backendAddressAndPort(backend), server);
+    servers.put(FarmConfigChangeTestCase.backendAddressAndPort(backend), server);
   }
 
   /** Stops a backend's HTTP server, so that connections to it are refused. */
-  void stop(Farm.Backend backend) {
-    HttpServer server = servers.remove(FarmChange.backendAddressAndPort(backend));
+  void stop(Farm.SimulatedBackend backend) {
+    HttpServer server = servers.remove(FarmConfigChangeTestCase.backendAddressAndPort(backend));
     if (server != null) {
       server.stop(0);
     }

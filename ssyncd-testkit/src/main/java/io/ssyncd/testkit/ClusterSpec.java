@@ -129,7 +129,7 @@ public final class ClusterSpec {
   }
 
   /** Makes each session write to a simulated Pound as slow as in the real Pound. */
-  public ClusterSpec slowDownSessionWritesToMatchRealPound() {
+  public ClusterSpec simulateRealPoundWriteLatency() {
     slowPounds = true;
     return this;
   }

@@ -59,7 +59,7 @@ public final class CommittedSessionKeyCollector implements AutoCloseable {
    * Returns the earliest {@link System#nanoTime} at which a member reported a committed key with
    * the prefix, or empty if no member has.
    */
-  public OptionalLong firstAckNanoTimeForKeyPrefix(String keyPrefix) {
+  public OptionalLong earliestCommitTimeNanos(String keyPrefix) {
     return firstSeen.entrySet().stream()
         .filter(seen -> seen.getKey().startsWith(keyPrefix))
         .mapToLong(Map.Entry::getValue)

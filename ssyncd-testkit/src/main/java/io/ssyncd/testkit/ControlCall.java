@@ -94,7 +94,7 @@ public final class ControlCall {
         }
         selector.select(left);
         selector.selectedKeys().clear();
-        int read = readResponseElseContinueSending(channel, out, in, response.size() > 0);
+        int read = exchangeAvailableBytes(channel, out, in, response.size() > 0);
         if (read < 0) {
           return response.toByteArray();
         }
@@ -112,7 +112,7 @@ public final class ControlCall {
    *
    * @return the number of bytes read, or -1 at the end of the stream
    */
-  private static int readResponseElseContinueSending(
+  private static int exchangeAvailableBytes(
       SocketChannel channel, ByteBuffer request, ByteBuffer response, boolean responseStarted)
       throws IOException {
     try {

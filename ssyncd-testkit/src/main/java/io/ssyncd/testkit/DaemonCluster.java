@@ -236,9 +236,8 @@ public final class DaemonCluster implements AutoCloseable {
   }
 
   /** Waits until all running members have the same applied index, record counts and digest. */
-  public JsonNode awaitSameReplicatedStateOnRunningMembers() {
-    return await(
-        "equal counts and digests at one index", () -> firstStatusIfMembersConverged(statuses()));
+  public JsonNode awaitReplicatedStateConvergence() {
+    return await("equal counts and digests at one index", () -> findConvergedStatus(statuses()));
   }
 
   /**
@@ -257,13 +256,13 @@ public final class DaemonCluster implements AutoCloseable {
     return await(
         count + " records of " + recordKind + " " + farmTableOrMap + " in all equal tables",
         () ->
-            firstStatusIfMembersConverged(statuses())
+            findConvergedStatus(statuses())
                 .filter(
                     s ->
                         s.path("sessions").path(recordKind).path(farmTableOrMap).asInt() == count));
   }
 
-  private Optional<JsonNode> firstStatusIfMembersConverged(List<JsonNode> statuses) {
+  private Optional<JsonNode> findConvergedStatus(List<JsonNode> statuses) {
     boolean all = statuses.size() == runningMembers().size() && !statuses.isEmpty();
     long different =
         statuses.stream()

@@ -183,7 +183,7 @@ public final class DaemonMember implements AutoCloseable {
   }
 
   /** Runs {@code ssyncdctl} with the given arguments on the member's host. */
-  public ExternalCommand.Result runCtl(String... args) {
+  public ExternalCommand.ExitCodeAndOutput runCtl(String... args) {
     List<String> command = new ArrayList<>(host.commandPrefix());
     command.add(installedDistribution().ssyncdctlPath().toString());
     command.add("--socket");

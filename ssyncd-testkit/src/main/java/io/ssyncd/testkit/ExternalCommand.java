@@ -27,12 +27,12 @@ public final class ExternalCommand {
    * @param stdout standard output, decoded as ISO-8859-1 because session keys are arbitrary bytes
    * @param stderr standard error, decoded in the same way
    */
-  public record Result(int exitCode, String stdout, String stderr) {
+  public record ExitCodeAndOutput(int exitCode, String stdout, String stderr) {
     /**
      * Returns this result if the exit code is 0. Otherwise throws an {@link AssertionError} with
      * the output.
      */
-    public Result assertSuccess() {
+    public ExitCodeAndOutput assertSuccess() {
       if (exitCode != 0) {
         throw new AssertionError("exit code " + exitCode + "\n" + stdout + stderr);
       }
@@ -50,7 +50,7 @@ public final class ExternalCommand {
   }
 
   /** Runs a program in the current directory. */
-  public static Result run(List<String> command) {
+  public static ExitCodeAndOutput run(List<String> command) {
     return run(Path.of("."), command);
   }
 
@@ -59,12 +59,12 @@ public final class ExternalCommand {
    *
    * @throws AssertionError if it takes longer than {@link #DEFAULT_TIMEOUT}
    */
-  public static Result run(Path directory, List<String> command) {
+  public static ExitCodeAndOutput run(Path directory, List<String> command) {
     return run(directory, command, DEFAULT_TIMEOUT);
   }
 
   /** Runs a program in the given directory, and fails if it exceeds the given timeout. */
-  public static Result run(Path directory, List<String> command, Duration limit) {
+  public static ExitCodeAndOutput run(Path directory, List<String> command, Duration limit) {
     try {
       Process process = new ProcessBuilder(command).directory(directory.toFile()).start();
       process.getOutputStream().close();
@@ -74,7 +74,7 @@ public final class ExternalCommand {
         process.destroyForcibly();
         throw new AssertionError(command + " did not end within " + limit);
       }
-      return new Result(process.exitValue(), out.join(), err.join());
+      return new ExitCodeAndOutput(process.exitValue(), out.join(), err.join());
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     } catch (InterruptedException e) {

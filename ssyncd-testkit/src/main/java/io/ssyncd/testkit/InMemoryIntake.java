@@ -55,7 +55,7 @@ public final class InMemoryIntake implements Intake {
    * Records the time of a clear or purge of one farm, table or map, but deletes no record. This
    * simulates a member that learned of the clear or purge only from a Raft snapshot.
    */
-  public synchronized void simulateClearOrPurgeKnownOnlyFromSnapshot(Scope scope, long atMs) {
+  public synchronized void recordClearOrPurgeTime(Scope scope, long atMs) {
     UUID request =
         new ClearOrPurgeWatermark(
                 ClearOrPurgeWatermark.ClearOrPurgeTarget.of(scope.kind(), scope), atMs)

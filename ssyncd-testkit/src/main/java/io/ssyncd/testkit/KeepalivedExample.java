@@ -84,8 +84,7 @@ public final class KeepalivedExample {
    * symlink to the Java home. keepalived uses the path to tell the simulator apart from other Java
    * processes.
    */
-  public static Path createJavaBinaryAliasForPoundSimulator(DaemonMember member)
-      throws IOException {
+  public static Path createPoundSimulatorJavaSymlink(DaemonMember member) throws IOException {
     return createSymlinkToJavaHome(Path.of(member.directory() + "-pound")).resolve("bin/java");
   }
 
@@ -103,30 +102,30 @@ public final class KeepalivedExample {
   /** Returns the text of the member's keepalived.conf, with the given VRRP priority. */
   public String buildConfigText(DaemonMember member, int vrrpPriority) {
     Path directory = member.directory();
-    String text = replaceOrThrowIfAbsent(example, "router_id lb1", "router_id " + member.name());
+    String text = replaceRequiredText(example, "router_id lb1", "router_id " + member.name());
     text =
-        replaceOrThrowIfAbsent(
+        replaceRequiredText(
             text, " priority " + EXAMPLE_PRIORITY + "\n", " priority " + vrrpPriority + "\n");
-    text = replaceOrThrowIfAbsent(text, " 10.0.0.100/24\n", " " + VIP + "/24\n");
+    text = replaceRequiredText(text, " 10.0.0.100/24\n", " " + VIP + "/24\n");
     text =
-        replaceOrThrowIfAbsent(
+        replaceRequiredText(
             text,
             "vrrp_notify_fifo /run/ssyncd/keepalived.fifo",
             "vrrp_notify_fifo " + notifyFifoPath(directory));
     text =
-        replaceOrThrowIfAbsent(
+        replaceRequiredText(
             text, " process ssyncd\n", formatVrrpTrackProcessLines(directory + "-java"));
     if (text.contains(" process pound\n")) {
       text =
-          replaceOrThrowIfAbsent(
+          replaceRequiredText(
               text, " process pound\n", formatVrrpTrackProcessLines(directory + "-pound"));
     }
     if (text.contains("track_file {")) {
       text =
-          replaceOrThrowIfAbsent(
+          replaceRequiredText(
               text, "file \"/run/ssyncd/ready\"", "file \"" + member.keepalivedTrackFile() + "\"");
     }
-    return installSsyncdAliveScriptAndUpdateConfig(
+    return installLivenessCheckScript(
         text.replace("/run/ssyncd/ready.alive", member.keepalivedTrackFile() + ".alive")
             .replace("/run/ssyncd/keepalived.fifo.alive", member.keepalivedTrackFile() + ".alive"),
         directory);
@@ -138,8 +137,8 @@ public final class KeepalivedExample {
    * {@code promotion.gate = priority}.
    */
   public static String withLowerVrrpPriorityWhenNotReady(String keepalivedConfig) {
-    return replaceOrThrowIfAbsent(
-        replaceOrThrowIfAbsent(keepalivedConfig, " init_file -254\n", " init_file 0\n"),
+    return replaceRequiredText(
+        replaceRequiredText(keepalivedConfig, " init_file -254\n", " init_file 0\n"),
         " weight 0\n",
         " weight -150\n");
   }
@@ -148,8 +147,7 @@ public final class KeepalivedExample {
    * Copies the distribution's {@code ssyncd-alive} check script into the directory, and returns the
    * keepalived configuration changed to run that copy.
    */
-  public static String installSsyncdAliveScriptAndUpdateConfig(
-      String keepalivedConfig, Path directory) {
+  public static String installLivenessCheckScript(String keepalivedConfig, Path directory) {
     String installed = "script \"/etc/keepalived/ssyncd-alive ";
     if (!keepalivedConfig.contains(installed)) {
       return keepalivedConfig;
@@ -173,7 +171,7 @@ public final class KeepalivedExample {
     return " process \"" + javaHome + "/bin/java\"\n    full_command\n";
   }
 
-  private static String replaceOrThrowIfAbsent(String text, String oldText, String newText) {
+  private static String replaceRequiredText(String text, String oldText, String newText) {
     if (!text.contains(oldText)) {
       throw new IllegalStateException("the example does not say " + oldText.strip());
     }

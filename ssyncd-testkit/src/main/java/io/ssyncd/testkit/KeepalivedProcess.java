@@ -114,14 +114,13 @@ public final class KeepalivedProcess implements AutoCloseable {
 
   /** Makes keepalived reload its configuration (SIGHUP). */
   public void reload() {
-    ExternalCommand.run(
-            List.of("kill", "-HUP", Long.toString(processOrThrowIfNeverStarted().pid())))
+    ExternalCommand.run(List.of("kill", "-HUP", Long.toString(requireStartedProcess().pid())))
         .assertSuccess();
   }
 
   /** Returns the pids of keepalived and its VRRP child, excluding short-lived check scripts. */
   public List<Long> pids() {
-    ProcessHandle parent = processOrThrowIfNeverStarted().toHandle();
+    ProcessHandle parent = requireStartedProcess().toHandle();
     return Stream.concat(Stream.of(parent), parent.children())
         .filter(each -> each.info().command().equals(parent.info().command()))
         .map(ProcessHandle::pid)
@@ -132,7 +131,7 @@ public final class KeepalivedProcess implements AutoCloseable {
    * Sends SIGKILL to keepalived and its children, and waits for it to exit. The VIP stays assigned.
    */
   public void kill() {
-    Process parent = processOrThrowIfNeverStarted();
+    Process parent = requireStartedProcess();
     // List keepalived's child processes now, but kill the parent before them, because the parent
     // would restart a killed child.
     List<ProcessHandle> children = parent.descendants().toList();
@@ -143,7 +142,7 @@ public final class KeepalivedProcess implements AutoCloseable {
 
   /** Stops keepalived with SIGTERM, which makes it release the VIP. */
   public void stop() {
-    Process parent = processOrThrowIfNeverStarted();
+    Process parent = requireStartedProcess();
     parent.destroy();
     awaitExit(parent);
   }
@@ -172,7 +171,7 @@ public final class KeepalivedProcess implements AutoCloseable {
     return directory.resolve("keepalived.log");
   }
 
-  private Process processOrThrowIfNeverStarted() {
+  private Process requireStartedProcess() {
     if (process == null) {
       throw new IllegalStateException("keepalived was never started in " + namespace.name());
     }

@@ -83,11 +83,12 @@ public final class L4Farm implements AutoCloseable {
       balancer.run("ip", "route", "add", CLIENTS4, "via", "10.0.0.200");
       balancer.run("ip", "route", "add", CLIENTS6, "via", "2001:db8::200");
     }
-    processes.add(L4Hosts.start(backends, L4Hosts.BACKENDS));
-    processes.add(L4Hosts.start(clients, L4Hosts.CLIENTS));
+    processes.add(
+        L4ClientAndBackendSimulator.start(backends, L4ClientAndBackendSimulator.BACKENDS));
+    processes.add(L4ClientAndBackendSimulator.start(clients, L4ClientAndBackendSimulator.CLIENTS));
     for (Process each : processes) {
       String firstLine = each.inputReader(StandardCharsets.US_ASCII).readLine();
-      if (!L4Hosts.READY.equals(firstLine)) {
+      if (!L4ClientAndBackendSimulator.READY.equals(firstLine)) {
         throw new IOException("a host of the farm did not start: " + firstLine);
       }
     }
@@ -157,7 +158,7 @@ public final class L4Farm implements AutoCloseable {
    * @return the backend that served each client, as the last number of the backend's IP address
    *     ({@code 11} or {@code 12})
    */
-  public Map<String, String> connectEachClientAndReturnBackends(List<String> clientAddresses)
+  public Map<String, String> probeBackendOfEachClient(List<String> clientAddresses)
       throws IOException {
     Process clientProcess = processes.get(1);
     BufferedWriter requests = clientProcess.outputWriter(StandardCharsets.US_ASCII);

@@ -279,9 +279,9 @@ public final class LegacyMasterSimulator implements AutoCloseable {
       long seconds) {
     FrameBuilder frame = new FrameBuilder(6).appendByte(action).appendLengthPrefixed(farm);
     frame
-        .appendIdWithLegacyTruncationBug(listener)
-        .appendIdWithLegacyTruncationBug(service)
-        .appendIdWithLegacyTruncationBug(backend)
+        .appendIdTruncatedToLowByte(listener)
+        .appendIdTruncatedToLowByte(service)
+        .appendIdTruncatedToLowByte(backend)
         .appendLengthPrefixed(key);
     if (ip != null) {
       frame.appendLengthPrefixed(ip).appendLittleEndianLong(seconds);
@@ -347,7 +347,7 @@ public final class LegacyMasterSimulator implements AutoCloseable {
      * Appends a listener, service or backend ID as a 32-bit little-endian number. Only the ID's
      * lowest byte is kept, to reproduce a bug of the legacy C++ ssyncd.
      */
-    FrameBuilder appendIdWithLegacyTruncationBug(int listenerServiceOrBackendId) {
+    FrameBuilder appendIdTruncatedToLowByte(int listenerServiceOrBackendId) {
       return appendByte(listenerServiceOrBackendId).appendByte(0).appendByte(0).appendByte(0);
     }
 

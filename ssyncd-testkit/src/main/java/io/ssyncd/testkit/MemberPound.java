@@ -1,7 +1,7 @@
 package io.ssyncd.testkit;
 
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.pound.standin.Session;
+import io.ssyncd.pound.standin.SimulatedSession;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -107,7 +107,7 @@ public final class MemberPound implements AutoCloseable {
     try {
       return process().sessions().stream()
           .filter(session -> session.lastAccess() != CANARY_LAST_ACCESS)
-          .map(Session::toDumpLine)
+          .map(SimulatedSession::toDumpLine)
           .sorted()
           .toList();
     } catch (IOException e) {

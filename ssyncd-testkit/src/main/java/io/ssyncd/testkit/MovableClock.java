@@ -95,7 +95,7 @@ final class MovableClock {
         }
         // Run gcc through env, so that a missing gcc yields an error message instead of an
         // exception.
-        ExternalCommand.Result compiled =
+        ExternalCommand.ExitCodeAndOutput compiled =
             ExternalCommand.run(
                 List.of("env", "gcc", "-O2", "-shared", "-fPIC", "-o", "" + library, "" + source));
         return new PreloadLibrary(

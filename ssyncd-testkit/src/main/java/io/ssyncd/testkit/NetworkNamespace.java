@@ -42,7 +42,7 @@ public final class NetworkNamespace implements AutoCloseable {
       Process holder =
           new ProcessBuilder("ip", "netns", "exec", name, "cat").redirectErrorStream(true).start();
       NetworkNamespace created = new NetworkNamespace(name, holder);
-      created.waitUntilProcessHoldsNamespaceOpen();
+      created.awaitNamespaceHolderProcess();
       created.run("ip", "link", "set", "lo", "up");
       return created;
     } catch (IOException | InterruptedException | RuntimeException e) {
@@ -74,7 +74,7 @@ public final class NetworkNamespace implements AutoCloseable {
   }
 
   /** Returns the pid of the process that keeps the namespace open. */
-  public long pidOfProcessHoldingNamespaceOpen() {
+  public long namespaceHolderPid() {
     return holder.pid();
   }
 
@@ -85,9 +85,8 @@ public final class NetworkNamespace implements AutoCloseable {
    * @return the command prefix that enters this host's network and mount namespaces, as for {@link
    *     Host#commandPrefix}
    */
-  public List<String> mountTmpAndReturnCommandPrefix(Path tmp)
-      throws IOException, InterruptedException {
-    return bindMountAndReturnCommandPrefix(tmp, Path.of("/tmp"));
+  public List<String> mountPrivateTmpDirectory(Path tmp) throws IOException, InterruptedException {
+    return createPrivateBindMount(tmp, Path.of("/tmp"));
   }
 
   /**
@@ -96,11 +95,10 @@ public final class NetworkNamespace implements AutoCloseable {
    *
    * @return the command prefix that enters both namespaces, as for {@link Host#commandPrefix}
    */
-  public List<String> bindMountAndReturnCommandPrefix(Path directory, Path mountPoint)
+  public List<String> createPrivateBindMount(Path directory, Path mountPoint)
       throws IOException, InterruptedException {
     List<String> enter =
-        List.of(
-            "nsenter", "-t", Long.toString(pidOfProcessHoldingNamespaceOpen()), "-n", "-m", "--");
+        List.of("nsenter", "-t", Long.toString(namespaceHolderPid()), "-n", "-m", "--");
     List<String> mount = new ArrayList<>(enter);
     mount.addAll(List.of("mount", "--bind", directory.toString(), mountPoint.toString()));
     runOutsideNamespace(mount);
@@ -109,7 +107,7 @@ public final class NetworkNamespace implements AutoCloseable {
 
   /** Returns the /proc directory with this namespace's xt_recent tables. */
   public Path recentTablesDirectory() {
-    return Path.of("/proc", Long.toString(pidOfProcessHoldingNamespaceOpen()), "net", "xt_recent");
+    return Path.of("/proc", Long.toString(namespaceHolderPid()), "net", "xt_recent");
   }
 
   /**
@@ -236,7 +234,7 @@ public final class NetworkNamespace implements AutoCloseable {
    * Waits until {@code ip netns exec} has entered the namespace and started the process that keeps
    * it open.
    */
-  private void waitUntilProcessHoldsNamespaceOpen() throws IOException {
+  private void awaitNamespaceHolderProcess() throws IOException {
     Path ours = Files.readSymbolicLink(Path.of("/proc/self/ns/net"));
     org.awaitility.Awaitility.await("a process in namespace " + name)
         .atMost(10, TimeUnit.SECONDS)
@@ -250,7 +248,7 @@ public final class NetworkNamespace implements AutoCloseable {
   }
 
   private boolean hasHolderProcessEnteredNamespace(Path testJvmNamespace) throws IOException {
-    Path process = Path.of("/proc", Long.toString(pidOfProcessHoldingNamespaceOpen()));
+    Path process = Path.of("/proc", Long.toString(namespaceHolderPid()));
     return !Files.readSymbolicLink(process.resolve("ns").resolve("net")).equals(testJvmNamespace)
         && Files.readString(process.resolve("comm")).startsWith("cat");
   }

@@ -1,7 +1,7 @@
 package io.ssyncd.testkit;
 
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.pound.standin.Session;
+import io.ssyncd.pound.standin.SimulatedSession;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -85,7 +85,7 @@ public interface PoundProcess extends AutoCloseable {
    * Lists the sessions without using the session socket. A real Pound does not report last access
    * times, so they are -1.
    */
-  List<Session> sessions() throws IOException;
+  List<SimulatedSession> sessions() throws IOException;
 
   /** Returns Pound's log output, for failure messages. */
   String readLog();

@@ -3,7 +3,7 @@ package io.ssyncd.testkit;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.Main;
 import io.ssyncd.pound.standin.PoundCfgWriter;
-import io.ssyncd.pound.standin.Session;
+import io.ssyncd.pound.standin.SimulatedSession;
 import java.io.BufferedReader;
 import java.io.BufferedWriter;
 import java.io.IOException;
@@ -273,9 +273,9 @@ public final class PoundSimulatorProcess implements PoundProcess {
   }
 
   @Override
-  public List<Session> sessions() throws IOException {
+  public List<SimulatedSession> sessions() throws IOException {
     List<String> lines = runCommandAndReadAllLines("dump");
-    return lines.subList(0, lines.size() - 1).stream().map(Session::parse).toList();
+    return lines.subList(0, lines.size() - 1).stream().map(SimulatedSession::parse).toList();
   }
 
   @Override

@@ -46,12 +46,9 @@ public final class PoundTraffic {
    */
   static String fetchStatusLine(Farm farm, int listener, int service, byte[] key)
       throws IOException {
-    Farm.Listener at = farm.listeners().get(Math.max(0, listener));
-    Farm.Service to = (listener < 0 ? farm.globalServices() : at.services()).get(service);
-    String path =
-        listener < 0
-            ? to.urlPrefixAsGlobalService(service)
-            : to.urlPrefixAsListenerService(service);
+    Farm.SimulatedListener at = farm.listeners().get(Math.max(0, listener));
+    Farm.SimulatedService to = (listener < 0 ? farm.globalServices() : at.services()).get(service);
+    String path = listener < 0 ? to.globalUrlPrefix(service) : to.listenerScopedUrlPrefix(service);
     String response =
         sendRequestAndReadResponse(new InetSocketAddress(at.address(), at.port()), to, path, key);
     return response.lines().findFirst().orElse("");
@@ -66,7 +63,10 @@ public final class PoundTraffic {
    *     otherwise bytes without spaces or line breaks
    */
   public static String sendRequestAndReadResponse(
-      InetSocketAddress listenerAddress, Farm.Service targetService, String path, byte[] key)
+      InetSocketAddress listenerAddress,
+      Farm.SimulatedService targetService,
+      String path,
+      byte[] key)
       throws IOException {
     return sendRequestAndReadResponse(listenerAddress, targetService, path, key, TIMEOUT_MILLIS);
   }
@@ -78,7 +78,7 @@ public final class PoundTraffic {
    */
   public static String sendRequestAndReadResponse(
       InetSocketAddress listenerAddress,
-      Farm.Service targetService,
+      Farm.SimulatedService targetService,
       String path,
       byte[] key,
       int timeoutMillis)
@@ -95,7 +95,8 @@ public final class PoundTraffic {
     }
   }
 
-  private static byte[] buildRequest(Farm.Service targetService, String basePath, byte[] keyBytes) {
+  private static byte[] buildRequest(
+      Farm.SimulatedService targetService, String basePath, byte[] keyBytes) {
     String key = new String(keyBytes, StandardCharsets.ISO_8859_1);
     String path = basePath;
     String header = "";

@@ -1,7 +1,7 @@
 package io.ssyncd.testkit;
 
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.pound.standin.Session;
+import io.ssyncd.pound.standin.SimulatedSession;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -56,8 +56,8 @@ final class PoundctlRunner {
    * Returns the sessions of all non-global services. Their last access time is -1, because poundctl
    * does not list it.
    */
-  List<Session> sessions() throws IOException {
-    List<Session> sessions = new ArrayList<>();
+  List<SimulatedSession> sessions() throws IOException {
+    List<SimulatedSession> sessions = new ArrayList<>();
     int listener = -1;
     int service = -1;
     for (String line : run().split("\n", -1)) {
@@ -75,11 +75,11 @@ final class PoundctlRunner {
     return sessions;
   }
 
-  private Session parseSession(int listener, int service, Matcher match) {
+  private SimulatedSession parseSession(int listener, int service, Matcher match) {
     int backend = Integer.parseInt(match.group(2));
     String content =
         farm.listeners().get(listener).services().get(service).backends().get(backend).address();
-    return new Session(
+    return new SimulatedSession(
         listener,
         service,
         backend,

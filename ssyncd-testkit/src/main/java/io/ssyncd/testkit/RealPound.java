@@ -2,7 +2,7 @@ package io.ssyncd.testkit;
 
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgWriter;
-import io.ssyncd.pound.standin.Session;
+import io.ssyncd.pound.standin.SimulatedSession;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;
@@ -124,17 +124,17 @@ public final class RealPound implements PoundProcess {
    * instead. Also starts an HTTP server for each such backend.
    */
   private Farm assignFreePortsAndStartBackends(Farm farm) throws IOException {
-    List<Farm.Listener> listeners = new ArrayList<>();
-    for (Farm.Listener l : farm.listeners()) {
-      List<Farm.Service> services = new ArrayList<>();
-      for (Farm.Service s : l.services()) {
-        List<Farm.Backend> backends = new ArrayList<>();
-        for (Farm.Backend backend : s.backends()) {
+    List<Farm.SimulatedListener> listeners = new ArrayList<>();
+    for (Farm.SimulatedListener l : farm.listeners()) {
+      List<Farm.SimulatedService> services = new ArrayList<>();
+      for (Farm.SimulatedService s : l.services()) {
+        List<Farm.SimulatedBackend> backends = new ArrayList<>();
+        for (Farm.SimulatedBackend backend : s.backends()) {
           backends.add(assignFreePort(backend));
         }
-        Farm.Backend emergency = s.emergency();
+        Farm.SimulatedBackend emergency = s.emergency();
         services.add(
-            new Farm.Service(
+            new Farm.SimulatedService(
                 s.name(),
                 s.type(),
                 s.id(),
@@ -145,18 +145,18 @@ public final class RealPound implements PoundProcess {
       }
       listeners.add(
           l.port() == 0
-              ? new Farm.Listener("127.0.0.1", findFreePort("127.0.0.1"), services)
-              : new Farm.Listener(l.address(), l.port(), services));
+              ? new Farm.SimulatedListener("127.0.0.1", findFreePort("127.0.0.1"), services)
+              : new Farm.SimulatedListener(l.address(), l.port(), services));
     }
     return new Farm(farm.name(), listeners, farm.globalServices());
   }
 
-  private Farm.Backend assignFreePort(Farm.Backend backend) throws IOException {
+  private Farm.SimulatedBackend assignFreePort(Farm.SimulatedBackend backend) throws IOException {
     if (backend.isRedirect() || backend.port() != 0) {
       return backend;
     }
-    Farm.Backend found =
-        new Farm.Backend(
+    Farm.SimulatedBackend found =
+        new Farm.SimulatedBackend(
             backend.address(),
             findFreePort(backend.address()),
             backend.priority(),
@@ -197,7 +197,7 @@ public final class RealPound implements PoundProcess {
     return Awaitility.await("a worker of Pound listens")
         .atMost(START_TIMEOUT)
         .pollInterval(Duration.ofMillis(5))
-        .until(() -> findNewWorkerOnceSocketsExist(previousPid), Optional::isPresent)
+        .until(() -> findReadyNewWorker(previousPid), Optional::isPresent)
         .orElseThrow();
   }
 
@@ -205,8 +205,7 @@ public final class RealPound implements PoundProcess {
    * Returns Pound's new worker process once the session and control sockets exist, or empty until
    * then.
    */
-  private Optional<ProcessHandle> findNewWorkerOnceSocketsExist(long previousWorkerPid)
-      throws IOException {
+  private Optional<ProcessHandle> findReadyNewWorker(long previousWorkerPid) throws IOException {
     if (!process.isAlive()) {
       throw new IllegalStateException("Pound did not start: " + readLog());
     }
@@ -281,7 +280,7 @@ public final class RealPound implements PoundProcess {
 
   @Override
   public void simulateBackendFailure(int listener, int service, int backend) throws IOException {
-    Session session =
+    SimulatedSession session =
         sessions().stream()
             .filter(
                 s -> s.listener() == listener && s.service() == service && s.backend() == backend)
@@ -301,7 +300,7 @@ public final class RealPound implements PoundProcess {
   }
 
   @Override
-  public List<Session> sessions() throws IOException {
+  public List<SimulatedSession> sessions() throws IOException {
     return poundctl.sessions();
   }
 

@@ -191,7 +191,7 @@ public final class SimulatedDatasetHost implements AutoCloseable {
   }
 
   /** Runs a program in the host's mount namespace. */
-  public ExternalCommand.Result run(String... command) {
+  public ExternalCommand.ExitCodeAndOutput run(String... command) {
     return ExternalCommand.run(
         Stream.concat(commandPrefixToEnterMountNamespace().stream(), Stream.of(command)).toList());
   }

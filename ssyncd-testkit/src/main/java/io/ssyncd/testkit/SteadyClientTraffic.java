@@ -32,7 +32,7 @@ public final class SteadyClientTraffic {
 
   /**
    * Starts traffic at every running Pound. The session keys start with the prefix that {@link
-   * #sessionKeyPrefixOfLatestTraffic} returns.
+   * #currentSessionKeyPrefix} returns.
    */
   public void start() {
     for (DaemonMember member : cluster.members()) {
@@ -40,16 +40,13 @@ public final class SteadyClientTraffic {
         membersWithTraffic.add(member.name());
         rounds.merge(member.name(), 1, Integer::sum);
         setSimulatedRequestRate(
-            member,
-            perSecond,
-            LONGER_THAN_ANY_TEST_SECONDS,
-            sessionKeyPrefixOfLatestTraffic(member));
+            member, perSecond, LONGER_THAN_ANY_TEST_SECONDS, currentSessionKeyPrefix(member));
       }
     }
   }
 
   /** Returns the session key prefix of the traffic most recently started at the member's Pound. */
-  public String sessionKeyPrefixOfLatestTraffic(DaemonMember member) {
+  public String currentSessionKeyPrefix(DaemonMember member) {
     return member.name() + "-" + rounds.getOrDefault(member.name(), 0) + "-";
   }
 
@@ -63,8 +60,7 @@ public final class SteadyClientTraffic {
     if (membersWithTraffic.remove(member.name()) && member.pound(farm).isAlive()) {
       // A new "rate" command cancels the one that the Pound simulator is running. With a duration
       // of zero, the new command makes one last request and then ends the traffic.
-      setSimulatedRequestRate(
-          member, 10_000, 0, "last-of-" + sessionKeyPrefixOfLatestTraffic(member));
+      setSimulatedRequestRate(member, 10_000, 0, "last-of-" + currentSessionKeyPrefix(member));
       member.pound(farm).runSimulatorCommand("wait");
     }
   }

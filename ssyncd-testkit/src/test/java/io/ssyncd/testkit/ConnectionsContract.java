@@ -34,7 +34,7 @@ abstract class ConnectionsContract extends PoundConformance {
   }
 
   @Test
-  void poundSendsEventsToNewestConnectionOnceADumpIsRequested() throws IOException {
+  void poundSendsEventsOnlyToNewestConnection() throws IOException {
     PoundSessionSocketClient old = subscribeToEvents();
     PoundSessionSocketClient young = connectAndAwaitAccept("young");
     pound.addSession(0, 3, encodeSessionKeyAsLatin1("a"), 1);
@@ -63,7 +63,7 @@ abstract class ConnectionsContract extends PoundConformance {
   }
 
   @Test
-  void poundStopsSendingEventsWhenAnyClientDisconnectsUntilANewOneConnects() throws IOException {
+  void poundStopsSendingEventsWhenAnyConnectionCloses() throws IOException {
     PoundSessionSocketClient old = subscribeToEvents();
     PoundSessionSocketClient young = connectAndAwaitAccept("young");
     assertThat(dump(young, 1)).hasSize(1);

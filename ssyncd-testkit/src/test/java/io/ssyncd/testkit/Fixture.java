@@ -1,9 +1,9 @@
 package io.ssyncd.testkit;
 
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.pound.standin.Farm.Backend;
-import io.ssyncd.pound.standin.Farm.Listener;
-import io.ssyncd.pound.standin.Farm.Service;
+import io.ssyncd.pound.standin.Farm.SimulatedBackend;
+import io.ssyncd.pound.standin.Farm.SimulatedListener;
+import io.ssyncd.pound.standin.Farm.SimulatedService;
 import io.ssyncd.pound.standin.SimulatorSessionType;
 import java.util.List;
 
@@ -53,29 +53,33 @@ final class Fixture {
             listener(
                 service("basic", SimulatorSessionType.BASIC, "", LONG_TTL_SECONDS, 2),
                 service("header", SimulatorSessionType.HEADER, "X-User", headerTtl, 3),
-                new Service(
+                new SimulatedService(
                     "v6",
                     SimulatorSessionType.HEADER,
                     "X-User",
                     LONG_TTL_SECONDS,
-                    List.of(Backend.of("::1", 0))),
-                new Service(
+                    List.of(SimulatedBackend.of("::1", 0))),
+                new SimulatedService(
                     "redirect",
                     SimulatorSessionType.HEADER,
                     "X-User",
                     LONG_TTL_SECONDS,
                     List.of(
-                        new Backend(Backend.REDIRECT, 0, 1, false),
-                        new Backend("127.0.0.1", 0, 9, true))))));
+                        new SimulatedBackend(SimulatedBackend.REDIRECT, 0, 1, false),
+                        new SimulatedBackend("127.0.0.1", 0, 9, true))))));
   }
 
-  private static Listener listener(Service... services) {
-    return new Listener("127.0.0.1", 0, List.of(services));
+  private static SimulatedListener listener(SimulatedService... services) {
+    return new SimulatedListener("127.0.0.1", 0, List.of(services));
   }
 
-  private static Service service(
+  private static SimulatedService service(
       String name, SimulatorSessionType type, String id, int ttl, int backends) {
-    return new Service(
-        name, type, id, ttl, java.util.Collections.nCopies(backends, Backend.of("127.0.0.1", 0)));
+    return new SimulatedService(
+        name,
+        type,
+        id,
+        ttl,
+        java.util.Collections.nCopies(backends, SimulatedBackend.of("127.0.0.1", 0)));
   }
 }

@@ -3,7 +3,7 @@ package io.ssyncd.testkit;
 import static io.ssyncd.testkit.PoundProcess.encodeSessionKeyAsLatin1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.pound.standin.Session;
+import io.ssyncd.pound.standin.SimulatedSession;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -223,6 +223,8 @@ abstract class SessionEventsContract extends PoundConformance {
     List<SyncFrame> dump = dump(connect(), 2);
 
     assertThat(dump).extracting(SyncFrame::keyText).containsExactlyInAnyOrder("a", "b");
-    assertThat(pound.sessions()).extracting(Session::keyText).containsExactlyInAnyOrder("a", "b");
+    assertThat(pound.sessions())
+        .extracting(SimulatedSession::keyText)
+        .containsExactlyInAnyOrder("a", "b");
   }
 }

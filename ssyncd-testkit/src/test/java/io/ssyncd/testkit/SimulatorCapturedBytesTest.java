@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.pound.standin.AdjustableClock;
 import io.ssyncd.pound.standin.PoundSimulator;
-import io.ssyncd.pound.standin.Session;
+import io.ssyncd.pound.standin.SimulatedSession;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -147,7 +147,7 @@ class SimulatorCapturedBytesTest {
   }
 
   @Test
-  void simulatedPoundIgnoresFramesThatLegacyMasterSendsToItsBackup() throws IOException {
+  void simulatedPoundIgnoresLegacyReplicationFrames() throws IOException {
     // A legacy master sends CLEAR, ADD, UPDATE and DELETE frames to its backup. Pound ignores all
     // four.
     pound.addSession(0, 0, PoundProcess.encodeSessionKeyAsLatin1("alpha"), 1);
@@ -155,7 +155,7 @@ class SimulatorCapturedBytesTest {
     client.send(ProtocolCaptures.readCapture("31"));
     Awaitility.await().until(() -> pound.stats().dumps() == 2);
 
-    assertThat(pound.sessions()).extracting(Session::keyText).containsExactly("alpha");
+    assertThat(pound.sessions()).extracting(SimulatedSession::keyText).containsExactly("alpha");
     assertThat(pound.stats().ignoredFrames()).isEqualTo(4);
   }
 }

@@ -64,7 +64,7 @@ abstract class WritesContract extends PoundConformance {
 
   @ParameterizedTest
   @ValueSource(ints = {24, 40, 56, 248})
-  void poundAppendsGarbageToUnterminatedKeyThatFillsItsMallocBlock(int size) throws IOException {
+  void poundCorruptsUnterminatedKeyThatFillsItsBuffer(int size) throws IOException {
     byte[] text = encodeSessionKeyAsLatin1("x".repeat(size));
     SyncFrame session = only(writeAndDump(write(0, 3, 1, "").withKey(text).encode()));
 
@@ -81,7 +81,7 @@ abstract class WritesContract extends PoundConformance {
 
   @ParameterizedTest
   @ValueSource(ints = {8, 23, 25, 39, 255})
-  void poundPreservesUnterminatedKeyThatIsShorterThanItsMallocBlock(int size) throws IOException {
+  void poundStoresUnterminatedKeyIntactIfBufferHasSpareRoom(int size) throws IOException {
     byte[] text = encodeSessionKeyAsLatin1("y".repeat(size));
 
     assertThat(only(writeAndDump(write(0, 3, 1, "").withKey(text).encode())).key()).isEqualTo(text);

@@ -60,8 +60,7 @@ public abstract class LoadedClusterFixture {
             followers.stream()
                 .map(
                     one ->
-                        acknowledged.firstAckNanoTimeForKeyPrefix(
-                            clients.sessionKeyPrefixOfLatestTraffic(one)))
+                        acknowledged.earliestCommitTimeNanos(clients.currentSessionKeyPrefix(one)))
                 .filter(OptionalLong::isPresent)
                 .map(OptionalLong::getAsLong)
                 .findFirst());

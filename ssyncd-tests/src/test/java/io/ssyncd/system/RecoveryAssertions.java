@@ -26,7 +26,7 @@ public final class RecoveryAssertions {
     DaemonMember leader = cluster.awaitLeader();
     // A session that is acknowledged after this point may not be applied on every member yet.
     Set<String> keys = acknowledged.sessionKeys();
-    cluster.awaitSameReplicatedStateOnRunningMembers();
+    cluster.awaitReplicatedStateConvergence();
     assertThat(cluster.runningMembers()).isEqualTo(cluster.members());
     for (DaemonMember member : cluster.members()) {
       assertThat(acknowledged.findKeysMissingOnMember(member, "f1"))

@@ -15,7 +15,7 @@ public final class WriteReportJson {
    * Returns the report for the single farm, table or map that was written, and fails if there is
    * not exactly one.
    */
-  public static JsonNode of(ExternalCommand.Result result) throws IOException {
+  public static JsonNode of(ExternalCommand.ExitCodeAndOutput result) throws IOException {
     JsonNode scopes = JSON.readTree(result.stdout()).path("scopes");
     if (scopes.size() != 1) {
       throw new AssertionError("not one scope: " + result);

@@ -11,7 +11,7 @@ public final class ClearResponse extends JsonView {
   }
 
   /** Returns how many records were removed from each local table or map. */
-  public Map<String, Long> removedRecordCountsByTableOrMap() {
+  public Map<String, Long> removedRecordCounts() {
     return toCountsByFieldName(field("emptied"));
   }
 }

@@ -27,7 +27,7 @@ public final class DiffResponse extends JsonView {
    * Returns descriptions of the differences between the two members' replicated states, other than
    * differing records.
    */
-  public List<String> differencesOtherThanRecords() {
+  public List<String> metadataDifferences() {
     return stringListField("rest");
   }
 
@@ -36,7 +36,7 @@ public final class DiffResponse extends JsonView {
   }
 
   /** Returns whether more records differ than are listed. */
-  public boolean isListOfDifferingRecordsTruncated() {
+  public boolean hasMoreDifferingRecords() {
     return field("more").asBoolean();
   }
 

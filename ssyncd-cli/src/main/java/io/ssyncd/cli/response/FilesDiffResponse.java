@@ -15,7 +15,7 @@ public final class FilesDiffResponse extends JsonView {
    * Returns the member name or the file set version number with which the local files were
    * compared. Returns an empty string if no version has been published.
    */
-  public String memberOrVersionComparedWith() {
+  public String comparisonBaseline() {
     return stringField("against");
   }
 

@@ -22,12 +22,12 @@ public final class HandoverResponse extends JsonView {
     return stringField(SUCCESSOR, "");
   }
 
-  public boolean wouldBeRefusedWithoutForce() {
+  public boolean wasForced() {
     return json().hasNonNull(FORCED);
   }
 
   /** Returns why the daemon would have refused the command without {@code --force}. */
-  public String refusalReasonWithoutForce() {
+  public String overriddenRefusalReason() {
     return stringField(FORCED);
   }
 
@@ -43,7 +43,7 @@ public final class HandoverResponse extends JsonView {
    * Returns the extra time, in seconds, that the daemon needs to shut down. The caller adds it to
    * its timeout when it waits for the daemon to exit.
    */
-  public long extraSecondsToWaitForDaemonExit() {
+  public long extraShutdownTimeoutSeconds() {
     return field("delaySeconds").asLong();
   }
 }

@@ -22,7 +22,7 @@ public final class ImportResponse extends JsonView {
     return field("connected").asBoolean();
   }
 
-  public long countOfConnectionsToLegacyMaster() {
+  public long legacyMasterConnectionCount() {
     return field("connections").asLong();
   }
 
@@ -49,7 +49,7 @@ public final class ImportResponse extends JsonView {
     return stringListField("notes");
   }
 
-  public MessageOutcomeCounts messageOutcomeCountsForRecordKind(String kind) {
+  public MessageOutcomeCounts outcomeCountsForKind(String kind) {
     return new MessageOutcomeCounts(field(kind));
   }
 
@@ -60,7 +60,7 @@ public final class ImportResponse extends JsonView {
       super(json);
     }
 
-    public long legacyMasterMessageCount() {
+    public long receivedMessageCount() {
       return field("frames").asLong();
     }
 

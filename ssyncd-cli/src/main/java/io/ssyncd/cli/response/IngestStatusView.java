@@ -24,7 +24,7 @@ public final class IngestStatusView extends FarmOrTableView {
     return field("ingesting").asBoolean();
   }
 
-  public boolean containsConnectedField() {
+  public boolean hasConnectionStatus() {
     return json().has(CONNECTED);
   }
 
@@ -41,7 +41,7 @@ public final class IngestStatusView extends FarmOrTableView {
    * but did not add to the replicated state. A setting such as {@code http.adopt} decides whether a
    * new leader adds such records.
    */
-  public long preexistingRecordsNotReplicated() {
+  public long unreplicatedPreexistingRecordCount() {
     return field("notAdopted").asLong();
   }
 

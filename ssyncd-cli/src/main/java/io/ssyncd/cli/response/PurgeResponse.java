@@ -14,7 +14,7 @@ public final class PurgeResponse extends JsonView {
     return stringField("result");
   }
 
-  public List<FarmOrTableRecordCount> purgedRecordCountsPerFarmOrTable() {
+  public List<FarmOrTableRecordCount> purgedRecordCounts() {
     return mapArrayElements(field("scopes"), FarmOrTableRecordCount::new);
   }
 

@@ -163,12 +163,12 @@ public class RecordView extends FarmOrTableView {
     return field("ttl").asInt();
   }
 
-  public boolean hasValueAsDisplayText() {
+  public boolean hasFormattedValue() {
     return json().has(TEXT);
   }
 
   /** Returns the record's value as text that the daemon has formatted for display. */
-  public String valueAsDisplayText() {
+  public String formattedValue() {
     return stringField(TEXT);
   }
 

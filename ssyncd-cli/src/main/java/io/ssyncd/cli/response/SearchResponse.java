@@ -102,7 +102,7 @@ public final class SearchResponse extends JsonView {
      * Returns true if this log entry is known to have assigned the client to its backend. Returns
      * false if an older entry, which log compaction has removed, may have done so.
      */
-    public boolean isCertainlyWhereBackendWasAssigned() {
+    public boolean isConfirmedBackendAssignment() {
       return field("certain").asBoolean();
     }
   }

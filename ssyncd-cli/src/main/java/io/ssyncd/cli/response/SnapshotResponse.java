@@ -35,7 +35,7 @@ public final class SnapshotResponse extends JsonView {
    * Returns how many records in the cluster {@code snapshot restore} kept because they are newer
    * than the snapshot file.
    */
-  public long countOfNewerRecordsKeptByRestore() {
+  public long retainedNewerRecordCount() {
     return field("kept").asLong();
   }
 
@@ -43,7 +43,7 @@ public final class SnapshotResponse extends JsonView {
    * Returns whether {@code snapshot abandon} found and discarded the partial data of an interrupted
    * restore.
    */
-  public boolean wasPartialRestoreDataDiscarded() {
+  public boolean wasIncompleteRestoreDiscarded() {
     return field("abandoned").asBoolean();
   }
 

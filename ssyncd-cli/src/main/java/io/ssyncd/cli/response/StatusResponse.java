@@ -3,7 +3,7 @@ package io.ssyncd.cli.response;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.ssyncd.cli.response.DataStatusResponse.DatasetView;
-import io.ssyncd.cli.response.WriteResponse.ScopeReportView;
+import io.ssyncd.cli.response.WriteResponse.WriteReportView;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -44,8 +44,8 @@ public final class StatusResponse extends ClusterView {
     return mapArrayElements(field("sources"), IngestStatusView::new);
   }
 
-  public List<PoundOrKernelWriteStatus> localWriteStatuses() {
-    return mapArrayElements(field(SINKS), PoundOrKernelWriteStatus::new);
+  public List<LocalWriteStatus> localWriteStatuses() {
+    return mapArrayElements(field(SINKS), LocalWriteStatus::new);
   }
 
   public List<FileSetSummary> fileSetSummaries() {
@@ -69,8 +69,8 @@ public final class StatusResponse extends ClusterView {
    *     Pound or the kernel. The read and write statuses list the farms, tables and maps in the
    *     same order.
    */
-  public PoundOrKernelWriteStatus poundOrKernelWriteStatusAt(int ingestStatusIndex) {
-    return new PoundOrKernelWriteStatus(field(SINKS).path(ingestStatusIndex));
+  public LocalWriteStatus localWriteStatusAt(int ingestStatusIndex) {
+    return new LocalWriteStatus(field(SINKS).path(ingestStatusIndex));
   }
 
   public List<StandbySyncStatus> standbySyncStatuses() {
@@ -78,7 +78,7 @@ public final class StatusResponse extends ClusterView {
   }
 
   /** Returns the number of replicated records by kind, then by farm, table or map. */
-  public Map<String, Map<String, Long>> recordCountsByKindThenFarmOrTable() {
+  public Map<String, Map<String, Long>> replicatedRecordCounts() {
     Map<String, Map<String, Long>> counts = new LinkedHashMap<>();
     for (Map.Entry<String, JsonNode> kind : field("sessions").properties()) {
       counts.put(kind.getKey(), toCountsByFieldName(kind.getValue()));
@@ -125,10 +125,10 @@ public final class StatusResponse extends ClusterView {
   }
 
   /** The status of writing replicated records into the local Pound or kernel. */
-  public static final class PoundOrKernelWriteStatus extends FarmOrTableView {
+  public static final class LocalWriteStatus extends FarmOrTableView {
     private static final String LAST_ERROR = "lastError";
 
-    PoundOrKernelWriteStatus(JsonNode json) {
+    LocalWriteStatus(JsonNode json) {
       super(json);
     }
 
@@ -152,16 +152,16 @@ public final class StatusResponse extends ClusterView {
       return stringField(LAST_ERROR);
     }
 
-    public List<ScopeReportView> lastWriteReportsPerFarmOrTable() {
-      return mapArrayElements(field("lastReport"), ScopeReportView::new);
+    public List<WriteReportView> lastWriteReports() {
+      return mapArrayElements(field("lastReport"), WriteReportView::new);
     }
 
     /**
      * Returns a placeholder whose fields are all missing. Use it when this member reports no write
      * status for a farm, table or map.
      */
-    public static PoundOrKernelWriteStatus placeholderForMissingStatus() {
-      return new PoundOrKernelWriteStatus(MissingNode.getInstance());
+    public static LocalWriteStatus placeholderForMissingStatus() {
+      return new LocalWriteStatus(MissingNode.getInstance());
     }
   }
 

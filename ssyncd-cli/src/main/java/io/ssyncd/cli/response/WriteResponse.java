@@ -47,8 +47,8 @@ public final class WriteResponse extends JsonView {
     return field("stateAgeMs").asLong();
   }
 
-  public List<ScopeReportView> writeReportsPerFarmOrTable() {
-    return mapArrayElements(field("scopes"), ScopeReportView::new);
+  public List<WriteReportView> writeReports() {
+    return mapArrayElements(field("scopes"), WriteReportView::new);
   }
 
   public List<String> notesForOperator() {
@@ -65,9 +65,9 @@ public final class WriteResponse extends JsonView {
   }
 
   /** The outcome of {@code ssyncdctl write} for one Pound farm, xt_recent table or nftables map. */
-  public static final class ScopeReportView extends FarmOrTableView {
+  public static final class WriteReportView extends FarmOrTableView {
 
-    ScopeReportView(JsonNode json) {
+    WriteReportView(JsonNode json) {
       super(json);
     }
 
@@ -88,7 +88,7 @@ public final class WriteResponse extends JsonView {
     }
 
     /** Returns how many records did not have the expected value when the write was verified. */
-    public OptionalLong mismatchedRecordCountAfterWrite() {
+    public OptionalLong verificationMismatchCount() {
       return optionalLongField("mismatched");
     }
 

@@ -220,7 +220,7 @@ public final class CliContext {
    * Prints {@code terminalText} on a terminal. Otherwise prints the wording of the legacy C++
    * ssyncdctl, which existing scripts expect.
    */
-  public void printTextForScriptOrTerminal(String legacyText, String terminalText) {
+  public void printLegacyOrTerminalText(String legacyText, String terminalText) {
     if (isInteractive()) {
       printUtf8(terminalText + "\n");
     } else {

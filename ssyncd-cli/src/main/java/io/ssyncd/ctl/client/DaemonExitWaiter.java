@@ -25,8 +25,7 @@ public final class DaemonExitWaiter {
   public static void awaitExit(CliContext context, HandoverResponse response) {
     long pid = response.exitingDaemonPid();
     long deadlineNanos =
-        System.nanoTime()
-            + TIMEOUT.plusSeconds(response.extraSecondsToWaitForDaemonExit()).toNanos();
+        System.nanoTime() + TIMEOUT.plusSeconds(response.extraShutdownTimeoutSeconds()).toNanos();
     try (TerminalProgressLine unused = context.startProgress("waiting for the daemon to exit")) {
       while (pid > 0 && isRunning(pid) && System.nanoTime() - deadlineNanos < 0) {
         Thread.sleep(POLL_INTERVAL.toMillis());

@@ -50,7 +50,7 @@ public final class DaemonStartupWaiter {
    * @return true if the caller should try to connect again
    */
   public boolean sleepIfDaemonIsStarting() {
-    if (System.nanoTime() - deadlineNanos >= 0 || !existsRecentlyStartedDaemonProcess()) {
+    if (System.nanoTime() - deadlineNanos >= 0 || !isDaemonStarting()) {
       return false;
     }
     try {
@@ -62,7 +62,7 @@ public final class DaemonStartupWaiter {
     }
   }
 
-  private boolean existsRecentlyStartedDaemonProcess() {
+  private boolean isDaemonStarting() {
     try (DirectoryStream<Path> processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
       double uptime =
           Double.parseDouble(Files.readString(Path.of("/proc/uptime")).split(" ", 2)[0]);

@@ -87,8 +87,8 @@ public final class MaintenanceCommand extends BaseCommand {
           (successor.isEmpty() ? "" : TerminalEscaper.escape(successor) + " is serving. ")
               + "This member is in maintenance mode until you run ssyncdctl maintenance off.\n");
     }
-    if (handover.wouldBeRefusedWithoutForce()) {
-      context.err().println(TerminalEscaper.escape(handover.refusalReasonWithoutForce()));
+    if (handover.wasForced()) {
+      context.err().println(TerminalEscaper.escape(handover.overriddenRefusalReason()));
     }
     return response.exitCode();
   }

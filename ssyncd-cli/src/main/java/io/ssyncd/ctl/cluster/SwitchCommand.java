@@ -97,12 +97,12 @@ public final class SwitchCommand extends BaseCommand {
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     }
-    if (handover.wouldBeRefusedWithoutForce()) {
+    if (handover.wasForced()) {
       context
           .err()
           .println(
               "ssyncdctl: Leadership was transferred because of --force, although "
-                  + TerminalEscaper.escape(handover.refusalReasonWithoutForce())
+                  + TerminalEscaper.escape(handover.overriddenRefusalReason())
                   + ". A leader that is not ready to serve clients may at once hand over to a"
                   + " better-prepared member.");
     }

@@ -74,7 +74,7 @@ public final class ClearCommand extends BaseCommand {
     } else {
       context.err().println("Cleared " + selection + ".");
       for (Map.Entry<String, Long> table :
-          new ClearResponse(response.result()).removedRecordCountsByTableOrMap().entrySet()) {
+          new ClearResponse(response.result()).removedRecordCounts().entrySet()) {
         context
             .err()
             .println(

@@ -93,7 +93,7 @@ public final class FindCommand extends BaseCommand {
             + since.logIndex()
             + ", "
             + TimeText.formatTimestamp(since.logEntryTime());
-    if (!since.isCertainlyWhereBackendWasAssigned()) {
+    if (!since.isConfirmedBackendAssignment()) {
       description +=
           "; first assigned possibly before index "
               + searchedLogRange.firstIndex()

@@ -136,18 +136,18 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
         "legacy master %s: %s, %d s, %s"
             .formatted(
                 TerminalEscaper.escape(report.legacyMasterAddress()),
-                formatConnectionCount(report.countOfConnectionsToLegacyMaster()),
+                formatConnectionCount(report.legacyMasterConnectionCount()),
                 report.elapsedSeconds(),
                 report.isInitialTransferComplete()
                     ? "all records received"
                     : "transfer INCOMPLETE"));
     for (String kind : List.of("http", "recent")) {
-      MessageOutcomeCounts counts = report.messageOutcomeCountsForRecordKind(kind);
+      MessageOutcomeCounts counts = report.outcomeCountsForKind(kind);
       lines.add(
           "%s: %d messages: %d added, %d updated, %d unchanged, %d skipped refreshes, %d outdated, %d expired"
               .formatted(
                   kind,
-                  counts.legacyMasterMessageCount(),
+                  counts.receivedMessageCount(),
                   counts.addedRecordCount(),
                   counts.updatedRecordCount(),
                   counts.alreadyUpToDateRecordCount(),

@@ -130,16 +130,16 @@ public final class PurgeCommand extends BaseCommand {
     StringBuilder out = new StringBuilder(dry ? "would purge " : "purged ");
     out.append(formatRecordCounts(result)).append('\n');
     ErasureProgress members = result.diskErasureProgress();
-    appendLabelAndNamesIfAny(out, members.membersFinishedErasing(), "Erased from disk on: ");
-    appendLabelAndNamesIfAny(
+    appendListIfNotEmpty(out, members.membersFinishedErasing(), "Erased from disk on: ");
+    appendListIfNotEmpty(
         out,
         members.membersNotFinishedErasing(),
         "NOT YET erased from disk on these members (rerun purge to check again): ");
-    appendLabelAndNamesIfAny(
+    appendListIfNotEmpty(
         out,
         members.unreachableMembers(),
         "NOT ERASED on these unreachable members (purge again when they return): ");
-    appendLabelAndNamesIfAny(
+    appendListIfNotEmpty(
         out,
         result.kernelTablesAndMapsNotPurged(),
         "NOT REMOVED from these local tables, so the records will be replicated again: ");
@@ -150,7 +150,7 @@ public final class PurgeCommand extends BaseCommand {
   private static String formatRecordCounts(PurgeResponse result) {
     long sum = 0;
     StringBuilder countsByScope = new StringBuilder();
-    for (FarmOrTableRecordCount scope : result.purgedRecordCountsPerFarmOrTable()) {
+    for (FarmOrTableRecordCount scope : result.purgedRecordCounts()) {
       sum += scope.recordCount();
       countsByScope.append(countsByScope.isEmpty() ? ": " : ", ");
       countsByScope.append(scope.recordKind()).append(' ');
@@ -160,8 +160,7 @@ public final class PurgeCommand extends BaseCommand {
     return sum + (sum == 1 ? " record" : " records") + countsByScope;
   }
 
-  private static void appendLabelAndNamesIfAny(
-      StringBuilder out, List<String> names, String label) {
+  private static void appendListIfNotEmpty(StringBuilder out, List<String> names, String label) {
     if (!names.isEmpty()) {
       StringBuilder list = new StringBuilder();
       for (String name : names) {

@@ -40,14 +40,14 @@ public final class StartCommand extends BaseCommand {
       context.printJsonWithFormatVersion(response.result());
     } else {
       boolean already = !wasStopped && !feed.isPoundFarm();
-      context.printTextForScriptOrTerminal(
-          formatStartMessageLikeLegacyTool(wasStopped),
+      context.printLegacyOrTerminalText(
+          formatLegacyStartMessage(wasStopped),
           (already ? "Already replicating " : "Started replicating ") + feed + ".");
     }
     return response.exitCode();
   }
 
-  private String formatStartMessageLikeLegacyTool(boolean wasStopped) {
+  private String formatLegacyStartMessage(boolean wasStopped) {
     if (feed.isPoundFarm()) {
       return (wasStopped ? "starting http sync service\n" : "") + "http farm added";
     }

@@ -37,11 +37,11 @@ public final class StopCommand extends BaseCommand {
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     } else if (wasStopped) {
-      context.printTextForScriptOrTerminal(
+      context.printLegacyOrTerminalText(
           feed.recordKind() + " sync service not running\n",
           "Replication of " + feed + " was already stopped.");
     } else {
-      context.printTextForScriptOrTerminal(
+      context.printLegacyOrTerminalText(
           feed.isPoundFarm()
               ? "http farm removed"
               : "stopping " + feed.recordKind() + " sync service\n",

@@ -66,10 +66,10 @@ public final class WatchCommand extends BaseCommand {
   private long count;
 
   /** Thrown from the item callback to leave the response stream after {@code --count} changes. */
-  private static final class CountReachedException extends RuntimeException {
+  private static final class ChangeLimitReachedException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    CountReachedException() {
+    ChangeLimitReachedException() {
       super(null, null, /* enableSuppression= */ false, /* writableStackTrace= */ false);
     }
   }
@@ -93,12 +93,12 @@ public final class WatchCommand extends BaseCommand {
                 if (new RecordChangeView(item).hasChangeType()) {
                   printRecordChange(context, item);
                   if (++seen[0] == count) {
-                    throw new CountReachedException();
+                    throw new ChangeLimitReachedException();
                   }
                 }
               })
           .exitCode();
-    } catch (CountReachedException done) {
+    } catch (ChangeLimitReachedException done) {
       return 0;
     }
   }
@@ -119,7 +119,7 @@ public final class WatchCommand extends BaseCommand {
           case "restored" -> "all records";
           case "clear" ->
               item.hasFarmOrTableName()
-                  ? ReplicationRates.formatKindAndFarmOrTableName(item)
+                  ? ReplicationRates.formatRowLabel(item)
                   : "all " + item.recordKind() + " records";
           default -> RecordText.describeLocationAndKey(item);
         };

@@ -3,7 +3,7 @@ package io.ssyncd.ctl.records;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.WriteResponse;
-import io.ssyncd.cli.response.WriteResponse.ScopeReportView;
+import io.ssyncd.cli.response.WriteResponse.WriteReportView;
 import io.ssyncd.ctl.args.RecordKindArgument;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.DaemonResponse;
@@ -51,8 +51,7 @@ final class WriteReportPrinter {
         .map(
             kind ->
                 formatLegacyResultLine(
-                    kind,
-                    exitCode == ExitCode.OK || wasKindWrittenDespiteOtherFailures(report, kind)))
+                    kind, exitCode == ExitCode.OK || didKindSucceedInPartialWrite(report, kind)))
         .toList();
   }
 
@@ -64,7 +63,7 @@ final class WriteReportPrinter {
       WriteResponse report, ArrayNode requestedRecordKinds) {
     Set<String> written = new LinkedHashSet<>();
     requestedRecordKinds.forEach(kind -> written.add(kind.asText()));
-    report.writeReportsPerFarmOrTable().forEach(scope -> written.add(scope.recordKind()));
+    report.writeReports().forEach(scope -> written.add(scope.recordKind()));
     written.addAll(report.errorCountsByRecordKind().keySet());
     return written;
   }
@@ -80,17 +79,17 @@ final class WriteReportPrinter {
     };
   }
 
-  private static boolean wasKindWrittenDespiteOtherFailures(WriteResponse report, String kind) {
+  private static boolean didKindSucceedInPartialWrite(WriteResponse report, String kind) {
     if (!report.writeOutcome().equals("partial")) {
       return false;
     }
     if (hasErrorAffectingRecordKind(report, kind)) {
       return false;
     }
-    for (ScopeReportView scope : report.writeReportsPerFarmOrTable()) {
+    for (WriteReportView scope : report.writeReports()) {
       if (scope.recordKind().equals(kind)
           && (scope.refusedRecordCount().orElse(0) > 0
-              || scope.mismatchedRecordCountAfterWrite().orElse(0) > 0)) {
+              || scope.verificationMismatchCount().orElse(0) > 0)) {
         return false;
       }
     }
@@ -141,7 +140,7 @@ final class WriteReportPrinter {
                     + " "
                     + formatAge(report.localReplicaStalenessMs())
                 : ""));
-    for (ScopeReportView scope : report.writeReportsPerFarmOrTable()) {
+    for (WriteReportView scope : report.writeReports()) {
       lines.add(
           scope.recordKind()
               + " "
@@ -164,13 +163,13 @@ final class WriteReportPrinter {
     return lines;
   }
 
-  private static String formatRecordCounts(ScopeReportView scope, boolean dryRun) {
+  private static String formatRecordCounts(WriteReportView scope, boolean dryRun) {
     return scope.writtenRecordCount().orElse(0)
         + (dryRun ? " to write" : " written")
         + formatCountIfPositive(scope.alreadyPresentRecordCount(), "already present")
         + formatCountIfPositive(scope.removedRecordCount(), dryRun ? "to remove" : "removed")
         + formatCountIfPositive(scope.refusedRecordCount(), "refused")
-        + formatCountIfPositive(scope.mismatchedRecordCountAfterWrite(), "failed verification")
+        + formatCountIfPositive(scope.verificationMismatchCount(), "failed verification")
         + formatCountIfPositive(scope.localOnlyRecordCount(), "found only on this host");
   }
 
@@ -182,7 +181,7 @@ final class WriteReportPrinter {
    * Appends the changes that a dry run would make. The daemon lists only some of them, so a last
    * line such as "and 5 more" counts the rest.
    */
-  private static void appendPlannedChanges(ScopeReportView writeReport, List<String> lines) {
+  private static void appendPlannedChanges(WriteReportView writeReport, List<String> lines) {
     List<String> planned = writeReport.changesPlannedByDryRun();
     planned.forEach(each -> lines.add("  would " + TerminalEscaper.escape(each)));
     long all =

@@ -31,7 +31,7 @@ final class SnapshotAbandonCommand extends BaseCommand {
     DaemonResponse response = context.sendRequest(CliContext.newRequest("snapshot-abandon"));
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
-    } else if (!new SnapshotResponse(response.result()).wasPartialRestoreDataDiscarded()) {
+    } else if (!new SnapshotResponse(response.result()).wasIncompleteRestoreDiscarded()) {
       context.err().println("There is no unfinished restore to discard.");
     }
     return response.exitCode();

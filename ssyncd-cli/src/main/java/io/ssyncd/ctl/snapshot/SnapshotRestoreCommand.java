@@ -77,7 +77,7 @@ final class SnapshotRestoreCommand extends BaseCommand {
               "restored "
                   + SavedSnapshotFile.summarizeSnapshot(restored)
                   + "; records kept because they are newer than the file: "
-                  + restored.countOfNewerRecordsKeptByRestore());
+                  + restored.retainedNewerRecordCount());
     }
     return response.exitCode();
   }

@@ -51,9 +51,9 @@ public final class DigestCommand extends BaseCommand {
     out.append("Comparison at log index ").append(report.comparedAtLogIndex()).append(": ");
     out.append(TerminalEscaper.escape(report.overallComparisonResult())).append("\n\n");
     appendLine(out, "KIND", FarmAndTableStatusText.HEADING, "RECORDS", "DIGEST", "RESULT");
-    appendRowComparingMemberDigests(out, "all", "", report.memberDigests());
+    appendComparisonRow(out, "all", "", report.memberDigests());
     for (FarmOrTableDigests scope : report.digestsPerFarmOrTable()) {
-      appendRowComparingMemberDigests(
+      appendComparisonRow(
           out,
           scope.recordKind(),
           TerminalEscaper.escape(scope.farmOrTableName()),
@@ -67,7 +67,7 @@ public final class DigestCommand extends BaseCommand {
    * starts with the record count and digest on which most members agree. It then lists the members,
    * grouped by their result, such as "equal" or "differs".
    */
-  private static void appendRowComparingMemberDigests(
+  private static void appendComparisonRow(
       StringBuilder out, String kind, String farmOrTableName, List<MemberDigest> members) {
     MemberDigest agreeingMember = null;
     Map<String, List<String>> byResult = new LinkedHashMap<>();

@@ -141,8 +141,7 @@ public final class SupportCommand extends BaseCommand {
     }
     return context.printResponse(
         new DaemonResponse(ExitCode.OK, result),
-        json ->
-            SupportCommand.formatArchivePathAndCollectionErrors(new SupportArchiveResult(json)));
+        json -> SupportCommand.formatResult(new SupportArchiveResult(json)));
   }
 
   /**
@@ -162,7 +161,7 @@ public final class SupportCommand extends BaseCommand {
     return Instant.now().truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:Z]", "");
   }
 
-  private static String formatArchivePathAndCollectionErrors(SupportArchiveResult result) {
+  private static String formatResult(SupportArchiveResult result) {
     StringBuilder out = new StringBuilder(result.archivePath() + "\n");
     result
         .collectionErrorsByArchiveEntry()

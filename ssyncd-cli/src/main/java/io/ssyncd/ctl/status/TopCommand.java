@@ -74,7 +74,7 @@ public final class TopCommand extends BaseCommand {
     Thread.sleep(interval.toMillis());
     DaemonResponse after = fetchCurrentStatistics(context);
     ReplicationRates rates =
-        ReplicationRates.betweenTopResponses(toTopResponse(before), toTopResponse(after));
+        ReplicationRates.betweenSamples(toTopResponse(before), toTopResponse(after));
     if (context.isJsonOutput()) {
       ObjectNode document = after.result();
       ObjectNode node = document.putObject("rates");
@@ -100,7 +100,7 @@ public final class TopCommand extends BaseCommand {
       Thread.sleep(interval.toMillis());
       DaemonResponse after = fetchCurrentStatistics(context);
       ReplicationRates rates =
-          ReplicationRates.betweenTopResponses(toTopResponse(before), toTopResponse(after));
+          ReplicationRates.betweenSamples(toTopResponse(before), toTopResponse(after));
       context.printUtf8(
           TopScreenFormatter.format(toTopResponse(after), rates, UNLIMITED_LINES) + "\n");
       context.flush();
@@ -112,7 +112,7 @@ public final class TopCommand extends BaseCommand {
     try (FullScreenTerminal screen = FullScreenTerminal.open(System.out, System.in)) {
       DaemonResponse before = fetchCurrentStatistics(context);
       ReplicationRates rates =
-          ReplicationRates.betweenTopResponses(toTopResponse(before), toTopResponse(before));
+          ReplicationRates.betweenSamples(toTopResponse(before), toTopResponse(before));
       while (true) {
         int lines = screen.heightInLines();
         screen.draw(TopScreenFormatter.format(toTopResponse(before), rates, lines), lines);
@@ -120,7 +120,7 @@ public final class TopCommand extends BaseCommand {
           return before.exitCode();
         }
         DaemonResponse after = fetchCurrentStatistics(context);
-        rates = ReplicationRates.betweenTopResponses(toTopResponse(before), toTopResponse(after));
+        rates = ReplicationRates.betweenSamples(toTopResponse(before), toTopResponse(after));
         before = after;
       }
     } catch (IOException e) {

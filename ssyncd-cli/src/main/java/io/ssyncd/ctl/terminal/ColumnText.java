@@ -53,7 +53,7 @@ public final class ColumnText {
   }
 
   /** Escapes and shortens a name for use within a sentence. */
-  public static String abbreviateNameForUseInSentence(String name) {
+  public static String abbreviateName(String name) {
     return abbreviate(name, NAME_WIDTH);
   }
 

@@ -30,9 +30,7 @@ public final class DatasetText {
     if (dataset.hasReplicationBeenStarted()) {
       out.append(
           WordWrapper.wrap(
-              "",
-              "  ",
-              formatNameAndWritableMember(dataset) + formatNewestSnapshot(dataset.snapshots())));
+              "", "  ", formatHeadline(dataset) + formatNewestSnapshot(dataset.snapshots())));
       if (!dataset.howDatasetBecameWritable().isEmpty()) {
         out.append(WordWrapper.wrap("  ", "  ", dataset.howDatasetBecameWritable()));
       }
@@ -44,7 +42,7 @@ public final class DatasetText {
           WordWrapper.wrap(
               "",
               "  ",
-              formatNameAndWritableMember(dataset)
+              formatHeadline(dataset)
                   + ". Move leadership to the host with the data. On that host, run:"));
       out.append(WordWrapper.wrap("  ", "  ", "ssyncdctl data start " + dataset.name()));
     }
@@ -63,7 +61,7 @@ public final class DatasetText {
     return out.toString();
   }
 
-  private static String formatNameAndWritableMember(DatasetView dataset) {
+  private static String formatHeadline(DatasetView dataset) {
     String name = dataset.name();
     if (!dataset.hasReplicationBeenStarted()) {
       return name + ": NOT STARTED";
@@ -113,7 +111,7 @@ public final class DatasetText {
 
   /** Returns a one-sentence summary of a dataset for {@code ssyncdctl status}. */
   static String formatSummary(DatasetView dataset) {
-    StringBuilder out = new StringBuilder(formatNameAndWritableMember(dataset));
+    StringBuilder out = new StringBuilder(formatHeadline(dataset));
     if (dataset.hasReplicationBeenStarted()) {
       for (DatasetReplica copy : dataset.replicas()) {
         String state = copy.replicationState();

@@ -42,7 +42,7 @@ public final class DiffText {
           scope.recordCountOnSecondMember(),
           scope.recordComparisonResult());
     }
-    for (String rest : diff.differencesOtherThanRecords()) {
+    for (String rest : diff.metadataDifferences()) {
       appendLine(out, "%s", TerminalEscaper.escape(rest));
     }
     for (RecordPair record : diff.differingRecords()) {
@@ -53,7 +53,7 @@ public final class DiffText {
       appendLine(out, "  %s: %s", first, formatRecordValue(one));
       appendLine(out, "  %s: %s", second, formatRecordValue(two));
     }
-    if (diff.isListOfDifferingRecordsTruncated()) {
+    if (diff.hasMoreDifferingRecords()) {
       appendLine(out, "");
       appendLine(out, "More records differ. Raise --limit to list them.");
     }
@@ -81,8 +81,8 @@ public final class DiffText {
     if (record.isAbsentOnMember()) {
       return "-";
     }
-    if (record.hasValueAsDisplayText()) {
-      return TerminalEscaper.escape(record.valueAsDisplayText());
+    if (record.hasFormattedValue()) {
+      return TerminalEscaper.escape(record.formattedValue());
     }
     if (record.hasPacketTimestamps()) {
       return "ttl "

@@ -3,8 +3,8 @@ package io.ssyncd.ctl.view;
 import io.ssyncd.cli.response.FarmOrTableView;
 import io.ssyncd.cli.response.IngestStatusView;
 import io.ssyncd.cli.response.StatusResponse;
-import io.ssyncd.cli.response.StatusResponse.PoundOrKernelWriteStatus;
-import io.ssyncd.cli.response.WriteResponse.ScopeReportView;
+import io.ssyncd.cli.response.StatusResponse.LocalWriteStatus;
+import io.ssyncd.cli.response.WriteResponse.WriteReportView;
 import io.ssyncd.ctl.args.RecordKindArgument;
 import io.ssyncd.ctl.args.RecordKindLabels;
 import io.ssyncd.ctl.terminal.TextGrid;
@@ -42,7 +42,7 @@ public final class FarmAndTableStatusText {
     FarmAndTableStatusText text = new FarmAndTableStatusText(status, now, maxRows);
     text.appendFarmAndTableList(verbose);
     if (verbose) {
-      text.appendLastWriteResultPerFarmOrTable();
+      text.appendLastWriteResults();
     }
     return text.out.toString();
   }
@@ -56,10 +56,7 @@ public final class FarmAndTableStatusText {
    *     an empty placeholder if this member reports none
    */
   private record FarmOrTableRow(
-      String name,
-      long recordCount,
-      IngestStatusView source,
-      PoundOrKernelWriteStatus localWriteStatus) {
+      String name, long recordCount, IngestStatusView source, LocalWriteStatus localWriteStatus) {
     boolean hasProblem() {
       return !source.isMissingFromResponse()
           && source.isReplicationEnabled()
@@ -126,7 +123,7 @@ public final class FarmAndTableStatusText {
           row.name(),
           row.recordCount(),
           !hasSource ? "" : row.source().isPoundOrKernelReachable() ? "up" : "DOWN",
-          !hasSource ? "" : formatWhetherLocalChangesReplicate(row.source()),
+          !hasSource ? "" : formatReplicationState(row.source()),
           !hasSource ? "" : row.localWriteStatus().writeState(),
           hasSource ? MembersText.numberOrDash(row.source().observedChangeCount()) : "",
           hasSource ? TimeText.formatAgo(row.localWriteStatus().lastWriteTime(), now) : "");
@@ -151,10 +148,10 @@ public final class FarmAndTableStatusText {
     String kind = statusEntry.recordKind();
     return coversAllTablesOrMaps(statusEntry)
         ? kind + " (" + RecordKindLabels.forRecordKind(kind).allFarmsOrTablesLabel() + ")"
-        : ReplicationRates.formatKindAndFarmOrTableName(statusEntry);
+        : ReplicationRates.formatRowLabel(statusEntry);
   }
 
-  private static String formatWhetherLocalChangesReplicate(IngestStatusView source) {
+  private static String formatReplicationState(IngestStatusView source) {
     if (source.isReplicatingLocalChanges()) {
       return "yes";
     }
@@ -163,7 +160,7 @@ public final class FarmAndTableStatusText {
 
   private List<FarmOrTableRow> buildRows() {
     Map<String, Long> unlistedCounts = new TreeMap<>();
-    Map<String, Map<String, Long>> sessions = status.recordCountsByKindThenFarmOrTable();
+    Map<String, Map<String, Long>> sessions = status.replicatedRecordCounts();
     for (Map.Entry<String, Map<String, Long>> kind : sessions.entrySet()) {
       for (Map.Entry<String, Long> scope : kind.getValue().entrySet()) {
         unlistedCounts.put(kind.getKey() + " " + scope.getKey(), scope.getValue());
@@ -174,7 +171,7 @@ public final class FarmAndTableStatusText {
     for (int i = 0; i < sources.size(); i++) {
       IngestStatusView source = sources.get(i);
       String kind = source.recordKind();
-      String name = ReplicationRates.formatKindAndFarmOrTableName(source);
+      String name = ReplicationRates.formatRowLabel(source);
       Long records = unlistedCounts.remove(name);
       // One ingest status may cover all xt_recent tables or all nftables maps. Its row then shows
       // their total record count.
@@ -186,7 +183,7 @@ public final class FarmAndTableStatusText {
                   ? sumCounts(sessions.getOrDefault(kind, Map.of()))
                   : records == null ? 0 : records,
               source,
-              status.poundOrKernelWriteStatusAt(i)));
+              status.localWriteStatusAt(i)));
     }
     unlistedCounts.forEach(
         (name, records) ->
@@ -195,7 +192,7 @@ public final class FarmAndTableStatusText {
                     name,
                     records,
                     IngestStatusView.placeholderForMissingStatus(),
-                    PoundOrKernelWriteStatus.placeholderForMissingStatus())));
+                    LocalWriteStatus.placeholderForMissingStatus())));
     return rows;
   }
 
@@ -209,14 +206,14 @@ public final class FarmAndTableStatusText {
 
   private void appendUnreplicatedSessionsNotice() {
     for (IngestStatusView source : status.ingestStatuses()) {
-      if (source.preexistingRecordsNotReplicated() > 0) {
+      if (source.unreplicatedPreexistingRecordCount() > 0) {
         out.append(
             WordWrapper.wrap(
                 "",
                 "  ",
-                ReplicationRates.formatKindAndFarmOrTableName(source)
+                ReplicationRates.formatRowLabel(source)
                     + ": "
-                    + source.preexistingRecordsNotReplicated()
+                    + source.unreplicatedPreexistingRecordCount()
                     + " sessions that were on this host before it became leader are not replicated"
                     + " until their clients send another request."));
       }
@@ -226,7 +223,7 @@ public final class FarmAndTableStatusText {
   /**
    * Appends the result of the last write to each farm, table or map, followed by any write errors.
    */
-  private void appendLastWriteResultPerFarmOrTable() {
+  private void appendLastWriteResults() {
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn("LAST WRITE", 20),
@@ -237,17 +234,17 @@ public final class FarmAndTableStatusText {
             TextGrid.rightAlignedColumn("REFUSED", 7),
             TextGrid.rightAlignedColumn("MISMATCH", 8));
     int rows = 0;
-    for (PoundOrKernelWriteStatus sink : status.localWriteStatuses()) {
-      for (ScopeReportView report : sink.lastWriteReportsPerFarmOrTable()) {
+    for (LocalWriteStatus sink : status.localWriteStatuses()) {
+      for (WriteReportView report : sink.lastWriteReports()) {
         if (rows++ < maxRows) {
           grid.addRow(
               TimeText.formatTimestamp(sink.lastWriteTime()),
-              ReplicationRates.formatKindAndFarmOrTableName(report),
+              ReplicationRates.formatRowLabel(report),
               MembersText.numberOrDash(report.writtenRecordCount()),
               MembersText.numberOrDash(report.alreadyPresentRecordCount()),
               MembersText.numberOrDash(report.removedRecordCount()),
               MembersText.numberOrDash(report.refusedRecordCount()),
-              MembersText.numberOrDash(report.mismatchedRecordCountAfterWrite()));
+              MembersText.numberOrDash(report.verificationMismatchCount()));
         }
       }
     }
@@ -257,7 +254,7 @@ public final class FarmAndTableStatusText {
     if (rows > 0) {
       out.append('\n').append(grid);
     }
-    for (PoundOrKernelWriteStatus sink : status.localWriteStatuses()) {
+    for (LocalWriteStatus sink : status.localWriteStatuses()) {
       if (sink.hasLastWriteError()) {
         out.append(
             WordWrapper.wrap(

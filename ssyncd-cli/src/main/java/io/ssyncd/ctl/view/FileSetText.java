@@ -25,7 +25,7 @@ public final class FileSetText {
     StringBuilder out = new StringBuilder();
     for (FileSetStatusView set : status.fileSets()) {
       out.append(out.length() == 0 ? "" : "\n");
-      out.append(WordWrapper.wrap("", "  ", formatNameAndSyncStateLine(set)));
+      out.append(WordWrapper.wrap("", "  ", formatHeadline(set)));
       if (set.hasVersionBeingRolledOut()) {
         FileSetVersionView pending = set.versionBeingRolledOut();
         out.append(
@@ -41,7 +41,7 @@ public final class FileSetText {
         if (!member.problem().isEmpty()) {
           out.append(
               WordWrapper.wrap(
-                  "! " + ColumnText.abbreviateNameForUseInSentence(member.memberName()) + ": ",
+                  "! " + ColumnText.abbreviateName(member.memberName()) + ": ",
                   "  ",
                   member.problem()));
         }
@@ -54,7 +54,7 @@ public final class FileSetText {
     return version.rolloutState().equals("live");
   }
 
-  private static String formatNameAndSyncStateLine(FileSetStatusView fileSet) {
+  private static String formatHeadline(FileSetStatusView fileSet) {
     String name = fileSet.name() + ", " + fileSet.directoryPath() + ": ";
     if (!fileSet.hasCurrentVersion()) {
       return name

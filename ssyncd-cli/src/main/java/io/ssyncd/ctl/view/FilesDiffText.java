@@ -30,18 +30,15 @@ public final class FilesDiffText {
   }
 
   private static String formatDiffsOfChangedFiles(FilesDiffResponse diff) {
-    String baseline = diff.memberOrVersionComparedWith();
+    String baseline = diff.comparisonBaseline();
     if (diff.differingFiles().isEmpty()) {
       return "No differences"
-          + (baseline.isEmpty() ? "" : " from " + formatBaselineMemberOrVersion(baseline))
+          + (baseline.isEmpty() ? "" : " from " + formatBaseline(baseline))
           + ".\n";
     }
     StringBuilder out = new StringBuilder();
     out.append("- ")
-        .append(
-            baseline.isEmpty()
-                ? "(no version has been published)"
-                : formatBaselineMemberOrVersion(baseline));
+        .append(baseline.isEmpty() ? "(no version has been published)" : formatBaseline(baseline));
     out.append("\n+ this host\n");
     for (FileDiff file : diff.differingFiles()) {
       out.append('\n').append(WordWrapper.wrap("", "  ", formatFileHeadline(file)));
@@ -56,7 +53,7 @@ public final class FilesDiffText {
     return out.toString();
   }
 
-  private static String formatBaselineMemberOrVersion(String baseline) {
+  private static String formatBaseline(String baseline) {
     return baseline.matches("\\d+") ? "version " + baseline : TerminalEscaper.escape(baseline);
   }
 

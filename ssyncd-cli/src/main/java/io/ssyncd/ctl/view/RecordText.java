@@ -18,7 +18,7 @@ public final class RecordText {
    * client}.
    */
   public static String describeLocationAndKey(RecordView record) {
-    String scope = ReplicationRates.formatKindAndFarmOrTableName(record);
+    String scope = ReplicationRates.formatRowLabel(record);
     if (record.hasListener()) {
       return scope
           + ", "
@@ -55,6 +55,6 @@ public final class RecordText {
           + " to "
           + TimeText.formatTimestamp(record.lastSeenMs());
     }
-    return TerminalEscaper.decodeByteStringAsUtf8(record.valueAsDisplayText());
+    return TerminalEscaper.decodeByteStringAsUtf8(record.formattedValue());
   }
 }

@@ -24,24 +24,20 @@ public record ReplicationRates(
     double logEntriesPerSecond,
     double recordChangesPerSecond,
     Map<String, Double> eventsPerSecondByFarmOrTable) {
-  public static ReplicationRates betweenTopResponses(TopResponse before, TopResponse after) {
+  public static ReplicationRates betweenSamples(TopResponse before, TopResponse after) {
     Duration interval =
         Duration.between(Instant.parse(before.sampledAt()), Instant.parse(after.sampledAt()));
     double seconds = Math.max(1e-3, interval.toNanos() / 1e9);
     Map<String, Long> earlier = new HashMap<>();
     before
         .ingestStatuses()
-        .forEach(
-            feed ->
-                earlier.put(
-                    formatKindAndFarmOrTableName(feed), feed.observedChangeCount().orElse(0)));
+        .forEach(feed -> earlier.put(formatRowLabel(feed), feed.observedChangeCount().orElse(0)));
     Map<String, Double> events = new HashMap<>();
     for (IngestStatusView feed : after.ingestStatuses()) {
       long now = feed.observedChangeCount().orElse(0);
       events.put(
-          formatKindAndFarmOrTableName(feed),
-          increasePerSecond(
-              earlier.getOrDefault(formatKindAndFarmOrTableName(feed), now), now, seconds));
+          formatRowLabel(feed),
+          increasePerSecond(earlier.getOrDefault(formatRowLabel(feed), now), now, seconds));
     }
     return new ReplicationRates(
         interval,
@@ -54,7 +50,7 @@ public record ReplicationRates(
   /**
    * Returns the record kind followed by the name of the farm, table or map, such as "http shop".
    */
-  public static String formatKindAndFarmOrTableName(FarmOrTableView scopeView) {
+  public static String formatRowLabel(FarmOrTableView scopeView) {
     return scopeView.recordKind() + " " + scopeView.farmOrTableName();
   }
 

@@ -68,7 +68,7 @@ final class StatusHeadline {
     List<String> faults = new ArrayList<>();
     List<String> ready = new ArrayList<>();
     for (MemberView member : status.members()) {
-      String name = ColumnText.abbreviateNameForUseInSentence(member.name());
+      String name = ColumnText.abbreviateName(member.name());
       boolean isLeader = status.isLeader(member);
       Optional<ComponentReadiness> problem = ReadinessSummary.worstReadinessProblem(member);
       if (!member.reachable()) {

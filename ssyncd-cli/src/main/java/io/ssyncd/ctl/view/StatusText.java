@@ -66,33 +66,27 @@ public final class StatusText {
     }
     text.out.append(FarmAndTableStatusText.format(status, now, maxRows, verbosity));
     text.appendStandbySyncStatus(verbose);
-    text.appendKnownDrawbacksOfFailover();
+    text.appendExpectedFailoverImpacts();
     text.out.append(WarningsText.format(status.warnings()));
     return text.out.toString();
   }
 
   private void appendSummary() {
     appendLabeledLine("Member  ", ColumnText.abbreviate(status.memberName(), 24) + " (this host)");
-    appendLabeledLine(
-        "Leader  ",
-        StatusSummary.describeLeader(status, ColumnText::abbreviateNameForUseInSentence));
+    appendLabeledLine("Leader  ", StatusSummary.describeLeader(status, ColumnText::abbreviateName));
     appendVipHolder(status.keepalived());
     appendLabeledLine("Quorum  ", StatusSummary.describeQuorum(status));
     appendLabeledLine(
-        "Records ",
-        StatusSummary.describeReplicaConsistency(
-            status, ColumnText::abbreviateNameForUseInSentence));
+        "Records ", StatusSummary.describeReplicaConsistency(status, ColumnText::abbreviateName));
     if (!status.fileSetSummaries().isEmpty()) {
       appendLabeledLine(
-          "Files   ",
-          StatusSummary.describeFileSets(status, ColumnText::abbreviateNameForUseInSentence));
+          "Files   ", StatusSummary.describeFileSets(status, ColumnText::abbreviateName));
     }
     status.datasets().forEach(set -> appendLabeledLine("Dataset ", DatasetText.formatSummary(set)));
     if (!status.membersAwaitingUpgrade().isEmpty()) {
       appendLabeledLine(
           "Upgrade ",
-          StatusSummary.describeMembersAwaitingUpgrade(
-              status, ColumnText::abbreviateNameForUseInSentence));
+          StatusSummary.describeMembersAwaitingUpgrade(status, ColumnText::abbreviateName));
     }
   }
 
@@ -149,7 +143,7 @@ public final class StatusText {
       boolean holds =
           isSelf(member) ? local.equals("here") : member.reachable() && member.holdsVip();
       if (holds) {
-        holders.add(ColumnText.abbreviateNameForUseInSentence(member.name()));
+        holders.add(ColumnText.abbreviateName(member.name()));
       }
     }
     if (!holders.isEmpty()) {
@@ -268,7 +262,7 @@ public final class StatusText {
     }
   }
 
-  private void appendKnownDrawbacksOfFailover() {
+  private void appendExpectedFailoverImpacts() {
     List<String> costs = ReadinessSummary.expectedFailoverImpacts(status);
     costs.stream().limit(maxRows).forEach(cost -> out.append(WordWrapper.wrap("", "  ", cost)));
     if (costs.size() > maxRows) {

@@ -49,7 +49,7 @@ public final class TopScreenFormatter {
     text.appendMemberTable();
     String failovers = text.formatRecentLeaderChangeList();
     int left = availableLineCount - text.usedLineCount() - (int) failovers.lines().count() - 2;
-    List<FarmOrTableRow> feeds = text.buildRowsSortedByRecordCount();
+    List<TopScreenRow> feeds = text.buildRowsSortedByRecordCount();
     int backends = top.recordCountsPerBackend().size();
     int half = Math.max(MIN_ROWS, left / 2 - 2);
     int feedRows = Math.min(feeds.size(), Math.max(half, left - backends - 4));
@@ -80,8 +80,7 @@ public final class TopScreenFormatter {
             + top.lifecycleState()
             + ", term "
             + top.term());
-    appendLine(
-        "Leader " + StatusSummary.describeLeader(top, ColumnText::abbreviateNameForUseInSentence));
+    appendLine("Leader " + StatusSummary.describeLeader(top, ColumnText::abbreviateName));
     appendLine("Quorum " + StatusSummary.describeQuorum(top));
     appendLine(
         "Per second: "
@@ -135,25 +134,24 @@ public final class TopScreenFormatter {
    * @param ingestStatus the status of reading changes from the local Pound or kernel; an empty
    *     placeholder if this member reports none
    */
-  private record FarmOrTableRow(
+  private record TopScreenRow(
       FarmOrTableView scope, long recordCount, IngestStatusView ingestStatus) {}
 
-  private List<FarmOrTableRow> buildRowsSortedByRecordCount() {
+  private List<TopScreenRow> buildRowsSortedByRecordCount() {
     Map<String, IngestStatusView> feeds = new HashMap<>();
-    top.ingestStatuses()
-        .forEach(feed -> feeds.put(ReplicationRates.formatKindAndFarmOrTableName(feed), feed));
-    List<FarmOrTableRow> all = new ArrayList<>();
+    top.ingestStatuses().forEach(feed -> feeds.put(ReplicationRates.formatRowLabel(feed), feed));
+    List<TopScreenRow> all = new ArrayList<>();
     for (FarmOrTableRecordCount scope : top.recordCountsPerFarmOrTable()) {
-      IngestStatusView feed = feeds.remove(ReplicationRates.formatKindAndFarmOrTableName(scope));
+      IngestStatusView feed = feeds.remove(ReplicationRates.formatRowLabel(scope));
       all.add(
-          new FarmOrTableRow(
+          new TopScreenRow(
               scope,
               scope.recordCount(),
               feed == null ? IngestStatusView.placeholderForMissingStatus() : feed));
     }
     for (IngestStatusView feed : feeds.values()) {
       all.add(
-          new FarmOrTableRow(
+          new TopScreenRow(
               feed,
               FarmAndTableStatusText.coversAllTablesOrMaps(feed)
                   ? totalRecordsOfKind(feed.recordKind())
@@ -161,8 +159,8 @@ public final class TopScreenFormatter {
               feed));
     }
     all.sort(
-        Comparator.comparing((FarmOrTableRow row) -> -row.recordCount())
-            .thenComparing(row -> ReplicationRates.formatKindAndFarmOrTableName(row.scope())));
+        Comparator.comparing((TopScreenRow row) -> -row.recordCount())
+            .thenComparing(row -> ReplicationRates.formatRowLabel(row.scope())));
     return all;
   }
 
@@ -184,7 +182,7 @@ public final class TopScreenFormatter {
     return marks == 0 ? "BACKEND" : marks == backends.size() ? "MARK" : "BACKEND OR MARK";
   }
 
-  private void appendFarmAndTableList(List<FarmOrTableRow> rows, int maxRows) {
+  private void appendFarmAndTableList(List<TopScreenRow> rows, int maxRows) {
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn(FarmAndTableStatusText.HEADING, 40),
@@ -192,9 +190,9 @@ public final class TopScreenFormatter {
             TextGrid.leftAlignedColumn("LINK", 6),
             TextGrid.leftAlignedColumn("INGEST", 7),
             TextGrid.rightAlignedColumn("EVENTS/S", 12));
-    for (FarmOrTableRow row : rows.subList(0, Math.min(maxRows, rows.size()))) {
+    for (TopScreenRow row : rows.subList(0, Math.min(maxRows, rows.size()))) {
       IngestStatusView feed = row.ingestStatus();
-      boolean hasSourceStatus = feed.containsConnectedField();
+      boolean hasSourceStatus = feed.hasConnectionStatus();
       grid.addRow(
           FarmAndTableStatusText.formatFarmOrTableName(row.scope()),
           row.recordCount(),
@@ -208,7 +206,7 @@ public final class TopScreenFormatter {
               ? ReplicationRates.formatRate(
                   rates
                       .eventsPerSecondByFarmOrTable()
-                      .getOrDefault(ReplicationRates.formatKindAndFarmOrTableName(feed), 0.0))
+                      .getOrDefault(ReplicationRates.formatRowLabel(feed), 0.0))
               : "");
     }
     out.append(grid);

@@ -41,9 +41,9 @@ public final class HostRequirementsCheck {
    * Returns a short description of what this member will replicate and which addresses it listens
    * on.
    */
-  public String describeReplicatedDataAndListenAddresses() {
+  public String summarizeConfiguration() {
     List<String> subjects = new ArrayList<>();
-    configuredFarmsAndTables().forEach(feed -> subjects.add(describeFarmOrKernelTables(feed)));
+    configuredFarmsAndTables().forEach(feed -> subjects.add(describeRecordSource(feed)));
     boolean witness = log.self().witness();
     for (FileSet set : settings.files().orElse(List.of())) {
       if (set.isReplicatedTo(log.member(), witness)) {
@@ -76,7 +76,7 @@ public final class HostRequirementsCheck {
     return log.self().witness() ? List.of() : List.copyOf(settings.node().feeds());
   }
 
-  private String describeFarmOrKernelTables(Feed feed) {
+  private String describeRecordSource(Feed feed) {
     if (feed.equals(Feed.RECENT)) {
       return "xt_recent tables";
     }

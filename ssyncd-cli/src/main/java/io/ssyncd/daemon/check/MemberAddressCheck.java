@@ -22,7 +22,7 @@ import java.util.TreeMap;
  */
 final class MemberAddressCheck {
   private final LogConfig log;
-  private final Map<String, HostLookup.Result> resolved = new TreeMap<>();
+  private final Map<String, HostLookup.LookupResult> resolved = new TreeMap<>();
 
   /**
    * Resolves the host names of all members in parallel. Blocks for at most {@link
@@ -49,7 +49,7 @@ final class MemberAddressCheck {
    * the case if the name is unknown, or resolves to an address other than a loopback or wildcard
    * address. A lookup that timed out returns false.
    */
-  private static boolean appearsToBeOnSeparateHost(HostLookup.Result dnsResult) {
+  private static boolean appearsToBeOnSeparateHost(HostLookup.LookupResult dnsResult) {
     return dnsResult
         .address()
         .map(address -> !address.isLoopbackAddress() && !address.isAnyLocalAddress())
@@ -58,7 +58,7 @@ final class MemberAddressCheck {
 
   private Optional<Warning> checkMemberAddress(
       String name, MemberAddress memberAddress, boolean clusterSpansMultipleHosts) {
-    HostLookup.Result result = cachedDnsResultForMember(name);
+    HostLookup.LookupResult result = cachedDnsResultForMember(name);
     boolean self = name.equals(log.member());
     if (result.timedOut()) {
       return createWarningAboutMember(
@@ -124,12 +124,12 @@ final class MemberAddressCheck {
     return formatAddressWithHostName(log.self(), cachedDnsResultForMember(log.member()));
   }
 
-  private HostLookup.Result cachedDnsResultForMember(String member) {
+  private HostLookup.LookupResult cachedDnsResultForMember(String member) {
     return Objects.requireNonNull(resolved.get(member));
   }
 
   private static String formatAddressWithHostName(
-      MemberAddress memberAddress, HostLookup.Result dnsResult) {
+      MemberAddress memberAddress, HostLookup.LookupResult dnsResult) {
     boolean ipv6Literal = memberAddress.host().contains(":");
     return dnsResult
         .address()

@@ -55,7 +55,7 @@ public final class NotInClusterHandler implements ControlRequestDispatcher {
     switch (request.path("verb").asText()) {
       case "ping" -> reply.sendResult(ExitCode.OK, pidJson().put("waiting", waitReason.get()));
       case "mode" -> reply.sendResult(ExitCode.OK, JSON.objectNode().put("mode", "backup"));
-      case "status" -> reply.sendResult(ExitCode.NO_QUORUM, buildStatusWithoutClusterState());
+      case "status" -> reply.sendResult(ExitCode.NO_QUORUM, buildPlaceholderStatus());
       case "quit" -> {
         try {
           reply.sendResult(ExitCode.OK, pidJson());
@@ -75,7 +75,7 @@ public final class NotInClusterHandler implements ControlRequestDispatcher {
    * Returns a status document in the regular JSON format, with placeholder values because no
    * cluster state is known.
    */
-  private ObjectNode buildStatusWithoutClusterState() {
+  private ObjectNode buildPlaceholderStatus() {
     ObjectNode node = JSON.objectNode().put("version", 1).put("node", name);
     node.put("role", "candidate").put("state", "FOLLOWER").put("stateSince", since.toString());
     node.putNull("leader").put("cluster", cluster);
@@ -83,12 +83,12 @@ public final class NotInClusterHandler implements ControlRequestDispatcher {
     node.put("commitIndex", 0).put("appliedIndex", 0).putNull("digest");
     node.putArray("members");
     ObjectNode sessions = node.putObject("sessions");
-    StatusJson.recordKindsAlwaysListedInJson().forEach(sessions::putObject);
+    StatusJson.alwaysReportedRecordKinds().forEach(sessions::putObject);
     node.putArray("sinks");
     node.putArray("sources");
     node.putArray("queues");
     Warning warning =
-        WarningSubjectNames.fillInMissingMemberAndSubjectFields(
+        WarningSubjectNames.withDefaultMemberAndSubject(
             new Warning(warningCode, waitReason.get()), name);
     node.putArray("warnings").add(WarningsJson.encode(warning));
     return node;

@@ -77,7 +77,8 @@ final class DatasetHandlers {
         && dataset.serving()
         && dataset.failingMembers().isEmpty()
         && dataset.replicas().stream()
-            .allMatch(copy -> copy.reachable() && copy.state() == DatasetStatus.State.SAME);
+            .allMatch(
+                copy -> copy.reachable() && copy.state() == DatasetStatus.ReplicaSyncState.SAME);
   }
 
   private void handleStartReplication(ObjectNode request, ControlResponse reply)

@@ -35,7 +35,7 @@ public final class FileSetControlAndMonitoring implements OptionalService {
    *
    * @param services the member's services, one of which must implement {@link FileSets}
    */
-  public static FileSetControlAndMonitoring forFileSetServiceIn(List<ClusterService> services) {
+  public static FileSetControlAndMonitoring fromServices(List<ClusterService> services) {
     return new FileSetControlAndMonitoring(
         services.stream()
             .filter(FileSets.class::isInstance)

@@ -62,8 +62,7 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
           name,
           access.user());
     }
-    String baseline =
-        chooseMemberOrVersionToCompareWith(request.path("of").asText(""), set.current());
+    String baseline = resolveBaseline(request.path("of").asText(""), set.current());
     Manifest before = baseline.isEmpty() ? Manifest.EMPTY : readManifest(name, baseline, reply);
     Manifest live = readManifest(name, "", reply);
     int readers =
@@ -106,7 +105,7 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
    * Returns the version number or member name to compare the local files with. The default is the
    * current version's number, or an empty string if no version has been published.
    */
-  private static String chooseMemberOrVersionToCompareWith(
+  private static String resolveBaseline(
       String requestedMemberOrVersion, @Nullable FileSetVersion current) {
     return !requestedMemberOrVersion.isEmpty() || current == null
         ? requestedMemberOrVersion

@@ -55,7 +55,7 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
       throws IOException, InterruptedException, FileSetRefusedException, LogUnavailableException {
     List<FileSetVersion> versions =
         allVersions.stream()
-            .filter(version -> version.state() != FileSetVersion.State.DROPPED)
+            .filter(version -> version.state() != FileSetVersion.RolloutState.DROPPED)
             .toList();
     Map<Long, Optional<TreeEntry>> entries = new HashMap<>();
     entries.put(0L, Optional.empty());

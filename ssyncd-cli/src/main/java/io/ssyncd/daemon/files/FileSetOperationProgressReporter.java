@@ -36,7 +36,7 @@ final class FileSetOperationProgressReporter {
       } catch (TimeoutException notYet) {
         reply.sendProgress(progress.get());
       } catch (ExecutionException e) {
-        throw rethrowIfExpectedElseWrap(e.getCause() == null ? e : e.getCause());
+        throw rethrowOrWrap(e.getCause() == null ? e : e.getCause());
       }
     }
   }
@@ -47,7 +47,7 @@ final class FileSetOperationProgressReporter {
    *
    * @return an IllegalStateException that wraps the unexpected cause, for the caller to throw
    */
-  private static IllegalStateException rethrowIfExpectedElseWrap(Throwable cause)
+  private static IllegalStateException rethrowOrWrap(Throwable cause)
       throws FileSetRefusedException, LogUnavailableException {
     if (cause instanceof FileSetRefusedException refused) {
       throw refused;

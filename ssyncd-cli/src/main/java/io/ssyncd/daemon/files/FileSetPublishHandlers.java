@@ -155,7 +155,7 @@ final class FileSetPublishHandlers {
             publication,
             () -> FileSetOperationProgressReporter.describeProgress(sets, name),
             reply);
-    String result = publicationOutcomeForJson(statusBeforePublication.current(), outcome, dryRun);
+    String result = publishOutcomeName(statusBeforePublication.current(), outcome, dryRun);
     boolean succeeded = !result.equals("dropped") && !result.equals("back");
     reply.sendResult(
         succeeded ? ExitCode.OK : ExitCode.REFUSED,
@@ -167,7 +167,7 @@ final class FileSetPublishHandlers {
    * live} (installed), {@code unchanged}, {@code dry-run}, {@code dropped} (refused) or {@code
    * back} (rolled back).
    */
-  static String publicationOutcomeForJson(
+  static String publishOutcomeName(
       @Nullable FileSetVersion versionBeforePublishing,
       FileSetVersion resultingVersion,
       boolean dryRun) {

@@ -98,7 +98,7 @@ public final class LegacyCompatibilityServices
                     new BackupListener(
                         new BackupListenerConfig(at, wanted.allow()),
                         node.table(),
-                        new AppliedChangesForLegacyBackups(),
+                        new LegacyBackupChangeSource(),
                         createTimestampToJiffiesConverter(),
                         node.known(),
                         () -> isCaughtUpLeader(state)));
@@ -123,7 +123,7 @@ public final class LegacyCompatibilityServices
         || state == NodeState.INGESTING;
   }
 
-  private final class AppliedChangesForLegacyBackups implements BackupListener.Changes {
+  private final class LegacyBackupChangeSource implements BackupListener.Changes {
     @Override
     public void onApplied(TableListener listener) {
       node.onApplied(listener);

@@ -20,7 +20,7 @@ import java.util.Optional;
  * @param command the requested operation
  * @param farmOrTableName the farm or table name; empty if the command takes no name
  */
-record LegacyControlRequest(Command command, String farmOrTableName) {
+record LegacyControlRequest(LegacyCommand command, String farmOrTableName) {
   /** The size of the longest request that the C++ ssyncd accepts. */
   static final int MAX_BYTES = 1024;
 
@@ -36,7 +36,7 @@ record LegacyControlRequest(Command command, String farmOrTableName) {
   }
 
   /** The commands of the legacy C++ ssyncdctl, with their numbers in the wire protocol. */
-  enum Command {
+  enum LegacyCommand {
     START_HTTP(2, ArgumentType.NAME),
     STOP_HTTP(3, ArgumentType.NAME),
     SHOW_HTTP(4, ArgumentType.NONE),
@@ -61,13 +61,13 @@ record LegacyControlRequest(Command command, String farmOrTableName) {
     private final int number;
     private final ArgumentType argument;
 
-    Command(int number, ArgumentType argument) {
+    LegacyCommand(int number, ArgumentType argument) {
       this.number = number;
       this.argument = argument;
     }
 
-    static Command fromNumber(int number) {
-      for (Command command : values()) {
+    static LegacyCommand fromNumber(int number) {
+      for (LegacyCommand command : values()) {
         if (command.number == number) {
           return command;
         }
@@ -102,7 +102,7 @@ record LegacyControlRequest(Command command, String farmOrTableName) {
    */
   static Optional<LegacyControlRequest> parse(byte[] bytes, int length) {
     ByteBuffer in = ByteBuffer.wrap(bytes, 0, length).order(ByteOrder.LITTLE_ENDIAN);
-    Command command = Command.fromNumber(in.get(HEADER_BYTES - 1) & 0xff);
+    LegacyCommand command = LegacyCommand.fromNumber(in.get(HEADER_BYTES - 1) & 0xff);
     in.position(HEADER_BYTES);
     if (command.argument == ArgumentType.NONE) {
       return Optional.of(new LegacyControlRequest(command, ""));

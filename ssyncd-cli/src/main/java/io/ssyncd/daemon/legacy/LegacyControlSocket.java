@@ -72,10 +72,7 @@ final class LegacyControlSocket implements AutoCloseable {
   LegacyControlSocket start() {
     ScheduledFuture<?> unused =
         thread.scheduleWithFixedDelay(
-            this::closeIdleClientsAndRecreateMissingSocket,
-            0,
-            CHECK_INTERVAL.toMillis(),
-            TimeUnit.MILLISECONDS);
+            this::runHousekeeping, 0, CHECK_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
     return this;
   }
 
@@ -97,7 +94,7 @@ final class LegacyControlSocket implements AutoCloseable {
             WarningCatalogue.LEGACY_SOCKET.createWarning("control.legacy-socket: " + problem));
   }
 
-  private synchronized void closeIdleClientsAndRecreateMissingSocket() {
+  private synchronized void runHousekeeping() {
     try {
       closeIdleClients();
       LegacySocketFile now = file;

@@ -27,25 +27,25 @@ public final class DatasetMetricsCollector implements MultiCollector {
             "ssyncd_data_age_seconds",
             "Age of the member's replica of the dataset. A failover to that member loses at most"
                 + " this many seconds of writes.",
-            now.stream().flatMap(DatasetMetricsCollector::secondsSinceInSyncPerReplica))
+            now.stream().flatMap(DatasetMetricsCollector::replicaStalenessSeconds))
         .gauge(
             "ssyncd_data_free_bytes",
             "Free space in the dataset's pool on this host.",
             now.stream()
                 .filter(set -> set.freeBytes() >= 0)
-                .map(set -> pointLabelledWithDatasetName(set, set.freeBytes())))
+                .map(set -> dataPointFor(set, set.freeBytes())))
         .counter(
             "ssyncd_data_bytes",
             "Bytes of the dataset that this member has pulled from other members.",
-            now.stream().map(set -> pointLabelledWithDatasetName(set, set.pulledBytes())))
+            now.stream().map(set -> dataPointFor(set, set.pulledBytes())))
         .counter(
             "ssyncd_data_failures",
             "Dataset operations that failed on this member.",
-            now.stream().map(set -> pointLabelledWithDatasetName(set, set.failures())))
+            now.stream().map(set -> dataPointFor(set, set.failures())))
         .build();
   }
 
-  private static Stream<Point> secondsSinceInSyncPerReplica(DatasetStatus dataset) {
+  private static Stream<Point> replicaStalenessSeconds(DatasetStatus dataset) {
     Stream.Builder<Point> ages = Stream.builder();
     for (DatasetStatus.Replica copy : dataset.replicas()) {
       if (copy.timeSinceInSync() != null) {
@@ -56,7 +56,7 @@ public final class DatasetMetricsCollector implements MultiCollector {
     return ages.build();
   }
 
-  private static Point pointLabelledWithDatasetName(DatasetStatus dataset, long value) {
+  private static Point dataPointFor(DatasetStatus dataset, long value) {
     return new Point((double) value, Labels.of("set", dataset.name()));
   }
 }

@@ -72,33 +72,33 @@ public final class FileSetMetricsCollector implements MultiCollector {
         .counter(
             "ssyncd_files_published",
             "Number of file set versions that this member has published successfully.",
-            pointForCounterIfKnown(counts, "published", 1))
+            optionalCounterDataPoint(counts, "published", 1))
         .counter(
             "ssyncd_files_publish_seconds",
             "Total time spent publishing file set versions from this member. Each publication is"
                 + " timed until all members have reloaded their service.",
-            pointForCounterIfKnown(counts, "publish_ms", 1e3))
+            optionalCounterDataPoint(counts, "publish_ms", 1e3))
         .counter(
             "ssyncd_files_aside",
             "Times that local edits were saved as a conflict copy, because another version was"
                 + " published first.",
-            pointForCounterIfKnown(counts, "aside", 1))
+            optionalCounterDataPoint(counts, "aside", 1))
         .counter(
             "ssyncd_files_fetched_bytes",
             "Bytes of file content fetched from other members.",
-            pointForCounterIfKnown(counts, "fetched_bytes", 1))
+            optionalCounterDataPoint(counts, "fetched_bytes", 1))
         .counter(
             "ssyncd_files_scans",
             "Scans of file set directories.",
-            pointForCounterIfKnown(counts, "scans", 1))
+            optionalCounterDataPoint(counts, "scans", 1))
         .counter(
             "ssyncd_files_scan_seconds",
             "Total time spent scanning file set directories.",
-            pointForCounterIfKnown(counts, "scan_ms", 1e3))
+            optionalCounterDataPoint(counts, "scan_ms", 1e3))
         .counter(
             "ssyncd_files_overflows",
             "Overflows of the kernel's inotify queue. Each overflow forces a scan of the file set.",
-            pointForCounterIfKnown(counts, "overflows", 1))
+            optionalCounterDataPoint(counts, "overflows", 1))
         .build();
   }
 
@@ -114,7 +114,7 @@ public final class FileSetMetricsCollector implements MultiCollector {
    * Returns the named counter, divided by {@code divisor}, as one Prometheus sample. Returns no
    * sample if the map lacks the counter, because reporting zero would be misleading.
    */
-  private static Stream<Point> pointForCounterIfKnown(
+  private static Stream<Point> optionalCounterDataPoint(
       Map<String, Long> counts, String counterName, double divisor) {
     return Stream.ofNullable(counts.get(counterName))
         .map(count -> new Point(count / divisor, Labels.EMPTY));

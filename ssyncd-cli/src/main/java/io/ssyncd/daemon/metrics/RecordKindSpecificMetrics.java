@@ -19,7 +19,7 @@ final class RecordKindSpecificMetrics {
    * Adds the metrics that are specific to Pound, xt_recent or nftables to a Prometheus scrape. The
    * metrics are sorted by name.
    */
-  static void addKindSpecificMetricsToScrape(
+  static void addToScrape(
       List<NodeStatus.FeedStatus> farmAndTableStatuses, MetricsBuilder builder) {
     SortedMap<String, Figure> byName = new TreeMap<>();
     farmAndTableStatuses.forEach(

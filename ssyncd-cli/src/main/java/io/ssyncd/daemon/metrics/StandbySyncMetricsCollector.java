@@ -33,26 +33,26 @@ public final class StandbySyncMetricsCollector implements MultiCollector {
         .gauge(
             "ssyncd_materialise_lag_entries",
             "Raft log entries that this follower has not yet written to its Pound or kernel.",
-            pointPerFarmOrTable(now, FollowedSinks.Sink::lagEntries))
+            toDataPoints(now, FollowedSinks.Sink::lagEntries))
         .gauge(
             "ssyncd_materialise_paused",
             "1 while standby sync (a follower's writes to its Pound or kernel) is paused for this"
                 + " farm or record kind.",
-            pointPerFarmOrTable(now, sink -> sink.paused() == null ? 0 : 1))
+            toDataPoints(now, sink -> sink.paused() == null ? 0 : 1))
         .counter(
             "ssyncd_materialise_writes",
             "Writes of replicated records to the local Pound or kernel (standby sync) since this"
                 + " member became a follower.",
-            pointPerFarmOrTable(now, FollowedSinks.Sink::writes))
+            toDataPoints(now, FollowedSinks.Sink::writes))
         .counter(
             "ssyncd_materialise_records",
             "Records that this member has written to or deleted from its Pound or kernel since it"
                 + " became a follower.",
-            pointPerFarmOrTable(now, FollowedSinks.Sink::records))
+            toDataPoints(now, FollowedSinks.Sink::records))
         .build();
   }
 
-  private static Stream<Point> pointPerFarmOrTable(
+  private static Stream<Point> toDataPoints(
       FollowedSinks standbySyncStatus, ToDoubleFunction<FollowedSinks.Sink> metricValue) {
     return standbySyncStatus.sinks().stream()
         .map(sink -> new Point(metricValue.applyAsDouble(sink), sink.feed()));

@@ -107,9 +107,9 @@ final class StatusMetricsCollector implements MultiCollector {
     addVipMetrics(now.address(), all);
     addMemberMetrics(now, all);
     ReadinessMetrics.addToScrape(now, all);
-    addPoundAndKernelIngestMetrics(now, all);
+    addIngestMetrics(now, all);
     addExcludedPreexistingRecordsGauge(now, all);
-    RecordKindSpecificMetrics.addKindSpecificMetricsToScrape(now.feeds(), all);
+    RecordKindSpecificMetrics.addToScrape(now.feeds(), all);
     PoundAndKernelWriteMetrics.addToScrape(now, all);
     addQueueMetrics(now, all);
     return all.build();
@@ -175,7 +175,7 @@ final class StatusMetricsCollector implements MultiCollector {
                 m -> new Point(valueOrNaN(m.clockErrorMs()) / 1e3, Labels.of("member", m.name()))));
   }
 
-  private static void addPoundAndKernelIngestMetrics(NodeStatus status, MetricsBuilder builder) {
+  private static void addIngestMetrics(NodeStatus status, MetricsBuilder builder) {
     builder.gauge(
         "ssyncd_feed_connected",
         "1 if this member can reach the local Pound process, xt_recent tables or nftables maps.",

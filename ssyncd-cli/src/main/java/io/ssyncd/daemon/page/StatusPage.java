@@ -81,8 +81,8 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
     try {
       Map<List<String>, Long> now = sampleSource.get();
       long sinceMs = (System.nanoTime() - startNanos) / 1_000_000;
-      hour.recordSampleOfEachSeries(sinceMs, Instant.now(), now);
-      day.recordSampleOfEachSeries(sinceMs, Instant.now(), now);
+      hour.recordSamples(sinceMs, Instant.now(), now);
+      day.recordSamples(sinceMs, Instant.now(), now);
     } catch (RuntimeException e) {
       log.warn(
           "Could not sample the record counts. The charts on the status page will have a gap.", e);

@@ -47,7 +47,7 @@ final class TimeSeriesHistory {
    * @param now the wall-clock time to display
    * @param valuesBySeriesName the values by series name; negative if unknown
    */
-  synchronized void recordSampleOfEachSeries(
+  synchronized void recordSamples(
       long monotonicMs, Instant now, Map<List<String>, Long> valuesBySeriesName) {
     long currentStep = monotonicMs / stepMs;
     int elapsedSteps = step < 0 ? 1 : (int) Math.min(STEPS, currentStep - step);

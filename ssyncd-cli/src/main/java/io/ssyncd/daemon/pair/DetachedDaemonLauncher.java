@@ -83,8 +83,8 @@ public final class DetachedDaemonLauncher {
       if (logFile.toAbsolutePath().getParent() != null) {
         Files.createDirectories(logFile.toAbsolutePath().getParent());
       }
-      createOrReuseLogFileSafely(logFile);
-      createOrReuseLogFileSafely(startupOutput);
+      ensureLogFileExists(logFile);
+      ensureLogFileExists(startupOutput);
       daemon = launchDaemonProcess(startupOutput, args);
     } catch (IOException e) {
       err.println("ssyncd: cannot start the daemon in the background: " + ErrorText.describe(e));
@@ -124,7 +124,7 @@ public final class DetachedDaemonLauncher {
    * @throws IOException if the file cannot be created, or is a link that another user could have
    *     planted
    */
-  static void createOrReuseLogFileSafely(Path file) throws IOException {
+  static void ensureLogFileExists(Path file) throws IOException {
     try {
       Files.createFile(file);
     } catch (FileAlreadyExistsException e) {

@@ -38,7 +38,7 @@ public final class ConfigFileParser {
         throw new SettingsException(
             List.of(file + ": the file exceeds the limit of " + SettingsFile.MAX_BYTES + " bytes"));
       }
-      String text = ConfigTextDecoder.decodeIfUtf16OrCrLineEndings(Files.readAllBytes(file));
+      String text = ConfigTextDecoder.decodeIfNonStandardText(Files.readAllBytes(file));
       ConfigParseOptions options = ConfigParseOptions.defaults().setSyntax(ConfigSyntax.CONF);
       return text == null
           ? ConfigFactory.parseFile(

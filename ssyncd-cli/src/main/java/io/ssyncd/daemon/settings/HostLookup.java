@@ -34,10 +34,10 @@ public final class HostLookup {
 
   private final CompletableFuture<Optional<InetAddress>> resolvedAddress =
       new CompletableFuture<>();
-  private final CompletableFuture<Result> result =
+  private final CompletableFuture<LookupResult> result =
       resolvedAddress
-          .thenApply(Result::ofCompletedLookup)
-          .completeOnTimeout(Result.TIMED_OUT, TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+          .thenApply(LookupResult::ofCompletedLookup)
+          .completeOnTimeout(LookupResult.TIMED_OUT, TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
 
   /**
    * The outcome of a DNS lookup.
@@ -45,11 +45,12 @@ public final class HostLookup {
    * @param address the address that the host name resolves to; empty if the name is unknown or the
    *     lookup timed out
    */
-  public record Result(Optional<InetAddress> address, boolean timedOut) {
-    private static final Result TIMED_OUT = new Result(Optional.empty(), /* timedOut= */ true);
+  public record LookupResult(Optional<InetAddress> address, boolean timedOut) {
+    private static final LookupResult TIMED_OUT =
+        new LookupResult(Optional.empty(), /* timedOut= */ true);
 
-    private static Result ofCompletedLookup(Optional<InetAddress> address) {
-      return new Result(address, /* timedOut= */ false);
+    private static LookupResult ofCompletedLookup(Optional<InetAddress> address) {
+      return new LookupResult(address, /* timedOut= */ false);
     }
 
     /** Returns whether the name is known to resolve to a loopback address. */
@@ -88,12 +89,12 @@ public final class HostLookup {
   }
 
   /** Blocks until the lookup completes or times out. */
-  public Result awaitResultOrTimeout() {
+  public LookupResult awaitResultOrTimeout() {
     return result.join();
   }
 
   /** Blocks until the lookup completes, however long the resolver takes. */
-  Result awaitWithoutTimeout() {
-    return Result.ofCompletedLookup(resolvedAddress.join());
+  LookupResult awaitWithoutTimeout() {
+    return LookupResult.ofCompletedLookup(resolvedAddress.join());
   }
 }

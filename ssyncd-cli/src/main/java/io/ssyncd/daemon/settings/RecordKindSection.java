@@ -41,7 +41,7 @@ record RecordKindSection(
   static RecordKindSection read(Kind kind, ConfigSection section) {
     return kind.isProxy()
         ? readPoundSection(kind, section)
-        : readXtRecentOrNftablesSection(kind, section);
+        : readKernelRecordsSection(kind, section);
   }
 
   /**
@@ -82,7 +82,7 @@ record RecordKindSection(
         readStandbySyncInterval(section));
   }
 
-  private static RecordKindSection readXtRecentOrNftablesSection(Kind kind, ConfigSection section) {
+  private static RecordKindSection readKernelRecordsSection(Kind kind, ConfigSection section) {
     return new RecordKindSection(
         section.bool("enabled", /* fallback= */ false)
             ? List.of(new Feed(kind, Feed.ALL_TABLES))

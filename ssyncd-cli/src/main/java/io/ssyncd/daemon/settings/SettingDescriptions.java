@@ -24,7 +24,7 @@ final class SettingDescriptions {
     describePromotionKeys();
     describeFileSetKeys();
     describeDatasetKeys();
-    describeFollowerHooksAndMetricsSections();
+    describeMiscellaneousKeys();
   }
 
   private SettingDescriptions() {}
@@ -318,7 +318,7 @@ final class SettingDescriptions {
             + " nested subvolume raises the warning data-nested.");
   }
 
-  private static void describeFollowerHooksAndMetricsSections() {
+  private static void describeMiscellaneousKeys() {
     describeKey(
         "follower.cpu-percent",
         "Sets the CPU limit for standby sync (a follower's continuous writes to Pound and the"

@@ -41,7 +41,7 @@ public final class SettingsReference {
   /** Returns all configuration keys, in the order of {@link SettingDescriptions}. */
   public static List<Setting> all() {
     Map<String, ConfigReferenceKeyRecorder.KeySpec> keySpecs = keysReadByParser();
-    keySpecs.putAll(ConfigReferenceTypesAndDefaults.overridesByConfigKey());
+    keySpecs.putAll(ConfigReferenceOverrides.overridesByConfigKey());
     List<Setting> all = new ArrayList<>();
     SettingDescriptions.descriptionsByConfigKey()
         .forEach(

@@ -172,10 +172,10 @@ final class TransportSecuritySettings {
 
   private static boolean areAllMembersOnLoopback(
       SortedMap<String, LogConfig.MemberAddress> members,
-      Function<HostLookup, HostLookup.Result> awaitLookup) {
+      Function<HostLookup, HostLookup.LookupResult> awaitLookup) {
     // Start all lookups before waiting for any, so that their timeouts overlap.
     List<HostLookup> lookups =
         members.values().stream().map(member -> HostLookup.start(member.host())).toList();
-    return lookups.stream().map(awaitLookup).allMatch(HostLookup.Result::isLoopback);
+    return lookups.stream().map(awaitLookup).allMatch(HostLookup.LookupResult::isLoopback);
   }
 }

@@ -22,9 +22,9 @@ class ResponseViewsTest {
     assertThat(status.lastLifecycleStateChangeTime()).isEqualTo("-");
     assertThat(status.members()).isEmpty();
     assertThat(status.standbySyncStatuses()).isEmpty();
-    assertThat(status.recordCountsByKindThenFarmOrTable()).isEmpty();
+    assertThat(status.replicatedRecordCounts()).isEmpty();
     assertThat(status.keepalived().vipLocation()).isEqualTo("unwatched");
-    assertThat(status.poundOrKernelWriteStatusAt(3).hasLastWriteError()).isFalse();
+    assertThat(status.localWriteStatusAt(3).hasLastWriteError()).isFalse();
   }
 
   @Test
@@ -57,8 +57,7 @@ class ResponseViewsTest {
 
   @Test
   void removedRecordCountsKeepTheOrderOfTheResponse() throws IOException {
-    assertThat(
-            new ClearResponse(json("{'emptied':{'z':2,'a':1}}")).removedRecordCountsByTableOrMap())
+    assertThat(new ClearResponse(json("{'emptied':{'z':2,'a':1}}")).removedRecordCounts())
         .containsExactly(entry("z", 2L), entry("a", 1L));
   }
 }

@@ -37,7 +37,7 @@ class PurgeTextTest {
   }
 
   @Test
-  void purgeWarnsThatRecordsLeftInLocalTablesWillReplicateAgain() throws IOException {
+  void warnsThatIncompletelyPurgedRecordsWillReplicateAgain() throws IOException {
     assertThat(
             PurgeCommand.formatResult(
                 new PurgeResponse(

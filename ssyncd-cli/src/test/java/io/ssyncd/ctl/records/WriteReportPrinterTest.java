@@ -59,7 +59,7 @@ class WriteReportPrinterTest {
   }
 
   @Test
-  void reportsAllRecordKindsAsFailedIfAnErrorNamesNoKind() throws Exception {
+  void unattributedErrorMarksAllRecordKindsAsFailed() throws Exception {
     assertThat(legacyLines("'errors':['a','b'],'errorsByKind':{'nft':1}"))
         .containsExactly("error writing http session data", "error writing nft data");
     assertThat(legacyLines("'errors':['from a 1.0.0 daemon']"))

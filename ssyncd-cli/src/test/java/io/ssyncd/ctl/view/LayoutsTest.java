@@ -231,7 +231,7 @@ class LayoutsTest {
   }
 
   @Test
-  void topCommandSumsAllNftMapsAndShowsFirewallMarkColumn() {
+  void topCommandShowsNftablesRecordTotalAndFirewallMarks() {
     ObjectNode top = healthyStatus(3, 0);
     top.putArray("feeds").addObject().put("kind", "nft").put("scope", "*").put("connected", true);
     top.putArray("scopes")
@@ -243,7 +243,7 @@ class LayoutsTest {
     assertThat(
             TopScreenFormatter.format(
                 new TopResponse(top),
-                ReplicationRates.betweenTopResponses(new TopResponse(top), new TopResponse(top)),
+                ReplicationRates.betweenSamples(new TopResponse(top), new TopResponse(top)),
                 24))
         .containsPattern("nft \\(all maps\\) +100 ")
         .contains(" MARK ");
@@ -324,15 +324,13 @@ class LayoutsTest {
         .startsWith("AT RISK: 2 of 3");
     assertThat(
             StatusSummary.describeReplicaConsistency(
-                new StatusResponse(three), ColumnText::abbreviateNameForUseInSentence))
+                new StatusResponse(three), ColumnText::abbreviateName))
         .isEqualTo("NOT IN SYNC: cannot reach lb3");
 
     ((ObjectNode) three.path("members").get(1)).put("reachable", false);
     three.put("quorum", false).putNull("leader");
     assertThat(StatusSummary.describeQuorum(new StatusResponse(three))).startsWith("LOST: 1 of 3");
-    assertThat(
-            StatusSummary.describeLeader(
-                new StatusResponse(three), ColumnText::abbreviateNameForUseInSentence))
+    assertThat(StatusSummary.describeLeader(new StatusResponse(three), ColumnText::abbreviateName))
         .startsWith("NONE");
     assertThat(StatusSummary.describeQuorum(new StatusResponse(healthyStatus(2, 0))))
         .startsWith("AT RISK");
@@ -370,7 +368,7 @@ class LayoutsTest {
 
     assertThat(
             StatusSummary.describeReplicaConsistency(
-                new StatusResponse(status), ColumnText::abbreviateNameForUseInSentence))
+                new StatusResponse(status), ColumnText::abbreviateName))
         .contains("lb2")
         .doesNotContain("NOT IN SYNC");
   }
@@ -455,7 +453,7 @@ class LayoutsTest {
     later.put("at", NOW.plusSeconds(2).toString()).put("appliedIndex", 932);
     ((ObjectNode) later.path("feeds").get(0)).put("events", 32);
     ReplicationRates rates =
-        ReplicationRates.betweenTopResponses(new TopResponse(top), new TopResponse(later));
+        ReplicationRates.betweenSamples(new TopResponse(top), new TopResponse(later));
 
     String text = TopScreenFormatter.format(new TopResponse(later), rates, 24);
     assertThat(text.lines()).hasSizeLessThanOrEqualTo(24);
@@ -475,7 +473,7 @@ class LayoutsTest {
     after.putArray("feeds");
 
     assertThat(
-            ReplicationRates.betweenTopResponses(new TopResponse(before), new TopResponse(after))
+            ReplicationRates.betweenSamples(new TopResponse(before), new TopResponse(after))
                 .logEntriesPerSecond())
         .isZero();
   }

@@ -104,7 +104,7 @@ class RecordKindCommandsTest {
   }
 
   @Test
-  void statusPrintsAllTablesOrAllMapsInsteadOfAsterisk() {
+  void statusSpellsOutWildcardForTablesAndMaps() {
     ObjectNode status = document();
     for (String kind : List.of("http", "recent", "nft", "custom")) {
       status.withArray("sources").addObject().put("kind", kind).put("scope", "*");

@@ -73,7 +73,7 @@ class WarningsTextTest {
   }
 
   @Test
-  void quorumSummaryCountsOnlyReachableMembersInMaintenanceMode() throws IOException {
+  void maintenanceCountExcludesUnreachableMembers() throws IOException {
     String status =
         "{'quorum':true,'members':[{'name':'a','reachable':true},{'name':'b','reachable':true},"
             + "{'name':'c','reachable':false}],'warnings':[{'code':'out-of-service','text':''%s}]}";

@@ -44,7 +44,7 @@ class HostRequirementsCheckTest {
   }
 
   @Test
-  void warnsIfOwnAddressIsNotLocalOrOnlySomeMembersUseLoopback() throws SettingsException {
+  void warnsAboutMisconfiguredMemberAddresses() throws SettingsException {
     assertThat(findings("127.0.1.1", "203.0.113.2")).containsExactly("address-loopback lb1");
     assertThat(findings("203.0.113.1", "127.0.1.1"))
         .containsExactly("address-not-local lb1", "address-loopback lb2");
@@ -76,7 +76,7 @@ class HostRequirementsCheckTest {
 
     assertThat(witness.warnings()).isEmpty();
     assertThat(check.warnings()).isEmpty();
-    assertThat(check.describeReplicatedDataAndListenAddresses())
+    assertThat(check.summarizeConfiguration())
         .isEqualTo("lb1 is a witness and only votes. It listens on 127.0.0.1:7777.");
   }
 
@@ -91,13 +91,11 @@ class HostRequirementsCheckTest {
             files.sets { web.path = /srv/web, other { path = /srv/other, members = [lb2] } }
             """);
 
-    assertThat(new HostRequirementsCheck(all).describeReplicatedDataAndListenAddresses())
+    assertThat(new HostRequirementsCheck(all).summarizeConfiguration())
         .isEqualTo(
             "lb1 will replicate http farm shop, xt_recent tables, nftables maps (inet shop"
                 + " clients*), file set web. It listens on 127.0.0.1:7777.");
-    assertThat(
-            new HostRequirementsCheck(settings("[::1]", "[::1]", ""))
-                .describeReplicatedDataAndListenAddresses())
+    assertThat(new HostRequirementsCheck(settings("[::1]", "[::1]", "")).summarizeConfiguration())
         .isEqualTo("lb1 has nothing to replicate in this configuration. It listens on [::1]:7777.");
   }
 }

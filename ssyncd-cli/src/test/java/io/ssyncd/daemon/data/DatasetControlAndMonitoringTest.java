@@ -45,7 +45,9 @@ class DatasetControlAndMonitoringTest {
           List.of(),
           "",
           List.of(),
-          List.of(new DatasetStatus.Replica("lb2", true, DatasetStatus.State.NONE, null, null, 0)),
+          List.of(
+              new DatasetStatus.Replica(
+                  "lb2", true, DatasetStatus.ReplicaSyncState.NONE, null, null, 0)),
           List.of(),
           -1,
           0,
@@ -56,11 +58,12 @@ class DatasetControlAndMonitoringTest {
       new DatasetControlAndMonitoring(new FakeDatasets(), true);
   private final Map<String, ControlHandler> handlers = part.controlHandlers();
   private List<DatasetStatus> sets =
-      List.of(www(true, true, DatasetStatus.State.SAME), NOT_STARTED);
+      List.of(www(true, true, DatasetStatus.ReplicaSyncState.SAME), NOT_STARTED);
   private CompletableFuture<Void> done = CompletableFuture.completedFuture(null);
   private Optional<IOException> failure = Optional.empty();
 
-  private static DatasetStatus www(boolean serving, boolean reachable, DatasetStatus.State state) {
+  private static DatasetStatus www(
+      boolean serving, boolean reachable, DatasetStatus.ReplicaSyncState state) {
     var copy = new DatasetStatus.Replica("lb2", reachable, state, NAME, Duration.ofMillis(4500), 9);
     return new DatasetStatus(
         "www",
@@ -118,7 +121,8 @@ class DatasetControlAndMonitoringTest {
     "true, true, BEHIND, 65"
   })
   void datasetIsHealthyOnlyIfOnlineWithAllReplicasUpToDate(
-      boolean serving, boolean reachable, DatasetStatus.State state, int exit) throws Exception {
+      boolean serving, boolean reachable, DatasetStatus.ReplicaSyncState state, int exit)
+      throws Exception {
     sets = List.of(www(serving, reachable, state), NOT_STARTED);
     assertThat(sendRequest("data-status", "{'set': 'www'}").exit).isEqualTo(exit);
   }
@@ -182,7 +186,7 @@ class DatasetControlAndMonitoringTest {
   }
 
   @Test
-  void runningCommandsCountTowardsLimitEvenIfCallerWasInterrupted() throws Exception {
+  void abandonedCommandsCountTowardsConcurrencyLimit() throws Exception {
     done = new CompletableFuture<>();
     for (int i = 0; i < DatasetHandlers.MAX_CONCURRENT_COMMANDS; i++) {
       Thread.currentThread().interrupt();

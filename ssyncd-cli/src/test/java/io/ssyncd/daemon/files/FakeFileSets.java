@@ -54,7 +54,7 @@ final class FakeFileSets implements FileSets {
   }
 
   static FileSetVersion version(
-      long number, long base, FileSetVersion.State state, @Nullable String why) {
+      long number, long base, FileSetVersion.RolloutState state, @Nullable String why) {
     return new FileSetVersion(
         number, base, MANIFEST, "lb1", "a note", 1_767_225_600_000L, state, why);
   }

@@ -18,7 +18,7 @@ import io.ssyncd.files.ConflictDismissalResult;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetStatus.MemberCopyStatus;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.log.LogUnavailableException;
@@ -94,23 +94,25 @@ class FileSetCommandsTest {
 
   @Test
   void mapsPublishResultToExitCode() throws Exception {
-    sets.current = version(7, 0, State.PROVEN, null);
-    sets.nextResult = CompletableFuture.completedFuture(version(9, 7, State.PROVEN, null));
+    sets.current = version(7, 0, RolloutState.PROVEN, null);
+    sets.nextResult = CompletableFuture.completedFuture(version(9, 7, RolloutState.PROVEN, null));
     assertThat(runFilesWrite()).isEqualTo("0 live");
-    sets.nextResult = CompletableFuture.completedFuture(version(7, 0, State.PROVEN, null));
+    sets.nextResult = CompletableFuture.completedFuture(version(7, 0, RolloutState.PROVEN, null));
     assertThat(runFilesWrite()).isEqualTo("0 unchanged");
-    sets.nextResult = CompletableFuture.completedFuture(version(9, 7, State.BACK, "lb2: no"));
+    sets.nextResult =
+        CompletableFuture.completedFuture(version(9, 7, RolloutState.BACK, "lb2: no"));
     assertThat(runFilesWrite()).isEqualTo("65 back");
-    sets.nextResult = CompletableFuture.completedFuture(version(9, 7, State.DROPPED, "lb2: no"));
+    sets.nextResult =
+        CompletableFuture.completedFuture(version(9, 7, RolloutState.DROPPED, "lb2: no"));
     assertThat(runFilesWrite()).isEqualTo("65 dropped");
     assertThat(runFilesWrite("dryRun")).isEqualTo("65 dropped");
-    sets.nextResult = CompletableFuture.completedFuture(version(9, 7, State.DROPPED, null));
+    sets.nextResult = CompletableFuture.completedFuture(version(9, 7, RolloutState.DROPPED, null));
     assertThat(runFilesWrite("dryRun")).isEqualTo("0 dry-run");
     assertThat(sets.receivedCalls).last().isEqualTo("publish web Optional.empty  true false");
   }
 
   @Test
-  void dismissingConflictsFailsRetryablyIfMemberIsUnreachable() throws Exception {
+  void dismissCommandAsksForRetryIfMemberIsUnreachable() throws Exception {
     sets.dismissals = List.of(new ConflictDismissalResult("lb1", 2, null));
     assertThat(sendRequest(OPERATOR, "files-dismiss", request()).exit).isZero();
 
@@ -158,14 +160,14 @@ class FileSetCommandsTest {
 
   @Test
   void publishProgressNamesPendingMembers() throws Exception {
-    sets.pendingVersion = version(9, 7, State.STAGED, null);
+    sets.pendingVersion = version(9, 7, RolloutState.STAGED, null);
     sets.members = List.of(member("lb1", true, ""), member("lb2", false, "fetches 3 files"));
     RecordingReply reply =
         new RecordingReply(ROOT) {
           @Override
           public void sendItem(JsonNode item) {
             super.sendItem(item);
-            sets.nextResult.complete(version(9, 7, State.PROVEN, null));
+            sets.nextResult.complete(version(9, 7, RolloutState.PROVEN, null));
           }
         };
     part.controlHandlers().get("files-write").handle(request(), reply);
@@ -181,7 +183,7 @@ class FileSetCommandsTest {
    */
   @Test
   void onlyRootMayPublishFromAnotherDirectory() throws Exception {
-    sets.nextResult = CompletableFuture.completedFuture(version(9, 0, State.PROVEN, null));
+    sets.nextResult = CompletableFuture.completedFuture(version(9, 0, RolloutState.PROVEN, null));
     String from = Files.createDirectory(dir.resolve("new")).toString();
     for (ControlClientCredentials caller : List.of(SECRETS, OPERATOR)) {
       assertThatThrownBy(() -> sendRequest(caller, "files-write", request("from", from)))
@@ -200,7 +202,7 @@ class FileSetCommandsTest {
 
   @Test
   void diffShowsContentOnlyToCallersWhoMayReadTheFile() throws Exception {
-    sets.current = version(7, 0, State.PROVEN, null);
+    sets.current = version(7, 0, RolloutState.PROVEN, null);
     sets.trees.put(
         "7",
         new Manifest(
@@ -245,7 +247,7 @@ class FileSetCommandsTest {
 
   @Test
   void diffOmitsContentOfBinaryAndLargeFiles() throws Exception {
-    sets.current = version(7, 0, State.PROVEN, null);
+    sets.current = version(7, 0, RolloutState.PROVEN, null);
     sets.trees.put("7", new Manifest(List.of(sets.file("gone", 0644, "x\n"))));
     sets.trees.put(
         "",
@@ -266,7 +268,7 @@ class FileSetCommandsTest {
   /** Unpublished edits belong to no version, so their content is not in any member's blob store. */
   @Test
   void diffReadsUnpublishedEditsFromLiveDirectory() throws Exception {
-    sets.current = version(7, 0, State.PROVEN, null);
+    sets.current = version(7, 0, RolloutState.PROVEN, null);
     sets.trees.put("7", new Manifest(List.of(sets.file("a", 0644, "old\n"))));
     sets.trees.put(
         "", new Manifest(List.of(sets.file("a", 0644, "new\n"), sets.file("b", 0644, "gone\n"))));
@@ -284,7 +286,7 @@ class FileSetCommandsTest {
 
   @Test
   void diffCommandReportsNoDifferenceForIdenticalFiles() throws Exception {
-    sets.current = version(7, 0, State.PROVEN, null);
+    sets.current = version(7, 0, RolloutState.PROVEN, null);
     sets.trees.put("7", new Manifest(List.of(sets.file("a", 0644, "x"))));
     sets.trees.put("", new Manifest(List.of(sets.file("a", 0644, "x"))));
     RecordingReply reply = sendRequest(VIEWER, "files-diff", request());
@@ -294,9 +296,9 @@ class FileSetCommandsTest {
 
   @Test
   void fileHistoryListsOnlyVersionsThatChangedTheFile() throws Exception {
-    sets.history.add(version(9, 8, State.PROVEN, null));
-    sets.history.add(version(8, 7, State.PROVEN, null));
-    sets.history.add(version(7, 3, State.PROVEN, null));
+    sets.history.add(version(9, 8, RolloutState.PROVEN, null));
+    sets.history.add(version(8, 7, RolloutState.PROVEN, null));
+    sets.history.add(version(7, 3, RolloutState.PROVEN, null));
     sets.trees.put(
         "7", new Manifest(List.of(sets.file("a", 0644, "1"), sets.file("b", 0644, "1"))));
     sets.trees.put(
@@ -326,7 +328,7 @@ class FileSetCommandsTest {
   void statusSucceedsOnlyWhenAllMembersHoldCurrentVersion() throws Exception {
     sets.members = List.of(member("lb1", true, ""), member("lb2", true, ""));
     assertThat(sendRequest(VIEWER, "files-status", request()).exit).as("no version").isEqualTo(65);
-    sets.current = version(7, 0, State.PROVEN, null);
+    sets.current = version(7, 0, RolloutState.PROVEN, null);
     assertThat(sendRequest(VIEWER, "files-status", request()).exit).isZero();
     sets.members = List.of(member("lb1", true, ""), member("lb2", false, "its check: no"));
     assertThat(sendRequest(VIEWER, "files-status", request()).exit).isEqualTo(65);

@@ -49,7 +49,7 @@ class LegacyCommandTranslatorTest {
    * gigabyte.
    */
   @Test
-  void truncatesResponseWhenOtherClientsHaveFilledBufferLimit() throws IOException {
+  void truncatesResponseWhenSharedBufferLimitIsReached() throws IOException {
     ObjectNode item = JSON.objectNode().put("scope", "f1").put("listener", 0).put("service", 0);
     item.put("key", "k".repeat(1_000)).put("lastAccessMs", 5_000).put("address", "10.0.0.1");
     LegacyCommandTranslator translator =
@@ -60,7 +60,7 @@ class LegacyCommandTranslatorTest {
             },
             1_500);
     LegacyControlRequest request =
-        new LegacyControlRequest(LegacyControlRequest.Command.SHOW_HTTP, "");
+        new LegacyControlRequest(LegacyControlRequest.LegacyCommand.SHOW_HTTP, "");
     try (LegacyCommandTranslator.LegacyResponse waits = translator.execute(request)) {
       assertThat(waits.bytes()).hasSizeGreaterThan(1_000);
       assertThat(show(translator)).hasSizeLessThan(500).endsWith("... cut\n");
@@ -70,7 +70,8 @@ class LegacyCommandTranslatorTest {
 
   private static String show(LegacyCommandTranslator translator) throws IOException {
     try (LegacyCommandTranslator.LegacyResponse response =
-        translator.execute(new LegacyControlRequest(LegacyControlRequest.Command.SHOW_HTTP, ""))) {
+        translator.execute(
+            new LegacyControlRequest(LegacyControlRequest.LegacyCommand.SHOW_HTTP, ""))) {
       return new String(response.bytes(), StandardCharsets.UTF_8);
     }
   }

@@ -17,7 +17,7 @@ class LegacyCompatibilityServicesTest {
    * invalid in a path.
    */
   @Test
-  void farmHasNoPoundConfigPathIfItsNameIsNotAValidFileName() {
+  void invalidFarmNameYieldsNoPoundConfigPath() {
     assertThat(LegacyCompatibilityServices.farmConfigPath(POUND, "shop"))
         .contains(Path.of("/etc/pound/shop.cfg"));
     assertThat(LegacyCompatibilityServices.farmConfigPath(POUND, "sh\0p")).isEmpty();

@@ -39,7 +39,7 @@ class FileSetMetricsCollectorTest {
     Hash hash = Hash.of(new byte[0]);
     return new FileSetStatus(
         WEB,
-        new FileSetVersion(42, 0, hash, "lb1", "", 0, FileSetVersion.State.PROVEN, null),
+        new FileSetVersion(42, 0, hash, "lb1", "", 0, FileSetVersion.RolloutState.PROVEN, null),
         null,
         List.of(
             new MemberCopyStatus("lb1", true, 42, hash, true, 0, ""),
@@ -63,7 +63,9 @@ class FileSetMetricsCollectorTest {
                           Map.of(
                               "web",
                               Collections.nCopies(
-                                  5, new UnpublishablePath("log", UnpublishablePath.Cause.OPEN))));
+                                  5,
+                                  new UnpublishablePath(
+                                      "log", UnpublishablePath.UnpublishableReason.OPEN))));
                   default -> throw new UnsupportedOperationException(method.getName());
                 });
   }

@@ -18,7 +18,7 @@ class TimeSeriesHistoryTest {
   private final TimeSeriesHistory history = new TimeSeriesHistory(Duration.ofSeconds(20));
 
   private void add(long seconds, Map<List<String>, Long> values) {
-    history.recordSampleOfEachSeries(seconds * 1_000, AT.plusSeconds(seconds), values);
+    history.recordSamples(seconds * 1_000, AT.plusSeconds(seconds), values);
   }
 
   private String values(List<String> name) {

@@ -43,15 +43,15 @@ class DetachedDaemonLauncherTest {
   void refusesLogSymlinkOwnedByAnotherUser() throws Exception {
     Path victim = Files.writeString(dir.resolve("victim"), "untouched");
     Path link = Files.createSymbolicLink(dir.resolve("ssyncd.log.start"), victim);
-    DetachedDaemonLauncher.createOrReuseLogFileSafely(link);
-    DetachedDaemonLauncher.createOrReuseLogFileSafely(dir.resolve("ssyncd.log"));
+    DetachedDaemonLauncher.ensureLogFileExists(link);
+    DetachedDaemonLauncher.ensureLogFileExists(dir.resolve("ssyncd.log"));
     assertThat(dir.resolve("ssyncd.log")).isEmptyFile();
 
     assumeTrue(
         Files.getAttribute(Path.of("/proc/self"), "unix:uid").equals(0),
         "needs root to give a link away");
     Files.setAttribute(link, "unix:uid", 65534, LinkOption.NOFOLLOW_LINKS);
-    assertThatThrownBy(() -> DetachedDaemonLauncher.createOrReuseLogFileSafely(link))
+    assertThatThrownBy(() -> DetachedDaemonLauncher.ensureLogFileExists(link))
         .hasMessageContaining(link + " is a symbolic link");
     assertThat(background().start()).isEqualTo(ExitCode.CANNOT_CREATE);
     assertThat(err.toString(StandardCharsets.UTF_8)).contains(link.toString(), "user nobody");
@@ -59,7 +59,7 @@ class DetachedDaemonLauncherTest {
   }
 
   @Test
-  void keepsStartupLogIfTooLongToPrintOrCreatedBeforeLaunch() throws IOException {
+  void doesNotDeleteOversizedOrPreexistingStartupLog() throws IOException {
     Path startupLog = Files.writeString(dir.resolve("ssyncd.log.start"), "x".repeat(100_000));
     background().printAndDeleteStartupOutput(startupLog, false);
     assertThat(startupLog).hasSize(100_000);

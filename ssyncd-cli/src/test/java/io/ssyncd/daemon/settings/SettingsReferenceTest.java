@@ -63,9 +63,9 @@ class SettingsReferenceTest {
     String minimal = "ssyncd { node = a, cluster.members.a.address = \"127.0.0.1:1\", data {} }";
     Map<String, String> used = SettingsFile.parse(minimal, "test").values();
     assertThat(keys().keySet())
-        .containsAll(ConfigReferenceTypesAndDefaults.overridesByConfigKey().keySet());
+        .containsAll(ConfigReferenceOverrides.overridesByConfigKey().keySet());
     assertThat(
-            ConfigReferenceTypesAndDefaults.overridesByConfigKey().keySet().stream()
+            ConfigReferenceOverrides.overridesByConfigKey().keySet().stream()
                 .filter(used::containsKey)
                 .filter(key -> !key.startsWith("promotion.")))
         .contains("control.mode", "data.limit", "metrics.listen", "nft.materialise")

@@ -40,7 +40,7 @@ class SystemdStatusSupplierTest {
   }
 
   @Test
-  void reportsDaemonAsNotAliveToSystemdWhenThreadsStall() {
+  void reportsLivenessFailureWhenThreadsStall() {
     SystemdNotifier.DaemonStatusReport report = report("lb1", true, LONG, LONG);
     assertThat(report.alive()).isFalse();
     assertThat(report.text()).contains("60 s");

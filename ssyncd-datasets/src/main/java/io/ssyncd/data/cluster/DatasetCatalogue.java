@@ -118,7 +118,7 @@ record DatasetCatalogue(
    * committed it to the Raft log. Such a snapshot is from the same leadership (epoch) as this
    * metadata, and has a higher number than every snapshot listed here.
    */
-  boolean isSnapshotNotYetInRaftLog(GenerationName name) {
+  boolean isUncommittedSnapshot(GenerationName name) {
     return name.epoch() == epoch && name.number() > newestGeneration().name().number();
   }
 

@@ -74,7 +74,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   public void start(ClusterLink link) {
     supervisor =
         new DatasetSupervisor(
-            new DatasetLogAndPeerAccess(config, logConfig, link, table),
+            new DatasetClusterGateway(config, logConfig, link, table),
             logConfig.self().witness() ? List.of() : config.sets(),
             drivers,
             applications);
@@ -168,7 +168,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public CompletionStage<Void> beforeTransfer(String successor) {
-    return runInBackground(() -> requireRunningSupervisor().awaitNextLeaderCatchUp(successor));
+    return runInBackground(() -> requireRunningSupervisor().waitForSuccessorToCatchUp(successor));
   }
 
   @Override

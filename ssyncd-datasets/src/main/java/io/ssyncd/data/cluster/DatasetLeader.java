@@ -30,7 +30,7 @@ final class DatasetLeader {
   private static final Duration PROMOTION_TIMEOUT = Duration.ofSeconds(10);
 
   private final String name;
-  private final DatasetLogAndPeerAccess cluster;
+  private final DatasetClusterGateway cluster;
   private final LocalDataset local;
   private final DatasetReplicaUpdater replicaUpdater;
   private final DatasetApplicationLifecycle applications;
@@ -55,7 +55,7 @@ final class DatasetLeader {
   record LeadershipTerm(long epoch, WriteOrder.Fence fence, CompletableFuture<Void> ready) {}
 
   DatasetLeader(
-      DatasetLogAndPeerAccess cluster,
+      DatasetClusterGateway cluster,
       LocalDataset local,
       DatasetReplicaUpdater replicaUpdater,
       DatasetApplicationLifecycle applications,
@@ -135,7 +135,7 @@ final class DatasetLeader {
             new TreeMap<>()));
     state.liveEpoch = 0;
     scheduleCycle.run();
-    Generation captured = takeAndCommitSnapshot(term, DatasetSyncUrgency.ROUTINE);
+    Generation captured = takeAndCommitSnapshot(term, DatasetSyncUrgency.PERIODIC);
     state.diskStatus = local.disk.diskStatus();
     return captured;
   }
@@ -183,7 +183,7 @@ final class DatasetLeader {
       // would otherwise not be replicated.
       local.disk.makeAvailableToApplications(term.epoch());
     }
-    if (urgency == DatasetSyncUrgency.ROUTINE) {
+    if (urgency == DatasetSyncUrgency.PERIODIC) {
       local.requireFreeSpace(catalogue, cluster::isReachableNonWitness);
     }
     DatasetCatalogue next =

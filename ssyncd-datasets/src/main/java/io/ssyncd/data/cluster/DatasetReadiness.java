@@ -10,7 +10,7 @@ import java.time.Duration;
  * Thread-safe, and never accesses the disk.
  */
 final class DatasetReadiness {
-  private final DatasetLogAndPeerAccess cluster;
+  private final DatasetClusterGateway cluster;
   private final DatasetReplicaUpdater replicaUpdater;
   private final LocalDatasetState state;
 
@@ -21,7 +21,7 @@ final class DatasetReadiness {
   private final ReplicaAgeCheck ageCheck;
 
   DatasetReadiness(
-      DatasetLogAndPeerAccess cluster,
+      DatasetClusterGateway cluster,
       DatasetReplicaUpdater replicaUpdater,
       LocalDatasetState state) {
     this.cluster = cluster;

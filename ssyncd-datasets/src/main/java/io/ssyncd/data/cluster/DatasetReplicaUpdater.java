@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class DatasetReplicaUpdater {
   final LongAdder pulledBytes = new LongAdder();
-  private final DatasetLogAndPeerAccess cluster;
+  private final DatasetClusterGateway cluster;
   private final LocalDataset local;
   private final FullTransferFallback fallback;
   private volatile @Nullable ActiveConnection activeConnection;
@@ -29,7 +29,7 @@ final class DatasetReplicaUpdater {
 
   private record ActiveConnection(RemoteDatasetClient remote, long epoch) {}
 
-  DatasetReplicaUpdater(DatasetLogAndPeerAccess cluster, LocalDataset local) {
+  DatasetReplicaUpdater(DatasetClusterGateway cluster, LocalDataset local) {
     this.cluster = cluster;
     this.local = local;
     this.fallback = new FullTransferFallback(local.name);
@@ -95,7 +95,7 @@ final class DatasetReplicaUpdater {
             leader.requestOfferOfNewerSnapshot(heldGeneration, interruptedGeneration);
         interruptedGeneration = null;
         if (offered.isPresent()) {
-          if (mode == DatasetSyncUrgency.ROUTINE) {
+          if (mode == DatasetSyncUrgency.PERIODIC) {
             local.requireFreeSpace(catalogue, cluster::isReachableNonWitness);
           }
           heldGeneration = pullSnapshot(offered.get(), catalogue);
@@ -116,7 +116,7 @@ final class DatasetReplicaUpdater {
       // Check free space even if nothing was pulled, because another dataset on this disk may need
       // the space. If less than data.min-free is left, requireFreeSpace deletes one old snapshot
       // and throws.
-      if (mode == DatasetSyncUrgency.ROUTINE) {
+      if (mode == DatasetSyncUrgency.PERIODIC) {
         local.requireFreeSpace(now, cluster::isReachableNonWitness);
       }
     }

@@ -22,13 +22,13 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
    */
   private static final int TIMEOUT_SECONDS = 60;
 
-  private final DatasetLogAndPeerAccess cluster;
+  private final DatasetClusterGateway cluster;
   private final Map<String, DatasetWorker> workers;
   private final Map<Requester, SnapshotOffer> offers = new ConcurrentHashMap<>();
 
   private record Requester(String member, String datasetName) {}
 
-  DatasetRequestHandler(DatasetLogAndPeerAccess cluster, Map<String, DatasetWorker> workers) {
+  DatasetRequestHandler(DatasetClusterGateway cluster, Map<String, DatasetWorker> workers) {
     this.cluster = cluster;
     this.workers = workers;
   }

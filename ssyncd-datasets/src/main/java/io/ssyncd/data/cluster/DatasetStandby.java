@@ -11,14 +11,14 @@ import org.jspecify.annotations.Nullable;
  */
 final class DatasetStandby {
   private final String name;
-  private final DatasetLogAndPeerAccess cluster;
+  private final DatasetClusterGateway cluster;
   private final LocalDataset local;
   private final DatasetReplicaUpdater replicaUpdater;
   private final DatasetLeader leader;
   private final LocalDatasetState state;
 
   DatasetStandby(
-      DatasetLogAndPeerAccess cluster,
+      DatasetClusterGateway cluster,
       LocalDataset local,
       DatasetReplicaUpdater replicaUpdater,
       DatasetLeader leader,

@@ -3,7 +3,7 @@ package io.ssyncd.data.cluster;
 import io.ssyncd.data.DatasetDriver;
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.DatasetStatus;
-import io.ssyncd.data.DatasetStatus.State;
+import io.ssyncd.data.DatasetStatus.ReplicaSyncState;
 import io.ssyncd.data.Generation;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.Warning;
@@ -21,7 +21,7 @@ import java.util.TreeSet;
  * Builds dataset status and warnings from the Raft log, the members' status messages and the local
  * workers.
  */
-record DatasetStatusReporter(DatasetLogAndPeerAccess cluster, Map<String, DatasetWorker> workers) {
+record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetWorker> workers) {
   private static final Duration ADVANCE_WARNING = Duration.ofDays(1);
   private static final int MAX_NAMED = 5;
 
@@ -101,7 +101,12 @@ record DatasetStatusReporter(DatasetLogAndPeerAccess cluster, Map<String, Datase
             .isPresent();
     if (copy == null || copy.newestComplete() == null || lost) {
       return new DatasetStatus.Replica(
-          member.name(), member.reachable(), State.NONE, null, null, newest.totalWrittenBytes());
+          member.name(),
+          member.reachable(),
+          ReplicaSyncState.NONE,
+          null,
+          null,
+          newest.totalWrittenBytes());
     }
     Generation heldGeneration = copy.newestComplete();
     Generation common = copy.incrementalBases().findFirst().orElse(heldGeneration);
@@ -109,8 +114,8 @@ record DatasetStatusReporter(DatasetLogAndPeerAccess cluster, Map<String, Datase
         member.name(),
         member.reachable(),
         copy.diverged()
-            ? State.DIVERGED
-            : newest.isAfter(heldGeneration) ? State.BEHIND : State.SAME,
+            ? ReplicaSyncState.DIVERGED
+            : newest.isAfter(heldGeneration) ? ReplicaSyncState.BEHIND : ReplicaSyncState.SAME,
         heldGeneration.name(),
         elapsedSince(common.lastConfirmedCurrentMs()),
         Math.max(0, newest.totalWrittenBytes() - common.totalWrittenBytes()));

@@ -52,7 +52,7 @@ final class DatasetSupervisor {
    */
   private static final Duration ELECTION_WAIT = Duration.ofSeconds(15);
 
-  final DatasetLogAndPeerAccess cluster;
+  final DatasetClusterGateway cluster;
   final DatasetStatusReporter view;
   final SortedMap<String, DatasetWorker> workers = new TreeMap<>();
   private final ScheduledExecutorService scheduler =
@@ -63,7 +63,7 @@ final class DatasetSupervisor {
   private volatile long successorSeenNanos = System.nanoTime() - ELECTION_WAIT.toNanos();
 
   DatasetSupervisor(
-      DatasetLogAndPeerAccess cluster,
+      DatasetClusterGateway cluster,
       List<Dataset> localDatasets,
       Function<Dataset, DatasetDriver> drivers,
       DatasetApplicationLifecycle applications) {
@@ -192,7 +192,7 @@ final class DatasetSupervisor {
    * writable on this member during the wait. Little data then remains to be transferred while they
    * are offline.
    */
-  void awaitNextLeaderCatchUp(String successor) throws IOException {
+  void waitForSuccessorToCatchUp(String successor) throws IOException {
     long began = System.nanoTime();
     for (String set : workers.keySet().stream().filter(view::isDatasetWritableOnLeader).toList()) {
       boolean knownIncomplete = view.leaderHasUnreplicatedPaths(set, cluster.requireCatalogue(set));

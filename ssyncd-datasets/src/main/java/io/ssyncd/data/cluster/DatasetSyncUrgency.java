@@ -10,7 +10,7 @@ enum DatasetSyncUrgency {
    * Used for periodic replication. Replication pauses while free space is below {@code
    * data.min-free}, and a snapshot may miss the last few seconds of writes.
    */
-  ROUTINE,
+  PERIODIC,
 
   /**
    * Used for an operator's request or a leadership transfer. The snapshot includes all writes so

@@ -24,7 +24,7 @@ final class DatasetTakeover {
 
   private static final Duration RETRY_DELAY = Duration.ofMillis(500);
 
-  private final DatasetLogAndPeerAccess cluster;
+  private final DatasetClusterGateway cluster;
   private final LocalDataset local;
   private final DatasetReplicaUpdater replicaUpdater;
   private final DatasetCatalogue catalogue;
@@ -44,7 +44,7 @@ final class DatasetTakeover {
   }
 
   DatasetTakeover(
-      DatasetLogAndPeerAccess cluster,
+      DatasetClusterGateway cluster,
       LocalDataset local,
       DatasetReplicaUpdater replicaUpdater,
       DatasetCatalogue catalogue) {
@@ -78,7 +78,7 @@ final class DatasetTakeover {
           catalogue.afterFailover(
               epoch,
               cluster.self,
-              local.beginPromotionAndGetLiveDatasetId(from, catalogue),
+              local.beginPromotion(from, catalogue),
               from,
               System.currentTimeMillis());
     }
@@ -93,7 +93,7 @@ final class DatasetTakeover {
     local.rollBackToLastSnapshotSharedWithLeader(catalogue);
     newestLocal =
         wasWritableOnThisMember
-            ? local.findLastGenerationTakenAsLeader(catalogue)
+            ? local.findFinalSnapshotForHandover(catalogue)
             : findNewestLocalGeneration();
     if (newestLocal == null) {
       // This member has no replica, so it needs a slow full transfer. Do that transfer before

@@ -45,7 +45,7 @@ final class DatasetWorker {
   final DatasetReplicaUpdater replicaUpdater;
   final LongAdder failures = new LongAdder();
   private final String name;
-  private final DatasetLogAndPeerAccess cluster;
+  private final DatasetClusterGateway cluster;
   private final LocalDataset local;
   private final LocalDatasetState state = new LocalDatasetState();
   private final DatasetLeader leader;
@@ -61,9 +61,7 @@ final class DatasetWorker {
   private final Backoff retryDelay = new Backoff(MIN_RETRY_DELAY, MAX_RETRY_DELAY);
 
   DatasetWorker(
-      DatasetLogAndPeerAccess cluster,
-      LocalDataset local,
-      DatasetApplicationLifecycle applications) {
+      DatasetClusterGateway cluster, LocalDataset local, DatasetApplicationLifecycle applications) {
     this.name = local.name;
     this.cluster = cluster;
     this.local = local;
@@ -280,14 +278,14 @@ final class DatasetWorker {
     try {
       if (now != null) {
         long began = System.nanoTime();
-        leader.takeAndCommitSnapshot(now, DatasetSyncUrgency.ROUTINE);
+        leader.takeAndCommitSnapshot(now, DatasetSyncUrgency.PERIODIC);
         // Followers expect one snapshot per interval, so shorten the delay by the time that this
         // snapshot took. Still wait at least a quarter of the interval, even if the disk is slow.
         Duration every = cluster.config.snapshotInterval();
         return Collections.max(
             List.of(every.minusNanos(System.nanoTime() - began), every.dividedBy(4)));
       }
-      Generation heldGeneration = standby.syncReplica(DatasetSyncUrgency.ROUTINE);
+      Generation heldGeneration = standby.syncReplica(DatasetSyncUrgency.PERIODIC);
       if (heldGeneration != null) {
         state.hasData = true;
       }

@@ -79,7 +79,7 @@ final class LocalDataset {
     // when one of its child datasets is renamed or destroyed.
     boolean complete = held.contains(last.snapshot());
     if (complete
-        && mode == DatasetSyncUrgency.ROUTINE
+        && mode == DatasetSyncUrgency.PERIODIC
         && !disk.mayHaveChangedSinceSnapshot(last.name())) {
       return same;
     }
@@ -101,11 +101,10 @@ final class LocalDataset {
    * Takes the writable dataset offline, so that a new leader can take it over. Returns the final
    * snapshot for that leader to pull, or null if this disk has none.
    */
-  @Nullable Generation takeOfflineAndGetFinalSnapshot(DatasetCatalogue catalogue)
-      throws IOException {
+  @Nullable Generation takeOfflineForHandover(DatasetCatalogue catalogue) throws IOException {
     if (!hasLiveDataset(catalogue)) {
       takeLiveDatasetOffline(catalogue);
-      return findLastGenerationTakenAsLeader(catalogue);
+      return findFinalSnapshotForHandover(catalogue);
     }
     try {
       disk.makeUnavailableToApplications(catalogue.epoch());
@@ -127,8 +126,7 @@ final class LocalDataset {
    * Returns the last snapshot that this member took as the leader, even if the snapshot was never
    * recorded in the Raft log.
    */
-  @Nullable Generation findLastGenerationTakenAsLeader(DatasetCatalogue catalogue)
-      throws IOException {
+  @Nullable Generation findFinalSnapshotForHandover(DatasetCatalogue catalogue) throws IOException {
     return findUncommittedGeneration(catalogue, disk.snapshots())
         .orElse(findNewestCompleteGeneration(catalogue));
   }
@@ -191,10 +189,9 @@ final class LocalDataset {
    * Prepares to turn a complete local snapshot into the writable dataset. Returns the ZFS GUID or
    * btrfs UUID that the writable dataset will have.
    */
-  String beginPromotionAndGetLiveDatasetId(Generation generation, DatasetCatalogue catalogue)
-      throws IOException {
+  String beginPromotion(Generation generation, DatasetCatalogue catalogue) throws IOException {
     rollBackToSnapshot(disk.snapshots(), Optional.of(generation.snapshot()), catalogue);
-    return disk.beginPromotionAndGetLiveDatasetId(generation.name(), catalogue.epoch());
+    return disk.beginPromotion(generation.name(), catalogue.epoch());
   }
 
   private void rollBackToSnapshot(
@@ -302,7 +299,7 @@ final class LocalDataset {
       DatasetCatalogue catalogue, List<DatasetSnapshot> localSnapshots) {
     Generation before = catalogue.newestGeneration();
     return newestSnapshot(localSnapshots)
-        .filter(last -> catalogue.isSnapshotNotYetInRaftLog(last.name()))
+        .filter(last -> catalogue.isUncommittedSnapshot(last.name()))
         .map(
             last ->
                 new Generation(

@@ -36,14 +36,14 @@ final class RemoteDatasetClient implements AutoCloseable {
   static final int SNAPSHOT = 3;
   static final int SEND = 4;
 
-  private final DatasetLogAndPeerAccess cluster;
+  private final DatasetClusterGateway cluster;
   private final String set;
   private final DatasetStreamClient client;
   private final TransferThrottle throttle;
   private final LongAdder pulledBytes;
 
   RemoteDatasetClient(
-      DatasetLogAndPeerAccess cluster,
+      DatasetClusterGateway cluster,
       String member,
       String set,
       TransferThrottle throttle,

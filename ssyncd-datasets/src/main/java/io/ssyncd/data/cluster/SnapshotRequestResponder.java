@@ -10,13 +10,13 @@ import org.jspecify.annotations.Nullable;
  */
 final class SnapshotRequestResponder {
   private final String name;
-  private final DatasetLogAndPeerAccess cluster;
+  private final DatasetClusterGateway cluster;
   private final LocalDataset local;
   private final DatasetLeader leader;
   private final LocalDatasetState state;
 
   SnapshotRequestResponder(
-      DatasetLogAndPeerAccess cluster,
+      DatasetClusterGateway cluster,
       LocalDataset local,
       DatasetLeader leader,
       LocalDatasetState state) {
@@ -59,7 +59,7 @@ final class SnapshotRequestResponder {
           catalogue.withUpdatedReplicaState(
               member, requesterNewest, newer, System.currentTimeMillis()));
     }
-    return prepareToSendSnapshotIfAny(newer);
+    return createSnapshotOffer(newer);
   }
 
   /**
@@ -83,10 +83,10 @@ final class SnapshotRequestResponder {
     state.releasedToEpoch = epoch;
     state.liveEpoch = 0;
     local.disk.recoverInterruptedOperations(epoch);
-    return prepareToSendSnapshotIfAny(local.takeOfflineAndGetFinalSnapshot(catalogue));
+    return createSnapshotOffer(local.takeOfflineForHandover(catalogue));
   }
 
-  private Optional<OfferedGeneration> prepareToSendSnapshotIfAny(@Nullable Generation generation)
+  private Optional<OfferedGeneration> createSnapshotOffer(@Nullable Generation generation)
       throws IOException {
     return generation == null
         ? Optional.empty()

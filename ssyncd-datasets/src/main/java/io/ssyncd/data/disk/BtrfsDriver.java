@@ -284,8 +284,7 @@ final class BtrfsDriver implements DatasetDriver {
   }
 
   @Override
-  public String beginPromotionAndGetLiveDatasetId(GenerationName newest, long epoch)
-      throws IOException {
+  public String beginPromotion(GenerationName newest, long epoch) throws IOException {
     // Move any existing data away from the path that applications use. This step can fail, so do it
     // now: the failover is not yet committed to the Raft log, and can still be aborted.
     moveExistingDataAwayFromLivePath(epoch);

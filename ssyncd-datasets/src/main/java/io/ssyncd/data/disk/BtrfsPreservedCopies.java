@@ -61,8 +61,7 @@ final class BtrfsPreservedCopies {
     if (!Files.exists(path, NOFOLLOW_LINKS)) {
       return;
     }
-    Path entry =
-        copies.resolve(naming.newCopyNameForUnreplicatedData(epoch, listPreservedCopyNames()));
+    Path entry = copies.resolve(naming.nameForUnreplicatedData(epoch, listPreservedCopyNames()));
     try {
       Files.move(path, entry, ATOMIC_MOVE);
     } catch (AtomicMoveNotSupportedException e) {
@@ -98,7 +97,7 @@ final class BtrfsPreservedCopies {
    */
   void preserveSnapshots(List<Map.Entry<GenerationName, Path>> snapshots, long epoch)
       throws IOException {
-    String item = naming.newCopyNameForUnreplicatedData(epoch, listPreservedCopyNames());
+    String item = naming.nameForUnreplicatedData(epoch, listPreservedCopyNames());
     for (int i = 0; i < snapshots.size(); i++) {
       String suffix =
           i == snapshots.size() - 1 ? "" : "@" + snapshots.get(i).getKey().snapshotName();

@@ -31,7 +31,7 @@ final class CommandOutputCache {
    * Clears the cache, and enables caching if this is the first call. Called at the start of each
    * replication cycle and each request.
    */
-  synchronized void enableCachingAndInvalidate() {
+  synchronized void clearAndEnable() {
     enabled = true;
     invalidate();
   }

@@ -225,7 +225,7 @@ final class CrashSafeZfsReplicaOperations {
         deletedChild.name(),
         pool.copies
             + "/"
-            + pool.copyNames.newCopyNameForRemovedChildDataset(
+            + pool.copyNames.nameForRemovedChildDataset(
                 epoch, pool.listReplicaAndPreservedCopyNames()));
   }
 

@@ -16,7 +16,7 @@ record PreservedCopyNames(String datasetName) {
    * Returns an unused name, such as {@code www.lost-7}, for a preserved copy of data that may exist
    * only on this member.
    */
-  String newCopyNameForUnreplicatedData(long epoch, Collection<String> usedNames) {
+  String nameForUnreplicatedData(long epoch, Collection<String> usedNames) {
     return firstUnusedName(datasetName + ".lost-" + epoch, usedNames);
   }
 
@@ -24,11 +24,11 @@ record PreservedCopyNames(String datasetName) {
    * Returns an unused name under which a standby keeps a child dataset that has been deleted on the
    * leader.
    */
-  String newCopyNameForRemovedChildDataset(long epoch, Collection<String> usedNames) {
+  String nameForRemovedChildDataset(long epoch, Collection<String> usedNames) {
     return firstUnusedName(datasetName + ".gone-" + epoch, usedNames);
   }
 
-  boolean isCopyNameForRemovedChildDataset(String name) {
+  boolean isCopyOfRemovedChildDataset(String name) {
     return isPreservedCopyName(name) && name.startsWith(datasetName + ".gone-");
   }
 

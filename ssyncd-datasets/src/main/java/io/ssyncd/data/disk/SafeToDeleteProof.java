@@ -30,7 +30,7 @@ final class SafeToDeleteProof {
    */
   static SafeToDeleteProof forDropCommand(PreservedCopyNames copyNames, String name) {
     return new SafeToDeleteProof(name, List.of())
-        .withReasonToKeepIf(!copyNames.isPreservedCopyName(name), "it is not a preserved copy");
+        .forbidDeletionIf(!copyNames.isPreservedCopyName(name), "it is not a preserved copy");
   }
 
   /**
@@ -52,10 +52,10 @@ final class SafeToDeleteProof {
             && localSnapshots.stream().filter(each -> each.id().equals(from.get(0).id())).count()
                 > 1;
     return new SafeToDeleteProof(name.snapshotName(), List.of())
-        .withReasonToKeepIf(
+        .forbidDeletionIf(
             name.epoch() == 0, "it is a snapshot that ssyncd never registered for replication")
-        .withReasonToKeepIf(!hasSuccessor, "no later snapshot of the dataset is on this disk")
-        .withReasonToKeepIf(ambiguous, "another snapshot has the same id");
+        .forbidDeletionIf(!hasSuccessor, "no later snapshot of the dataset is on this disk")
+        .forbidDeletionIf(ambiguous, "another snapshot has the same id");
   }
 
   /**
@@ -67,7 +67,7 @@ final class SafeToDeleteProof {
   static SafeToDeleteProof forDataUnchangedSinceSnapshot(
       String dataDescription, boolean differsFromSnapshot) {
     return new SafeToDeleteProof(dataDescription, List.of())
-        .withReasonToKeepIf(differsFromSnapshot, "it has changed since its last snapshot");
+        .forbidDeletionIf(differsFromSnapshot, "it has changed since its last snapshot");
   }
 
   /**
@@ -81,14 +81,14 @@ final class SafeToDeleteProof {
   /** Returns the proof for a ZFS bookmark, which is safe to destroy because it holds no data. */
   static SafeToDeleteProof forZfsBookmark(String name) {
     return new SafeToDeleteProof(name, List.of())
-        .withReasonToKeepIf(!name.contains("#"), "it is not a ZFS bookmark");
+        .forbidDeletionIf(!name.contains("#"), "it is not a ZFS bookmark");
   }
 
   /**
    * Returns this proof if the condition is false. Otherwise returns an invalid proof with the given
    * reason to keep the data.
    */
-  SafeToDeleteProof withReasonToKeepIf(boolean condition, String reasonToKeep) {
+  SafeToDeleteProof forbidDeletionIf(boolean condition, String reasonToKeep) {
     return condition ? withReasonsToKeep(List.of(reasonToKeep)) : this;
   }
 

@@ -77,11 +77,11 @@ final class SubvolumeWriterFinder {
     }
     SubvolumeWriterFinder users = new SubvolumeWriterFinder(subvolume, subvolumeId);
     return ProcessHandle.allProcesses()
-        .flatMap(each -> users.describeIfUsingSubvolume(each).stream())
+        .flatMap(each -> users.describeUseByProcess(each).stream())
         .findFirst();
   }
 
-  private Optional<String> describeIfUsingSubvolume(ProcessHandle handle) {
+  private Optional<String> describeUseByProcess(ProcessHandle handle) {
     Path process = Path.of("/proc/" + handle.pid());
     List<Path> files = new ArrayList<>(List.of(process.resolve("cwd")));
     String mounts = "";

@@ -63,7 +63,7 @@ final class ZfsCleanup {
               .withReasonsToKeep(findReasonsToKeepSnapshots(part.ssyncdSnapshots(), replicaTree));
       proof =
           part.path().isEmpty()
-              ? proof.withReasonToKeepIf(
+              ? proof.forbidDeletionIf(
                   part.localProperties().contains("mountpoint"),
                   "its ZFS mountpoint property has been set")
               : proof.withReasonsToKeep(findUnsnapshottedChanges(part));

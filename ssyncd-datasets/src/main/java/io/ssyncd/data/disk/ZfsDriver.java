@@ -52,7 +52,7 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public void beginReplicationCycle() {
-    zfs.outputCache.enableCachingAndInvalidate();
+    zfs.outputCache.clearAndEnable();
   }
 
   @Override
@@ -103,7 +103,7 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public List<DatasetSnapshot> snapshots() throws IOException {
-    List<ZfsDatasetInfo> tree = pool.listReplicaTreeOrLiveTreeIfNoReplica();
+    List<ZfsDatasetInfo> tree = pool.listLocalDatasetTree();
     List<DatasetSnapshot> all = new ArrayList<>();
     for (SnapshotOrBookmark top :
         tree.isEmpty() ? List.<SnapshotOrBookmark>of() : tree.get(0).ssyncdSnapshots()) {
@@ -232,8 +232,7 @@ final class ZfsDriver implements DatasetDriver {
   }
 
   @Override
-  public String beginPromotionAndGetLiveDatasetId(GenerationName newest, long epoch)
-      throws IOException {
+  public String beginPromotion(GenerationName newest, long epoch) throws IOException {
     pool.invalidateCache();
     ZfsReplicaUpdater.discardPartialTransfers(pool, epoch);
     for (ZfsDatasetInfo part : pool.listTree(pool.replica)) {
@@ -288,7 +287,7 @@ final class ZfsDriver implements DatasetDriver {
 
   @Override
   public SnapshotOffer createSnapshotOffer(GenerationName name) throws IOException {
-    return new ZfsSnapshotOffer(pool, name, pool.listReplicaTreeOrLiveTreeIfNoReplica());
+    return new ZfsSnapshotOffer(pool, name, pool.listLocalDatasetTree());
   }
 
   @Override

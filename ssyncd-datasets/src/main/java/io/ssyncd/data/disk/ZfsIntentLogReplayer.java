@@ -99,7 +99,7 @@ final class ZfsIntentLogReplayer {
   void unmountLeftoverTemporaryMounts() throws IOException {
     for (Mount each : pool.mounts.read()) {
       if (MOUNT_POINT.matcher(each.mountPoint()).matches()
-          && pool.belongsToLiveOrReplicaOrPreservedCopy(each.source())) {
+          && pool.isManagedDataset(each.source())) {
         unmount(Path.of(each.mountPoint()));
       }
     }

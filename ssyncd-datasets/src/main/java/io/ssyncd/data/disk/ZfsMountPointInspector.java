@@ -37,7 +37,7 @@ final class ZfsMountPointInspector {
   ZfsMountPointInspector(Dataset set, ZfsPool pool) throws IOException {
     this.set = set;
     this.pool = pool;
-    this.tree = pool.listReplicaTreeOrLiveTreeIfNoReplica();
+    this.tree = pool.listLocalDatasetTree();
     this.mounts = pool.mounts.read();
     String liveParent = ZfsPool.parentDatasetName(pool.live);
     if (tree.isEmpty() || !pool.exists(liveParent)) {

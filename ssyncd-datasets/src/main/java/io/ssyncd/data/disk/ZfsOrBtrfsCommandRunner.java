@@ -291,7 +291,7 @@ class ZfsOrBtrfsCommandRunner {
 
     @Override
     public void close() throws IOException {
-      child.disableKillOnTimeoutOrClose();
+      child.disableAutomaticKill();
       if (!process.isAlive() && process.exitValue() == 0) {
         // The process has already exited, so this call only closes its pipes.
         process.destroyForcibly();

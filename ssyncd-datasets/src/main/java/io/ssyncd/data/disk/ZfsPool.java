@@ -96,7 +96,7 @@ final class ZfsPool {
    * Returns whether a ZFS dataset belongs to the live dataset, its replica or one of its preserved
    * copies.
    */
-  boolean belongsToLiveOrReplicaOrPreservedCopy(String dataset) {
+  boolean isManagedDataset(String dataset) {
     return (dataset + "/").startsWith(live + "/")
         || (dataset + "/").startsWith(replica + "/")
         || dataset.startsWith(replica + ".");
@@ -166,7 +166,7 @@ final class ZfsPool {
     zfs.run(
         "rename",
         dataset,
-        copies + "/" + copyNames.newCopyNameForUnreplicatedData(epoch, usedPreservedCopyNames()));
+        copies + "/" + copyNames.nameForUnreplicatedData(epoch, usedPreservedCopyNames()));
   }
 
   /**
@@ -176,7 +176,7 @@ final class ZfsPool {
    */
   List<String> usedPreservedCopyNames() throws IOException {
     Stream<String> snapshots =
-        listReplicaTreeOrLiveTreeIfNoReplica().stream()
+        listLocalDatasetTree().stream()
             .flatMap(part -> part.snapshots().stream())
             .map(each -> each.name().substring(each.name().indexOf('@') + 1))
             .filter(copyNames::isPreservedCopyName);
@@ -186,7 +186,7 @@ final class ZfsPool {
   }
 
   /** Returns the dataset tree of the replica, or of the live dataset if there is no replica. */
-  List<ZfsDatasetInfo> listReplicaTreeOrLiveTreeIfNoReplica() throws IOException {
+  List<ZfsDatasetInfo> listLocalDatasetTree() throws IOException {
     List<ZfsDatasetInfo> parts = listTree(replica);
     return parts.isEmpty() ? listTree(live) : parts;
   }

@@ -53,8 +53,8 @@ final class ZfsPreservedCopies {
     List<String> names = new ArrayList<>();
     for (String name : pool.usedPreservedCopyNames()) {
       if (pool.copyNames.isPreservedCopyName(name)
-          && !(pool.copyNames.isCopyNameForRemovedChildDataset(name)
-              && ZfsSnapshotPruner.isEachDatasetSnapshottedOnlyBySsyncd(
+          && !(pool.copyNames.isCopyOfRemovedChildDataset(name)
+              && ZfsSnapshotPruner.haveOnlySsyncdSnapshots(
                   pool.listTree(pool.copies + "/" + name)))) {
         names.add(name);
       }
@@ -71,7 +71,7 @@ final class ZfsPreservedCopies {
       List<ZfsDatasetInfo> tree, GenerationName name, SafeToDeleteProof failedSafetyCheck)
       throws IOException {
     String copyName =
-        pool.copyNames.newCopyNameForUnreplicatedData(name.epoch(), pool.usedPreservedCopyNames());
+        pool.copyNames.nameForUnreplicatedData(name.epoch(), pool.usedPreservedCopyNames());
     log.warn(
         "{}. ssyncd keeps this data as the preserved copy {}, which ssyncdctl data lists.",
         failedSafetyCheck,
@@ -103,9 +103,9 @@ final class ZfsPreservedCopies {
       }
     }
     if (copyName == null) {
-      for (copyName = pool.copyNames.newCopyNameForUnreplicatedData(epoch, taken);
+      for (copyName = pool.copyNames.nameForUnreplicatedData(epoch, taken);
           exists(directoryPathForPreservedCopy(path, copyName));
-          copyName = pool.copyNames.newCopyNameForUnreplicatedData(epoch, taken)) {
+          copyName = pool.copyNames.nameForUnreplicatedData(epoch, taken)) {
         taken.add(copyName);
       }
       // Store the files' destination in the ZFS property ssyncd:files of a new, empty dataset.
@@ -140,7 +140,7 @@ final class ZfsPreservedCopies {
     }
     boolean isDataset = !all.isEmpty();
     List<String> snapshots =
-        pool.listReplicaTreeOrLiveTreeIfNoReplica().stream()
+        pool.listLocalDatasetTree().stream()
             .flatMap(part -> part.snapshots().stream())
             .map(SnapshotOrBookmark::name)
             .filter(each -> each.endsWith("@" + name))
@@ -152,7 +152,7 @@ final class ZfsPreservedCopies {
       all.add(files.get());
       for (Mount mount : pool.mounts.read()) {
         proof =
-            proof.withReasonToKeepIf(
+            proof.forbidDeletionIf(
                 Path.of(mount.mountPoint()).startsWith(files.get()),
                 "a file system is mounted at " + mount.mountPoint());
       }

@@ -45,7 +45,7 @@ final class ZfsSnapshotPruner {
       ZfsPool pool, List<DatasetSnapshot> localSnapshots, @Nullable UnchangedSnapshot duplicate)
       throws IOException {
     this.pool = pool;
-    this.tree = pool.listReplicaTreeOrLiveTreeIfNoReplica();
+    this.tree = pool.listLocalDatasetTree();
     this.localSnapshots = localSnapshots;
     this.duplicate = duplicate;
     this.origins = pool.listSnapshotsWithClones();
@@ -89,11 +89,11 @@ final class ZfsSnapshotPruner {
     }
     for (String name :
         pool.listReplicaAndPreservedCopyNames().stream()
-            .filter(pool.copyNames::isCopyNameForRemovedChildDataset)
+            .filter(pool.copyNames::isCopyOfRemovedChildDataset)
             .toList()) {
       pool.invalidateCache();
       List<ZfsDatasetInfo> deleted = pool.listTree(pool.copies + "/" + name);
-      if (isEachDatasetSnapshottedOnlyBySsyncd(deleted)
+      if (haveOnlySsyncdSnapshots(deleted)
           && Collections.disjoint(generationNamesOfAllSnapshots(deleted), retained)
           && deleted.stream()
               .flatMap(part -> part.snapshots().stream())
@@ -139,7 +139,7 @@ final class ZfsSnapshotPruner {
             Comparator.comparingLong(GenerationName::number));
     SafeToDeleteProof proof =
         proveChildDatasetSnapshotIsSafeToDelete(last)
-            .withReasonToKeepIf(
+            .forbidDeletionIf(
                 generationNamesOfAllSnapshots(childAndDescendants).stream()
                     .anyMatch(each -> each.epoch() == 0),
                 "it has a snapshot that ssyncd never registered for replication");
@@ -157,7 +157,7 @@ final class ZfsSnapshotPruner {
   /**
    * Returns whether every dataset has at least one ssyncd snapshot and no snapshots of other tools.
    */
-  static boolean isEachDatasetSnapshottedOnlyBySsyncd(List<ZfsDatasetInfo> datasets) {
+  static boolean haveOnlySsyncdSnapshots(List<ZfsDatasetInfo> datasets) {
     return datasets.stream()
         .allMatch(
             part ->

@@ -84,7 +84,7 @@ class DatasetCatalogueTest {
   }
 
   @Test
-  void prunesLastSnapshotSharedWithMemberUnreachableForOverADay() {
+  void retainsBaseSnapshotOfLaggingReplicaForOneDay() {
     DatasetCatalogue held = STARTED.withUpdatedReplicaState("b", generationAt(1), null, MINUTE);
 
     assertThat(catalogueAfterMinutes(DAY, held, new SnapshotRetention(0, 64, 0, 0)).generations())

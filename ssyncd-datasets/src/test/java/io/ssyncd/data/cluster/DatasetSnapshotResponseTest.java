@@ -13,7 +13,7 @@ class DatasetSnapshotResponseTest {
       new Generation(new DatasetSnapshot(new GenerationName(7, 2), "id", 0), 1, 2, 3);
 
   @Test
-  void decodesOldResponseWithoutFlagForUnreplicatedMounts() throws IOException {
+  void decodesResponseInOlderFormat() throws IOException {
     byte[] response = DatasetCodec.encodeWithFormatByte(out -> DatasetCodec.write(out, NEWEST));
 
     assertThat(DatasetSnapshotResponse.decode(response))

@@ -50,14 +50,14 @@ class FullTransferFallbackTest {
   }
 
   @Test
-  void triesOneFullCopyAfterTwoFailuresThenReturnsToIncrementalTransfers() {
+  void triesFullCopyOnceAfterTwoFailedIncrementalTransfers() {
     pullWithFailure(4, new DatasetException(FailureReason.FAILED, "Operation not permitted"));
 
     assertThat(attempts).containsExactly("incremental", "incremental", "full", "incremental");
   }
 
   @Test
-  void networkErrorsFullDisksAndNonConsecutiveFailuresDoNotTriggerFullCopy() throws IOException {
+  void transientFailuresDoNotTriggerFullCopy() throws IOException {
     pullWithFailure(3, new IOException("Connection reset"));
     pullWithFailure(3, new DatasetException(FailureReason.FULL, "No space left on device"));
     pullWithFailure(1, new DatasetException(FailureReason.FAILED, "once"));

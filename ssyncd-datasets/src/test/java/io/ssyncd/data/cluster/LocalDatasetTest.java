@@ -49,7 +49,7 @@ class LocalDatasetTest {
    * full copy would prolong the outage.
    */
   @Test
-  void failoverKeepsRetryingIncrementalTransferInsteadOfSlowFullCopy() {
+  void doesNotFallBackToFullCopyDuringFailover() {
     List<List<String>> bases = new ArrayList<>();
     DatasetException failure =
         new DatasetException(DatasetException.FailureReason.FAILED, "not permitted");

@@ -101,7 +101,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverKeepsNoCopyOfEmptyDirectoryAtDatasetPath() throws IOException {
+  void failoverDoesNotBackUpEmptyTargetDirectory() throws IOException {
     Files.createDirectory(b.file(""));
 
     b.goLive(1);
@@ -139,7 +139,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void recoveryKeepsOneOfTwoSubvolumesLeftByStepDowns() throws IOException {
+  void recoveryKeepsOnlyOneOldWritableSubvolume() throws IOException {
     a.stepDown(2);
     a.goLive(2);
     a.stepDown(3);
@@ -263,7 +263,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void recoveryPreservesLocalSnapshotThatOnlyAppearsToBeReceived() throws IOException {
+  void recoveryDoesNotMistakeLocalSnapshotForReceivedOne() throws IOException {
     makeLiveSetAReceivedSubvolume();
     a.write("text", "only in a snapshot of release 1.0.0");
     a.sh("btrfs subvolume snapshot -r $1 copies/$1@ssyncd-7-2");
@@ -276,7 +276,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void pruningTurnsSnapshotsIntoPreservedCopiesUnlessSuperseded() throws IOException {
+  void pruningDestroysOnlySupersededSnapshots() throws IOException {
     a.write("text", "never a generation");
     GenerationName uncommitted = new GenerationName(0, 2);
     a.driver.takeSnapshot(uncommitted, generation(1));
@@ -288,7 +288,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverPreservesDirectoryAtDatasetPathAcrossSubvolumes() throws IOException {
+  void failoverPreservesExistingDirectoryIfReplicaIsInAnotherSubvolume() throws IOException {
     b.sh("btrfs subvolume create own$1; mkdir -p $1/deep; echo default > $1/deep/index.html");
     Path copies = Path.of(b.set.liveLocation()).resolveSibling("own" + b.set.name());
     b.useCopies(copies);

@@ -98,7 +98,7 @@ abstract class DriverContract {
   }
 
   @Test
-  void snapshotCountsEditsButNotFailoverAsChangedBytes() throws IOException {
+  void snapshotReportsChangedBytesOnlyForFileEdits() throws IOException {
     b.goLive(1);
     b.driver.makeUnavailableToApplications(EPOCH);
     assertThat(b.driver.takeSnapshot(generation(2), generation(1))).isZero();
@@ -156,7 +156,7 @@ abstract class DriverContract {
   }
 
   @Test
-  void pullsFullCopyAndPreservesOldReplicaIfNoCommonSnapshotExists() throws IOException {
+  void fallsBackToFullCopyWithoutCommonSnapshot() throws IOException {
     a.write("text", "two");
     DatasetSnapshot second = a.snapshot(2);
     a.driver.pruneSnapshots(Set.of(generation(1)), Set.of());

@@ -269,7 +269,7 @@ final class TestDisk {
   }
 
   void goLive(int number) throws IOException {
-    String id = driver.beginPromotionAndGetLiveDatasetId(generation(number), EPOCH);
+    String id = driver.beginPromotion(generation(number), EPOCH);
     driver.makeAvailableToApplications(EPOCH);
     assertThat(driver.liveDatasetId()).isEqualTo(id);
   }

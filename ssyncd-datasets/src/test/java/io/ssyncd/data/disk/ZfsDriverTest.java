@@ -138,7 +138,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void pullsIncrementallyFromOlderSnapshotIfLeaderLostLatestCommonOne() throws IOException {
+  void pullFallsBackToOlderCommonSnapshot() throws IOException {
     createAndReplicateChildren("p");
     a.snapshot(3);
     b.pull(a, 3);
@@ -221,7 +221,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void refusesAnotherFullCopyUntilOperatorDropsAPreservedCopy() throws IOException {
+  void refusesFullTransferWhenTooManyPreservedCopiesExist() throws IOException {
     b.zfs("set", "my:backup=two words", replicaNameOnB());
     for (int number = 2; number <= 3; number++) {
       a.snapshot(number);
@@ -274,7 +274,7 @@ class ZfsDriverTest extends DriverContract {
     b.runWithCrashAfterEachCommand(
         () -> {
           if (b.driver.liveDatasetId() == null) {
-            b.driver.beginPromotionAndGetLiveDatasetId(generation(1), EPOCH);
+            b.driver.beginPromotion(generation(1), EPOCH);
           }
           b.driver.makeAvailableToApplications(EPOCH);
         });
@@ -318,7 +318,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void mountpointNoneBlocksFailoverOnlyIfInheritedFromParentDataset() throws IOException {
+  void parentDatasetWithoutMountPointBlocksFailover() throws IOException {
     String above = "tank/unmounted-" + b.set.name();
     b.zfs("create", "-o", "mountpoint=none", above);
     b.set = new Dataset(b.set.name(), b.set.fileSystem(), above + "/www", b.set.replicaLocation());
@@ -372,7 +372,7 @@ class ZfsDriverTest extends DriverContract {
         .hasMessageContaining("broke");
     writeByHand(b.set.name() + "/p");
 
-    b.driver.beginPromotionAndGetLiveDatasetId(generation(2), EPOCH);
+    b.driver.beginPromotion(generation(2), EPOCH);
 
     assertThat(b.driver.diskStatus().preservedCopies()).containsExactly(preservedCopyName());
     assertThat(b.fileInCopy(preservedCopyName() + "/p", "text")).hasContent("by hand");

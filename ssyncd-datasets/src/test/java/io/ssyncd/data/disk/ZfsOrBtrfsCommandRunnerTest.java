@@ -72,7 +72,7 @@ class ZfsOrBtrfsCommandRunnerTest {
             SafeToDeleteProof.forSupersededSnapshot(first.name(), List.of(first, uncommitted)),
             SafeToDeleteProof.forDataUnchangedSinceSnapshot("x", true),
             SafeToDeleteProof.forIncompleteTransferOrSnapshot("x")
-                .withReasonToKeepIf(true, "it is in use"),
+                .forbidDeletionIf(true, "it is in use"),
             SafeToDeleteProof.forDropCommand(new PreservedCopyNames("www"), "www"))) {
       assertThatThrownBy(() -> program.destroy(failing, "subvolume", "delete", "x"))
           .hasMessageContaining("is kept because");

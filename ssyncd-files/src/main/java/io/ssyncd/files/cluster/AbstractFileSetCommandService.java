@@ -94,7 +94,7 @@ abstract class AbstractFileSetCommandService implements FileSets {
         holds
             && reported
                 .reloadProgress()
-                .hasVersionAndState(currentVersion, FileSetRolloutStepProgress.State.READY);
+                .hasVersionAndState(currentVersion, FileSetRolloutStepProgress.StepState.READY);
     String text = reported.problem();
     if (!equal && text.isEmpty()) {
       text =
@@ -167,7 +167,7 @@ abstract class AbstractFileSetCommandService implements FileSets {
     boolean accepted =
         dryRun
             ? Objects.toString(version.why(), "").isEmpty()
-            : version.state() == FileSetVersion.State.PROVEN;
+            : version.state() == FileSetVersion.RolloutState.PROVEN;
     if (omitted.isEmpty() || !accepted) {
       return CompletableFuture.completedFuture(version);
     }

@@ -40,7 +40,7 @@ final class BlobStoreRepairTask {
    * Rebuilds the blob store's copy of the installed version if that version's manifest is missing.
    * Publishing needs the manifest. The call is cheap if the manifest exists.
    */
-  void rebuildRollbackCopyIfManifestMissing(@Nullable Hash installedManifestHash) {
+  void repairIfManifestMissing(@Nullable Hash installedManifestHash) {
     if (installedManifestHash != null
         && System.nanoTime() - retryAtNanos >= 0
         && !contents.blobs().has(installedManifestHash)) {
@@ -61,11 +61,11 @@ final class BlobStoreRepairTask {
     }
     String name = tree.fileSetConfig().name();
     try {
-      contents.blobs().markForHashCheckBeforeNextUse(List.of(installedManifestHash));
+      contents.blobs().markUnverified(List.of(installedManifestHash));
       if (contents.blobs().has(installedManifestHash)) {
         contents
             .blobs()
-            .markForHashCheckBeforeNextUse(
+            .markUnverified(
                 contents.loadManifest(installedManifestHash).contentHashes().stream()
                     .filter(needsVerification)
                     .toList());

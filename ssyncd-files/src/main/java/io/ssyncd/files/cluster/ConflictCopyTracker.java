@@ -71,7 +71,9 @@ final class ConflictCopyTracker {
     List<FileSetVersion> proven =
         context.table().historyOf(tree.fileSetConfig().name()).all().stream()
             .filter(
-                each -> each.state() == FileSetVersion.State.PROVEN && each.number() >= oldestBase)
+                each ->
+                    each.state() == FileSetVersion.RolloutState.PROVEN
+                        && each.number() >= oldestBase)
             .toList();
     compared.retainAll(proven.stream().map(FileSetVersion::number).toList());
     for (FileSetVersion version : proven) {
@@ -92,7 +94,7 @@ final class ConflictCopyTracker {
               .blobFetcher()
               .fetchManifest(name, version.manifest(), version.author())
               .manifest();
-      return tree.deleteConflictCopiesContainedInVersion(version.number(), manifest);
+      return tree.deleteRedundantConflictCopies(version.number(), manifest);
     } catch (IOException e) {
       log.debug(
           "File set {}: cannot compare the conflict copies with version {}.",

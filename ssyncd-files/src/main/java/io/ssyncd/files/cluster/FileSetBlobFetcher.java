@@ -65,7 +65,7 @@ final class FileSetBlobFetcher {
     List<Hash> missing = contents.blobs().findMissing(wanted);
     List<String> holders = membersToFetchFrom(preferredMember);
     int fetched = FileSetPeerRequest.MAX_BLOBS_PER_REQUEST;
-    try (BlobStore.Batch batch = contents.blobs().newBatch()) {
+    try (BlobStore.BlobBatch batch = contents.blobs().newBatch()) {
       for (int at = 0; at < missing.size(); at += fetched) {
         onProgress.accept(missing.size() - at);
         // A response has limited space, but the other member looks up every requested blob. To
@@ -83,7 +83,11 @@ final class FileSetBlobFetcher {
    * @param holders the members to try in order; a member that fails is moved to the end
    */
   private int fetchNextMissingBlobs(
-      String set, Hash manifest, List<Hash> missing, List<String> holders, BlobStore.Batch batch)
+      String set,
+      Hash manifest,
+      List<Hash> missing,
+      List<String> holders,
+      BlobStore.BlobBatch batch)
       throws IOException {
     List<String> errors = new ArrayList<>();
     for (String member : List.copyOf(holders)) {
@@ -115,7 +119,7 @@ final class FileSetBlobFetcher {
    * the first blob is too large.
    */
   private int fetchSmallBlobs(
-      String member, String set, Hash manifest, List<Hash> missing, BlobStore.Batch batch)
+      String member, String set, Hash manifest, List<Hash> missing, BlobStore.BlobBatch batch)
       throws IOException {
     byte[] response =
         sendRequest(member, FileSetPeerRequest.createSmallBlobsRequest(set, manifest, missing));

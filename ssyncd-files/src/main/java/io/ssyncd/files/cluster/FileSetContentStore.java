@@ -2,7 +2,7 @@ package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.BlobStore;
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
@@ -53,7 +53,7 @@ final class FileSetContentStore {
    * finished, so garbage collection must not run meanwhile.
    */
   @FunctionalInterface
-  interface OperationThatStoresBlobs<T, E extends Exception> {
+  interface BlobWriteOperation<T, E extends Exception> {
     T run() throws IOException, E;
   }
 
@@ -111,7 +111,7 @@ final class FileSetContentStore {
    * @return the manifest's hash
    */
   <E extends Exception> Hash storeAndPinManifest(
-      String fileSetName, String pinPurpose, OperationThatStoresBlobs<Manifest, E> storeContents)
+      String fileSetName, String pinPurpose, BlobWriteOperation<Manifest, E> storeContents)
       throws IOException, E {
     return this.<Hash, E>runWithGarbageCollectionSuspended(
         () -> {
@@ -145,8 +145,8 @@ final class FileSetContentStore {
   }
 
   /** Runs an operation while garbage collection of blobs is suspended. */
-  <T, E extends Exception> T runWithGarbageCollectionSuspended(
-      OperationThatStoresBlobs<T, E> operation) throws IOException, E {
+  <T, E extends Exception> T runWithGarbageCollectionSuspended(BlobWriteOperation<T, E> operation)
+      throws IOException, E {
     gcLock.readLock().lock();
     try {
       return operation.run();
@@ -180,7 +180,7 @@ final class FileSetContentStore {
    */
   Set<Hash> manifestsThatMemberMustKeep(String member) {
     return manifestHashesOfVersionsWhere(
-        each -> each.state() != State.DROPPED || each.author().equals(member));
+        each -> each.state() != RolloutState.DROPPED || each.author().equals(member));
   }
 
   private Set<Hash> manifestHashesOfVersionsWhere(Predicate<FileSetVersion> versionFilter) {

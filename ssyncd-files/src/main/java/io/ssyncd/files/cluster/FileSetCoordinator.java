@@ -131,10 +131,10 @@ final class FileSetCoordinator {
       rolloutPlanners.clear();
     }
     if (!leads || now - lastRunNanos > PROCESS_PAUSE_THRESHOLD.toNanos()) {
-      sets.peerStates().restartWaitForUnresponsiveMembers();
+      sets.peerStates().resetMemberResponseTimeout();
     }
     lastRunNanos = now;
-    sets.peerStates().broadcastLocalStateDigestAndPollPeers(leads && isRolloutInProgress());
+    sets.peerStates().exchangeStatesWithPeers(leads && isRolloutInProgress());
     advanceAllRolloutsIfLeader();
     if (now - lastGcCheckNanos > GC_CHECK_INTERVAL.toNanos()) {
       lastGcCheckNanos = now;

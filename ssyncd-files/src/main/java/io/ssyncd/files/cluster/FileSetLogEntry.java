@@ -62,7 +62,8 @@ sealed interface FileSetLogEntry {
    *
    * @param reason the reason to show to operators; may be empty
    */
-  record ChangeState(String fileSetName, long version, FileSetVersion.State to, String reason)
+  record ChangeState(
+      String fileSetName, long version, FileSetVersion.RolloutState to, String reason)
       implements FileSetLogEntry {
     public ChangeState {
       reason = truncate(reason);
@@ -165,11 +166,11 @@ sealed interface FileSetLogEntry {
     return new Hash(Bytes.of(hash));
   }
 
-  static FileSetVersion.State readState(DataInputStream in) throws IOException {
+  static FileSetVersion.RolloutState readState(DataInputStream in) throws IOException {
     int code = in.readUnsignedByte();
-    if (code < 1 || code > FileSetVersion.State.values().length) {
+    if (code < 1 || code > FileSetVersion.RolloutState.values().length) {
       throw new IOException("a file set version has the unknown state code " + code);
     }
-    return FileSetVersion.State.values()[code - 1];
+    return FileSetVersion.RolloutState.values()[code - 1];
   }
 }

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The state of one file set on one member, as that member reports it. The response to {@link
- * FileSetPeerRequest.RequestType#STATES} encodes all of the member's file sets:
+ * FileSetPeerRequest.FileSetRequestType#STATES} encodes all of the member's file sets:
  *
  * <pre>
  * response: n u8, each: name | liveVersion i64 | matchesVersion u8 | digest | read | lastScanMs i64

@@ -23,7 +23,7 @@ import java.util.List;
  * @param hashes the hashes of the requested contents, or of the manifest itself
  */
 record FileSetPeerRequest(
-    RequestType kind, String set, long offsetOrVersion, Hash manifest, List<Hash> hashes) {
+    FileSetRequestType kind, String set, long offsetOrVersion, Hash manifest, List<Hash> hashes) {
   /**
    * The maximum amount of file content in one response. Larger responses would delay Raft
    * heartbeats.
@@ -35,7 +35,7 @@ record FileSetPeerRequest(
 
   private static final Hash NO_MANIFEST = Hash.of(new byte[0]);
 
-  enum RequestType {
+  enum FileSetRequestType {
     /** Requests the {@link FileSetMemberState} of all of the member's file sets. */
     STATES,
     /**
@@ -69,24 +69,24 @@ record FileSetPeerRequest(
   }
 
   static FileSetPeerRequest createFileSetStatesRequest() {
-    return new FileSetPeerRequest(RequestType.STATES, "", 0, NO_MANIFEST, List.of());
+    return new FileSetPeerRequest(FileSetRequestType.STATES, "", 0, NO_MANIFEST, List.of());
   }
 
   static FileSetPeerRequest createBlobChunkRequest(
       String set, Hash manifest, Hash hash, long offset) {
-    return new FileSetPeerRequest(RequestType.CHUNK, set, offset, manifest, List.of(hash));
+    return new FileSetPeerRequest(FileSetRequestType.CHUNK, set, offset, manifest, List.of(hash));
   }
 
   static FileSetPeerRequest createServiceReloadRequest(String set, long version) {
-    return new FileSetPeerRequest(RequestType.RELOAD, set, version, NO_MANIFEST, List.of());
+    return new FileSetPeerRequest(FileSetRequestType.RELOAD, set, version, NO_MANIFEST, List.of());
   }
 
   static FileSetPeerRequest createRescanRequest(String set) {
-    return new FileSetPeerRequest(RequestType.VERIFY, set, 0, NO_MANIFEST, List.of());
+    return new FileSetPeerRequest(FileSetRequestType.VERIFY, set, 0, NO_MANIFEST, List.of());
   }
 
   static FileSetPeerRequest createDismissConflictCopiesRequest(String set) {
-    return new FileSetPeerRequest(RequestType.DISMISS, set, 0, NO_MANIFEST, List.of());
+    return new FileSetPeerRequest(FileSetRequestType.DISMISS, set, 0, NO_MANIFEST, List.of());
   }
 
   /**
@@ -95,7 +95,7 @@ record FileSetPeerRequest(
    */
   static FileSetPeerRequest createSmallBlobsRequest(String set, Hash manifest, List<Hash> hashes) {
     return new FileSetPeerRequest(
-        RequestType.WHOLE,
+        FileSetRequestType.WHOLE,
         set,
         0,
         manifest,
@@ -123,7 +123,7 @@ record FileSetPeerRequest(
   static FileSetPeerRequest decode(byte[] encoded) throws IOException {
     DataInputStream in = new DataInputStream(new ByteArrayInputStream(encoded));
     int kind = in.readUnsignedByte();
-    if (kind >= RequestType.values().length) {
+    if (kind >= FileSetRequestType.values().length) {
       throw new IOException("this release does not support file set requests of type " + kind);
     }
     String set = in.readUTF();
@@ -133,6 +133,6 @@ record FileSetPeerRequest(
     for (int left = in.readUnsignedByte(); left > 0; left--) {
       hashes.add(FileSetLogEntry.readHash(in));
     }
-    return new FileSetPeerRequest(RequestType.values()[kind], set, number, manifest, hashes);
+    return new FileSetPeerRequest(FileSetRequestType.values()[kind], set, number, manifest, hashes);
   }
 }

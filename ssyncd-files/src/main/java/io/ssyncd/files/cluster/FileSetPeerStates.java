@@ -71,7 +71,7 @@ final class FileSetPeerStates {
    * @param pollEvenIfUnchanged whether to query every reachable load balancer, even if its digest
    *     is unchanged
    */
-  void broadcastLocalStateDigestAndPollPeers(boolean pollEvenIfUnchanged) {
+  void exchangeStatesWithPeers(boolean pollEvenIfUnchanged) {
     link.publish(
         Bytes.of(Hash.of(FileSetMemberState.encode(localStates.get())).bytes().toArray(), 0, 8));
     Map<String, Bytes> notices = link.notices();
@@ -98,7 +98,7 @@ final class FileSetPeerStates {
    * digest is unchanged.
    */
   void pollAllReachableBalancers() {
-    broadcastLocalStateDigestAndPollPeers(/* pollEvenIfUnchanged= */ true);
+    exchangeStatesWithPeers(/* pollEvenIfUnchanged= */ true);
   }
 
   private void requestFileSetStatesFrom(String member, Bytes stateDigest) {
@@ -154,7 +154,7 @@ final class FileSetPeerStates {
    * Restarts the timeout after which rollouts stop waiting for a member that does not respond. Call
    * this method while this member is not the leader, and after this process was paused.
    */
-  void restartWaitForUnresponsiveMembers() {
+  void resetMemberResponseTimeout() {
     sinceNanos = System.nanoTime();
   }
 

@@ -3,7 +3,7 @@ package io.ssyncd.files.cluster;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.Manifest;
@@ -98,8 +98,8 @@ final class FileSetPublisher {
     ManifestCollector collector =
         before ->
             sourceDirectory.isPresent()
-                ? tree.storeAndCheckFilesToPublish(sourceDirectory.get(), before, allowMassDeletion)
-                : tree.storeAndCheckFilesToPublish(before, allowMassDeletion);
+                ? tree.prepareFilesForPublishing(sourceDirectory.get(), before, allowMassDeletion)
+                : tree.prepareFilesForPublishing(before, allowMassDeletion);
     ProposedVersionOrigin source =
         sourceDirectory.isEmpty()
             ? ProposedVersionOrigin.LIVE_DIRECTORY
@@ -110,9 +110,9 @@ final class FileSetPublisher {
   /** Publishes the edits that the last scan of the live directory found. */
   void publishEditsFromLastScan(CompletableFuture<FileSetVersion> done) {
     publish(
-        tree::storeAndCheckFilesFromLastScan,
+        tree::prepareScannedFilesForPublishing,
         ProposedVersionOrigin.LIVE_DIRECTORY,
-        PublishOptions.forRealRollout(""),
+        PublishOptions.withoutDryRun(""),
         done);
   }
 
@@ -123,7 +123,7 @@ final class FileSetPublisher {
       CompletableFuture<FileSetVersion> done) {
     Runnable retry = () -> publish(collector, source, options, done);
     try {
-      FileSetVersionHistory history = getHistoryIfAllowedToPublishNow(retry, done);
+      FileSetVersionHistory history = checkPublishPreconditions(retry, done);
       if (history == null) {
         return;
       }
@@ -167,7 +167,7 @@ final class FileSetPublisher {
   void republishEarlierVersion(long versionNumber, CompletableFuture<FileSetVersion> done) {
     Runnable retry = () -> republishEarlierVersion(versionNumber, done);
     try {
-      FileSetVersionHistory history = getHistoryIfAllowedToPublishNow(retry, done);
+      FileSetVersionHistory history = checkPublishPreconditions(retry, done);
       if (history == null) {
         return;
       }
@@ -212,7 +212,7 @@ final class FileSetPublisher {
       proposeNewVersion(
           history,
           restoredVersion.manifest(),
-          PublishOptions.forRealRollout("restored from version " + restoredVersion.number()),
+          PublishOptions.withoutDryRun("restored from version " + restoredVersion.number()),
           retry,
           done);
     } catch (FileSetRefusedException e) {
@@ -231,7 +231,7 @@ final class FileSetPublisher {
   private static @Nullable FileSetVersion previousSuccessfulVersion(FileSetVersionHistory history) {
     FileSetVersion before = null;
     for (FileSetVersion each : history.all()) {
-      if (each.state() == State.PROVEN && each.number() < history.currentVersionNumber()) {
+      if (each.state() == RolloutState.PROVEN && each.number() < history.currentVersionNumber()) {
         before = each;
       }
     }
@@ -247,7 +247,7 @@ final class FileSetPublisher {
    * @param retry repeats a deferred request after the rollout
    * @return the file set's version history, or null if the request was deferred
    */
-  private @Nullable FileSetVersionHistory getHistoryIfAllowedToPublishNow(
+  private @Nullable FileSetVersionHistory checkPublishPreconditions(
       Runnable retry, CompletableFuture<FileSetVersion> done) throws FileSetRefusedException {
     FileSetVersionHistory history = context.table().historyOf(name);
     FileSetVersion open = history.versionBeingRolledOut();
@@ -280,7 +280,7 @@ final class FileSetPublisher {
     FileSetVersion live = history.find(tree.installedVersion());
     return history.currentVersionNumber() == tree.installedVersion()
         || live != null
-            && live.state() == State.BACK
+            && live.state() == RolloutState.BACK
             && live.base() == history.currentVersionNumber();
   }
 
@@ -392,7 +392,7 @@ final class FileSetPublisher {
    */
   private void resumeDeferredRequest(
       PublishRequestAwaitingRollout request, @Nullable FileSetVersion precedingVersion) {
-    if (precedingVersion != null && precedingVersion.state() == State.BACK) {
+    if (precedingVersion != null && precedingVersion.state() == RolloutState.BACK) {
       failWithRefusal(
           new FileSetRefusedException(
               RefusalReason.CONFLICT,
@@ -418,9 +418,9 @@ final class FileSetPublisher {
               "the outcome of version "
                   + pending.number()
                   + " is unknown, because the version is no longer in the history"));
-    } else if (version.state() != State.STAGED && version.state() != State.LIVE) {
+    } else if (version.state() != RolloutState.STAGED && version.state() != RolloutState.LIVE) {
       awaited.remove(done);
-      if (version.state() == State.PROVEN) {
+      if (version.state() == RolloutState.PROVEN) {
         context.counters().add("published", 1);
         context
             .counters()
@@ -441,7 +441,7 @@ final class FileSetPublisher {
    * @param dryRun whether the members only check the version and never install it
    */
   private record PublishOptions(String note, boolean dryRun) {
-    static PublishOptions forRealRollout(String note) {
+    static PublishOptions withoutDryRun(String note) {
       return new PublishOptions(note, /* dryRun= */ false);
     }
   }

@@ -106,7 +106,7 @@ final class FileSetReadiness {
     }
     if (state
         .reloadProgress()
-        .hasVersionAndState(currentVersion, FileSetRolloutStepProgress.State.REFUSED)) {
+        .hasVersionAndState(currentVersion, FileSetRolloutStepProgress.StepState.REFUSED)) {
       return Readiness.notReady("the service failed to reload version " + currentVersion);
     }
     if (worker.localEditPublisher().publishRefusalReason()
@@ -117,6 +117,6 @@ final class FileSetReadiness {
         ? Readiness.READY
         : Readiness.notReady(
                 "some local files are not replicated; session replication is not affected")
-            .asDeliberateLimitation();
+            .markedAsIntentional();
   }
 }

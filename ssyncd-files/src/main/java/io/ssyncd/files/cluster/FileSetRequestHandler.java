@@ -44,7 +44,7 @@ final class FileSetRequestHandler {
   CompletableFuture<byte[]> handle(String senderName, byte[] encodedRequest) {
     try {
       FileSetPeerRequest request = FileSetPeerRequest.decode(encodedRequest);
-      if (request.kind() == FileSetPeerRequest.RequestType.STATES) {
+      if (request.kind() == FileSetPeerRequest.FileSetRequestType.STATES) {
         return CompletableFuture.completedFuture(FileSetMemberState.encode(localFileSetStates()));
       }
       FileSetWorker set = sets.get(request.set());
@@ -116,7 +116,7 @@ final class FileSetRequestHandler {
               + " contains the requested hashes "
               + request.hashes());
     }
-    return request.kind() == FileSetPeerRequest.RequestType.WHOLE
+    return request.kind() == FileSetPeerRequest.FileSetRequestType.WHOLE
         ? readSmallBlobs(request.hashes())
         : context
             .contents()

@@ -1,7 +1,7 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.node.ClusterLink;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -64,7 +64,7 @@ final class FileSetRolloutPlanner {
     if (open == null) {
       return null;
     }
-    return open.state() == State.STAGED
+    return open.state() == RolloutState.STAGED
         ? decideNextStepForStagedVersion(open, versions.newestIsDryRun(), awaitedMembers, nowNanos)
         : advanceRollingReload(open, awaitedMembers, nowNanos);
   }
@@ -80,11 +80,13 @@ final class FileSetRolloutPlanner {
       FileSetMemberState state = states.apply(member, set);
       FileSetRolloutStepProgress progress =
           state == null ? FileSetRolloutStepProgress.NONE : state.preparationProgress();
-      if (progress.hasVersionAndState(staged.number(), FileSetRolloutStepProgress.State.REFUSED)) {
+      if (progress.hasVersionAndState(
+          staged.number(), FileSetRolloutStepProgress.StepState.REFUSED)) {
         return createStateChangeEntry(
-            staged, State.DROPPED, member.name() + ": " + progress.reason());
+            staged, RolloutState.DROPPED, member.name() + ": " + progress.reason());
       }
-      if (progress.hasVersionAndState(staged.number(), FileSetRolloutStepProgress.State.READY)) {
+      if (progress.hasVersionAndState(
+          staged.number(), FileSetRolloutStepProgress.StepState.READY)) {
         ready++;
       } else {
         if (progress.version() == staged.number()
@@ -97,12 +99,12 @@ final class FileSetRolloutPlanner {
       }
     }
     if (waiting.isEmpty() && ready > 0) {
-      return createStateChangeEntry(staged, dryRun ? State.DROPPED : State.LIVE, "");
+      return createStateChangeEntry(staged, dryRun ? RolloutState.DROPPED : RolloutState.LIVE, "");
     }
     return hasElapsed(sinceNanos, nowNanos, timings.prepareTimeout())
         ? createStateChangeEntry(
             staged,
-            State.DROPPED,
+            RolloutState.DROPPED,
             "the version was not fetched and checked within "
                 + timings.prepareTimeout().toSeconds()
                 + " s by "
@@ -127,9 +129,10 @@ final class FileSetRolloutPlanner {
       FileSetMemberState state = states.apply(member, set);
       FileSetRolloutStepProgress progress =
           state == null ? FileSetRolloutStepProgress.NONE : state.reloadProgress();
-      if (progress.hasVersionAndState(version.number(), FileSetRolloutStepProgress.State.REFUSED)) {
+      if (progress.hasVersionAndState(
+          version.number(), FileSetRolloutStepProgress.StepState.REFUSED)) {
         return createStateChangeEntry(
-            version, State.BACK, member.name() + ": " + progress.reason());
+            version, RolloutState.BACK, member.name() + ": " + progress.reason());
       }
       if (state == null || state.liveVersion() != version.number()) {
         // The next member to reload has not installed the new version yet. Wait until it does. If
@@ -138,13 +141,15 @@ final class FileSetRolloutPlanner {
         if (state != null
                 && state
                     .preparationProgress()
-                    .hasVersionAndState(version.number(), FileSetRolloutStepProgress.State.REFUSED)
+                    .hasVersionAndState(
+                        version.number(), FileSetRolloutStepProgress.StepState.REFUSED)
             || hasElapsed(sinceNanos, nowNanos, timings.prepareTimeout())) {
           continue;
         }
         return null;
       }
-      if (progress.hasVersionAndState(version.number(), FileSetRolloutStepProgress.State.READY)) {
+      if (progress.hasVersionAndState(
+          version.number(), FileSetRolloutStepProgress.StepState.READY)) {
         done++;
         continue;
       }
@@ -152,7 +157,7 @@ final class FileSetRolloutPlanner {
       if (since != null && hasElapsed(since, nowNanos, timings.reloadTimeout())) {
         return createStateChangeEntry(
             version,
-            State.BACK,
+            RolloutState.BACK,
             member.name()
                 + " did not reload its service within "
                 + timings.reloadTimeout().toSeconds()
@@ -161,11 +166,11 @@ final class FileSetRolloutPlanner {
       reload.accept(member, version.number());
       return null;
     }
-    return done > 0 ? createStateChangeEntry(version, State.PROVEN, "") : null;
+    return done > 0 ? createStateChangeEntry(version, RolloutState.PROVEN, "") : null;
   }
 
   private FileSetLogEntry createStateChangeEntry(
-      FileSetVersion version, State newState, String reason) {
+      FileSetVersion version, RolloutState newState, String reason) {
     return new FileSetLogEntry.ChangeState(set, version.number(), newState, reason);
   }
 

@@ -14,15 +14,15 @@ import java.io.IOException;
  * @param reason why the member refused the version or why its last attempt failed; otherwise empty
  */
 record FileSetRolloutStepProgress(
-    long version, State state, int completedWorkUnits, String reason) {
+    long version, StepState state, int completedWorkUnits, String reason) {
   FileSetRolloutStepProgress {
     reason = FileSetLogEntry.truncate(reason);
   }
 
   static final FileSetRolloutStepProgress NONE =
-      new FileSetRolloutStepProgress(0, State.READY, 0, "");
+      new FileSetRolloutStepProgress(0, StepState.READY, 0, "");
 
-  enum State {
+  enum StepState {
     WORKING,
     READY,
     REFUSED
@@ -30,18 +30,18 @@ record FileSetRolloutStepProgress(
 
   static FileSetRolloutStepProgress ofRunningStep(
       long version, int completedWorkUnits, String reason) {
-    return new FileSetRolloutStepProgress(version, State.WORKING, completedWorkUnits, reason);
+    return new FileSetRolloutStepProgress(version, StepState.WORKING, completedWorkUnits, reason);
   }
 
   static FileSetRolloutStepProgress ofCompletedStep(long version) {
-    return new FileSetRolloutStepProgress(version, State.READY, 0, "");
+    return new FileSetRolloutStepProgress(version, StepState.READY, 0, "");
   }
 
   static FileSetRolloutStepProgress ofRefusedStep(long version, String reason) {
-    return new FileSetRolloutStepProgress(version, State.REFUSED, 0, reason);
+    return new FileSetRolloutStepProgress(version, StepState.REFUSED, 0, reason);
   }
 
-  boolean hasVersionAndState(long expectedVersion, State expectedState) {
+  boolean hasVersionAndState(long expectedVersion, StepState expectedState) {
     return version == expectedVersion && state == expectedState;
   }
 
@@ -55,11 +55,11 @@ record FileSetRolloutStepProgress(
   static FileSetRolloutStepProgress read(DataInputStream in) throws IOException {
     long version = in.readLong();
     int state = in.readUnsignedByte();
-    if (state >= State.values().length) {
+    if (state >= StepState.values().length) {
       throw new IOException(
           "a member reported its file set progress with the unknown state code " + state);
     }
     return new FileSetRolloutStepProgress(
-        version, State.values()[state], in.readInt(), in.readUTF());
+        version, StepState.values()[state], in.readInt(), in.readUTF());
   }
 }

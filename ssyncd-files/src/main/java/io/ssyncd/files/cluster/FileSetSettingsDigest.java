@@ -48,7 +48,7 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
                 set.check(),
                 set.reload(),
                 set.auto(),
-                normalizedExcludeAndOnlyPatterns(set),
+                normalizedFileFilters(set),
                 set.settle(),
                 set.keep())
             .map(value -> value.toString().hashCode())
@@ -62,7 +62,7 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
    * set, the {@code exclude} patterns keep their configured order, so that the hash equals the one
    * that ssyncd 1.0.0 computes.
    */
-  private static List<?> normalizedExcludeAndOnlyPatterns(FileSet set) {
+  private static List<?> normalizedFileFilters(FileSet set) {
     return set.only().isEmpty()
         ? set.exclude()
         : List.of(new TreeSet<>(set.exclude()), new TreeSet<>(set.only()));

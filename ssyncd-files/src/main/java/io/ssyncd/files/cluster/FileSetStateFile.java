@@ -92,8 +92,8 @@ final class FileSetStateFile {
    * version. Keeps the hash of {@code installedVersion}, and discards the hashes of all other
    * versions.
    */
-  void saveManifestHashOfVersionToInstall(
-      long installedVersion, long nextVersion, Hash nextManifestHash) throws IOException {
+  void saveManifestHashBeforeInstall(long installedVersion, long nextVersion, Hash nextManifestHash)
+      throws IOException {
     Properties next = copyProperties();
     next.keySet()
         .removeIf(
@@ -146,7 +146,7 @@ final class FileSetStateFile {
 
   /**
    * Returns the members whose {@code exclude} and {@code only} settings had the hash {@code
-   * fileFilterHash} when they last reported their state. See {@link SameFileSelectionCheck}.
+   * fileFilterHash} when they last reported their state. See {@link FileFilterConsistencyCheck}.
    */
   Set<String> membersWithSameFileFilters(int fileFilterHash) {
     return properties.stringPropertyNames().stream()

@@ -1,7 +1,7 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.log.Outcome;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,7 +37,8 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
    */
   @Nullable FileSetVersion versionBeingRolledOut() {
     FileSetVersion last = all.isEmpty() ? null : all.get(all.size() - 1);
-    return last != null && (last.state() == State.STAGED || last.state() == State.LIVE)
+    return last != null
+            && (last.state() == RolloutState.STAGED || last.state() == RolloutState.LIVE)
         ? last
         : null;
   }
@@ -49,7 +50,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
   @Nullable FileSetVersion current() {
     FileSetVersion current = null;
     for (FileSetVersion each : all) {
-      if (each.state() == State.LIVE || each.state() == State.PROVEN) {
+      if (each.state() == RolloutState.LIVE || each.state() == RolloutState.PROVEN) {
         current = each;
       }
     }
@@ -92,9 +93,9 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
     }
     boolean allowed =
         switch (move.to()) {
-          case LIVE -> version.state() == State.STAGED && !newestIsDryRun;
-          case DROPPED -> version.state() == State.STAGED;
-          case PROVEN, BACK -> version.state() == State.LIVE;
+          case LIVE -> version.state() == RolloutState.STAGED && !newestIsDryRun;
+          case DROPPED -> version.state() == RolloutState.STAGED;
+          case PROVEN, BACK -> version.state() == RolloutState.LIVE;
           case STAGED -> false;
         };
     return allowed ? Outcome.APPLIED : Outcome.CONFLICT;
@@ -125,7 +126,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
               stage.author(),
               stage.note(),
               proposedAtMs,
-              State.STAGED,
+              RolloutState.STAGED,
               null));
       int keeps = Math.max(1, Math.min(stage.versionsToKeep(), FileSetLogEntry.MAX_KEEP));
       return new FileSetVersionHistory(next, keeps, stage.dryRun()).trimmedToRetentionLimit();
@@ -158,7 +159,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
     List<FileSetVersion> retained = new ArrayList<>(all);
     for (boolean proven : new boolean[] {true, false}) {
       List<FileSetVersion> some =
-          all.stream().filter(each -> (each.state() == State.PROVEN) == proven).toList();
+          all.stream().filter(each -> (each.state() == RolloutState.PROVEN) == proven).toList();
       retained.removeAll(some.subList(0, Math.max(0, some.size() - retentionLimit)));
     }
     return retained.size() == all.size()

@@ -2,10 +2,10 @@ package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalFileSetDirectory;
-import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -102,7 +102,7 @@ final class FileSetVersionInstaller {
   private @Nullable FileSetVersion targetVersion() {
     FileSetVersionHistory now = context.table().historyOf(name);
     FileSetVersion open = now.versionBeingRolledOut();
-    return open != null && open.state() == State.STAGED ? open : now.current();
+    return open != null && open.state() == RolloutState.STAGED ? open : now.current();
   }
 
   /**
@@ -110,7 +110,7 @@ final class FileSetVersionInstaller {
    * retry delay has passed.
    */
   void advanceInstallOfTargetVersion() {
-    installer.rebuildRollbackCopyIfManifestMissing();
+    installer.repairBlobStoreIfManifestMissing();
     FileSetVersion wanted = targetVersion();
     long number = wanted == null ? 0 : wanted.number();
     if (number != 0 && failedVersion == number && System.nanoTime() - retryAtNanos < 0) {
@@ -128,7 +128,7 @@ final class FileSetVersionInstaller {
       ownVersions.resolvePendingProposals();
       FileSetVersion own =
           context.table().historyOf(name).find(stateFile.unconfirmedVersionWithLocalEdits());
-      if (own != null && own.state() == State.PROVEN) {
+      if (own != null && own.state() == RolloutState.PROVEN) {
         stateFile.setUnconfirmedVersionWithLocalEdits(0);
       }
       FileSetRolloutStepProgress reloaded = reloadState.progress();
@@ -138,7 +138,7 @@ final class FileSetVersionInstaller {
         reloadState.resetProgressToLastReloadedVersion();
       }
       failedVersion = 0;
-      lagReason = wanted == null ? impossibleRollbackMessageOrEmpty() : "";
+      lagReason = wanted == null ? explainWhyRollbackIsImpossible() : "";
     } catch (FileSetRefusedException e) {
       context.counters().countRefusal(e.reason());
       recordInstallFailureAndDelayRetry(number, context.timings().refusedRetryDelay(), e);
@@ -159,9 +159,9 @@ final class FileSetVersionInstaller {
    * Returns an error message if the installed version failed to reload and there is no earlier
    * version to roll back to. Otherwise returns an empty string.
    */
-  private String impossibleRollbackMessageOrEmpty() {
+  private String explainWhyRollbackIsImpossible() {
     FileSetVersion live = context.table().historyOf(name).find(tree.installedVersion());
-    return live == null || live.state() != State.BACK
+    return live == null || live.state() != RolloutState.BACK
         ? ""
         : "version "
             + live.number()
@@ -186,9 +186,9 @@ final class FileSetVersionInstaller {
   }
 
   private boolean hasPendingWorkForVersion(FileSetVersion targetVersion) {
-    return targetVersion.state() == State.STAGED
+    return targetVersion.state() == RolloutState.STAGED
         ? !preparationProgress()
-            .hasVersionAndState(targetVersion.number(), FileSetRolloutStepProgress.State.READY)
+            .hasVersionAndState(targetVersion.number(), FileSetRolloutStepProgress.StepState.READY)
         : targetVersion.number() != tree.installedVersion()
             || reloadState.isReloadDue(targetVersion);
   }
@@ -197,7 +197,7 @@ final class FileSetVersionInstaller {
       throws IOException, FileSetRefusedException {
     if (targetVersion.number() != tree.installedVersion()) {
       installer.prepareVersionForInstall(targetVersion);
-      if (targetVersion.state() == State.STAGED) {
+      if (targetVersion.state() == RolloutState.STAGED) {
         return;
       }
       installer.installOrReportFailure(targetVersion);
@@ -211,8 +211,8 @@ final class FileSetVersionInstaller {
    * Interrupts the given thread, but waits for a running version switch to finish first. Any thread
    * may call this method.
    */
-  void awaitVersionSwitchThenInterrupt(Thread thread) {
-    installer.awaitVersionSwitchThenInterrupt(thread);
+  void interruptAfterVersionSwitch(Thread thread) {
+    installer.interruptAfterVersionSwitch(thread);
   }
 
   /**
@@ -235,11 +235,12 @@ final class FileSetVersionInstaller {
     List<FileSetVersion> all = new ArrayList<>(context.table().historyOf(name).all());
     Collections.reverse(all);
     for (FileSetVersion each : all) {
-      if (each.state() == State.PROVEN && contents.hasManifestAndAllItsBlobs(each.manifest())) {
+      if (each.state() == RolloutState.PROVEN
+          && contents.hasManifestAndAllItsBlobs(each.manifest())) {
         installer.discardStagedVersionsExcept(0);
         installer.prepareVersionForInstall(each);
         proposals.markLocalEditProposalsWithdrawn();
-        installer.switchTo(each, Cause.LAST_KNOWN);
+        installer.switchTo(each, OverwriteCause.LAST_KNOWN);
         reloader.reloadServiceAndRecordOutcome(each);
         return each;
       }

@@ -2,7 +2,7 @@ package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.Manifest;
@@ -81,13 +81,13 @@ final class FileSetVersionStager {
       FileSetVersion version, Consumer<FileSetContentStore.LoadedManifest> saveRollbackContents)
       throws IOException, FileSetRefusedException {
     long number = version.number();
-    if (progress.hasVersionAndState(number, FileSetRolloutStepProgress.State.READY)) {
+    if (progress.hasVersionAndState(number, FileSetRolloutStepProgress.StepState.READY)) {
       return;
     }
     discardStagedVersionOtherThan(number);
     reportProgress(number, 0);
     try {
-      if (version.state() == State.STAGED
+      if (version.state() == RolloutState.STAGED
           && proposals.wasCreatedByWithdrawnProposal(context.table().historyOf(name), version)) {
         throw new FileSetRefusedException(
             FileSetRefusedException.RefusalReason.CONFLICT,

@@ -159,7 +159,7 @@ final class FileSetVersionTable implements StateMachine {
     String author = in.readUTF();
     String note = in.readUTF();
     long atMs = in.readLong();
-    FileSetVersion.State state = FileSetLogEntry.readState(in);
+    FileSetVersion.RolloutState state = FileSetLogEntry.readState(in);
     String why = in.readUTF();
     return new FileSetVersion(
         number, base, manifest, author, note, atMs, state, why.isEmpty() ? null : why);

@@ -138,7 +138,7 @@ final class FileSetWarnings {
         copies.add(member.name());
         if (state
             .reloadProgress()
-            .hasVersionAndState(current.number(), FileSetRolloutStepProgress.State.REFUSED)) {
+            .hasVersionAndState(current.number(), FileSetRolloutStepProgress.StepState.REFUSED)) {
           addLagWarning(
               member,
               " has the current version, but its service failed to reload: "
@@ -159,7 +159,7 @@ final class FileSetWarnings {
     }
     // Warn if only one member has the current version. Do not warn until the rollout has succeeded,
     // because members install the version one at a time during a rollout.
-    boolean proven = current != null && current.state() == FileSetVersion.State.PROVEN;
+    boolean proven = current != null && current.state() == FileSetVersion.RolloutState.PROVEN;
     if (proven && members.size() > 1 && copies.size() == 1) {
       addWarning(
           WarningCatalogue.FILES_ONE_COPY,

@@ -48,7 +48,7 @@ final class FileSetWorker implements AutoCloseable {
   private final LocalEditPublisher edits;
   private final ConflictCopyTracker copies;
   private final FileSetStateFile stateFile;
-  private final SameFileSelectionCheck selectionGuard;
+  private final FileFilterConsistencyCheck selectionGuard;
   private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
   private final AtomicBoolean wakePending = new AtomicBoolean();
   private final Thread thread;
@@ -75,7 +75,7 @@ final class FileSetWorker implements AutoCloseable {
       LocalFileSetDirectory tree,
       FileSetStateFile stateFile,
       SharedFileSetDependencies context,
-      SameFileSelectionCheck selectionGuard) {
+      FileFilterConsistencyCheck selectionGuard) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
     this.context = context;
@@ -285,7 +285,7 @@ final class FileSetWorker implements AutoCloseable {
         if (digest != null
             && compared
             && scannedVersion == tree.installedVersion()
-            && tree.isUnchangedForSettleTime()) {
+            && tree.haveFilesStoppedChanging()) {
           edits.autoPublishOrWarnAboutLocalEdits(matchesLiveVersion, digest);
         }
         publishing.advancePendingPublishRequests();
@@ -458,7 +458,7 @@ final class FileSetWorker implements AutoCloseable {
    */
   void requestStop() {
     stopRequested = true;
-    installer.awaitVersionSwitchThenInterrupt(thread);
+    installer.interruptAfterVersionSwitch(thread);
   }
 
   /** Signals the file set's thread to exit, and waits up to 10 seconds for it. */

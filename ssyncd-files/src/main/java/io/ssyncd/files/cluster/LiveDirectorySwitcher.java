@@ -2,11 +2,11 @@ package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.concurrent.locks.Lock;
@@ -31,8 +31,8 @@ final class LiveDirectorySwitcher {
   private final LocallyPublishedVersionTracker ownVersions;
 
   /**
-   * Held while a version is being installed. {@link #awaitVersionSwitchThenInterrupt} waits for
-   * this lock, so that it never aborts an installation halfway.
+   * Held while a version is being installed. {@link #interruptAfterVersionSwitch} waits for this
+   * lock, so that it never aborts an installation halfway.
    */
   private final Lock switchLock = new ReentrantLock();
 
@@ -60,10 +60,9 @@ final class LiveDirectorySwitcher {
 
   /**
    * Replaces the live directory's files with those of a version that is already staged and checked.
-   * A concurrent call of {@link #awaitVersionSwitchThenInterrupt} blocks until the switch has
-   * finished.
+   * A concurrent call of {@link #interruptAfterVersionSwitch} blocks until the switch has finished.
    */
-  void switchTo(FileSetVersion next, Cause cause) throws IOException {
+  void switchTo(FileSetVersion next, OverwriteCause cause) throws IOException {
     switchLock.lock();
     try {
       if (Thread.currentThread().isInterrupted()) {
@@ -79,7 +78,7 @@ final class LiveDirectorySwitcher {
    * Waits until no version is being installed, and then interrupts the given thread. Any thread may
    * call this method.
    */
-  void awaitVersionSwitchThenInterrupt(Thread thread) {
+  void interruptAfterVersionSwitch(Thread thread) {
     switchLock.lock();
     try {
       thread.interrupt();
@@ -88,13 +87,14 @@ final class LiveDirectorySwitcher {
     }
   }
 
-  private void switchVersionUnderLock(FileSetVersion next, Cause cause) throws IOException {
+  private void switchVersionUnderLock(FileSetVersion next, OverwriteCause cause)
+      throws IOException {
     if (tree.installedVersion() == 0) {
       // No version is installed, so the service may have started with an empty directory. Resetting
       // the last reloaded version to 0 forces a service reload.
       stateFile.saveVersionLastReloadedByService(0);
     }
-    long base = tree.resumeInstallAndGetLastCompleteVersion();
+    long base = tree.resumeInterruptedInstall();
     FileSetVersionHistory versions = context.table().historyOf(name);
     FileSetVersion own = ownVersions.findApprovedLocalVersionBasedOn(versions, base);
     // Normally, only edited files are backed up as conflict copies. Back up unedited files too if
@@ -111,35 +111,37 @@ final class LiveDirectorySwitcher {
       // version as installed. Do so now, so that later local edits are compared with the version on
       // which they are based.
       Manifest proposed = context.blobFetcher().fetchManifest(name, own.manifest(), "").manifest();
-      stateFile.saveManifestHashOfVersionToInstall(base, own.number(), own.manifest());
+      stateFile.saveManifestHashBeforeInstall(base, own.number(), own.manifest());
       tree.markPublishedVersionAsInstalled(own.number(), proposed);
       base = own.number();
     }
     boolean madeFromLiveDirectory =
-        proposals.didThisMemberProposeFromLiveDirectory(versions, next)
+        proposals.wasProposedFromLiveDirectory(versions, next)
             || (own != null && own.number() == next.number());
     Manifest manifest = contents.loadManifest(next.manifest()).manifest();
     boolean preserveBase =
-        hasLocalEditsFromUnconfirmedVersion(versions, base)
-            || wouldRollbackOverwriteResavedFile(versions.find(base), manifest);
+        hasLocalEditsNotYetRolledOut(versions, base)
+            || wouldRollbackReplaceLocallyTouchedFile(versions.find(base), manifest);
     boolean duplicate =
-        next.state() != State.PROVEN
+        next.state() != RolloutState.PROVEN
             && !madeFromLiveDirectory
             && mayNextVersionContainLocalEdit(
-                base, manifest, AlreadyPublishedLocalEdits::isIncomingChangeAlreadyMadeLocally);
+                base, manifest, DuplicateLocalEdits::isIncomingChangeAlreadyMadeLocally);
     if (duplicate && !preserveBase) {
       // A user has already made one of the new version's changes locally, so a rollback would undo
       // that user's edit too. Flag the version, so that a rollback saves the edit as a conflict
       // copy. Store the flag before changing any file, in case the installation crashes.
       stateFile.setUnconfirmedVersionWithLocalEdits(next.number());
     }
-    stateFile.saveManifestHashOfVersionToInstall(base, next.number(), next.manifest());
+    stateFile.saveManifestHashBeforeInstall(base, next.number(), next.manifest());
     boolean savedConflictCopies = false;
     if (cause.mergesNonConflictingLocalEdits() && madeFromLiveDirectory) {
       tree.markPublishedVersionAsInstalled(next.number(), manifest);
     } else {
-      Cause actual =
-          preserveBase && cause.mergesNonConflictingLocalEdits() ? Cause.ROLLED_BACK : cause;
+      OverwriteCause actual =
+          preserveBase && cause.mergesNonConflictingLocalEdits()
+              ? OverwriteCause.ROLLED_BACK
+              : cause;
       savedConflictCopies =
           tree.installVersion(next.number(), manifest, actual, preserveBase || inDoubt);
       Hash prunedManifestHash =
@@ -150,8 +152,7 @@ final class LiveDirectorySwitcher {
       }
     }
     if (next.number() != base) {
-      importedVersion =
-          proposals.didThisMemberProposeFromImportedFiles(versions, next) ? next.number() : 0;
+      importedVersion = proposals.wasProposedFromImportedFiles(versions, next) ? next.number() : 0;
     }
     stateFile.setUnconfirmedVersionWithLocalEdits(
         duplicate || isUnconfirmedVersionWithLocalEdits(next) ? next.number() : 0);
@@ -175,7 +176,7 @@ final class LiveDirectorySwitcher {
    * rollout has not succeeded. The edited files must then be saved as conflict copies before
    * another version is installed.
    */
-  private boolean hasLocalEditsFromUnconfirmedVersion(
+  private boolean hasLocalEditsNotYetRolledOut(
       FileSetVersionHistory versions, long installedVersion) {
     FileSetVersion installed = versions.find(installedVersion);
     if (installed == null
@@ -191,24 +192,24 @@ final class LiveDirectorySwitcher {
             .anyMatch(
                 each ->
                     each.number() > installedVersion
-                        && each.state() == State.BACK
+                        && each.state() == RolloutState.BACK
                         && isUnconfirmedVersionWithLocalEdits(each));
   }
 
   private boolean isUnconfirmedVersionWithLocalEdits(FileSetVersion version) {
-    return version.state() != State.PROVEN
+    return version.state() != RolloutState.PROVEN
         && (stateFile.unconfirmedVersionWithLocalEdits() == version.number()
             || (version.author().equals(context.self()) && version.number() != importedVersion));
   }
 
-  private boolean wouldRollbackOverwriteResavedFile(
+  private boolean wouldRollbackReplaceLocallyTouchedFile(
       @Nullable FileSetVersion installed, Manifest incomingManifest) throws IOException {
     return installed != null
-        && installed.state() == State.BACK
+        && installed.state() == RolloutState.BACK
         && mayNextVersionContainLocalEdit(
             installed.number(),
             incomingManifest,
-            AlreadyPublishedLocalEdits::wouldReplaceLocallyTouchedFile);
+            DuplicateLocalEdits::wouldReplaceLocallyTouchedFile);
   }
 
   /**
@@ -219,16 +220,14 @@ final class LiveDirectorySwitcher {
    * @param detector compares the live directory with the two versions
    */
   private boolean mayNextVersionContainLocalEdit(
-      long baseVersion,
-      Manifest next,
-      AlreadyPublishedLocalEdits.AlreadyPublishedEditDetector detector)
+      long baseVersion, Manifest next, DuplicateLocalEdits.DuplicateEditDetector detector)
       throws IOException {
     Hash baseManifestHash = baseVersion == 0 ? null : manifestHashOf(baseVersion);
     if (baseManifestHash == null) {
       return baseVersion != 0;
     }
     try {
-      return detector.isSameEditMadeLocally(
+      return detector.hasDuplicateEdit(
           context.blobFetcher().fetchManifest(name, baseManifestHash, "").manifest(),
           tree.readManifestOfLiveDirectory(),
           next);

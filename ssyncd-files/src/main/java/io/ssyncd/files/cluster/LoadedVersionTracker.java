@@ -1,7 +1,7 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 
 /**
  * Tracks which version of a file set the service on this member has loaded, and which version it
@@ -66,6 +66,6 @@ final class LoadedVersionTracker {
    */
   boolean isReloadDue(FileSetVersion current) {
     return stateFile.versionLastReloadedByService() != current.number()
-        && (current.state() == State.PROVEN || permittedVersion == current.number());
+        && (current.state() == RolloutState.PROVEN || permittedVersion == current.number());
   }
 }

@@ -3,7 +3,7 @@ package io.ssyncd.files.cluster;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalFileSetDirectory;
 import java.util.Set;
@@ -93,7 +93,7 @@ final class LocalEditPublisher {
       Hash digest, @Nullable FileSetVersion version, @Nullable Throwable error) {
     publishInProgress = false;
     reason = null;
-    if (version != null && version.state() == State.PROVEN) {
+    if (version != null && version.state() == RolloutState.PROVEN) {
       problem = "";
       return;
     }

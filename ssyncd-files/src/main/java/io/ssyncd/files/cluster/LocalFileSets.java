@@ -80,7 +80,7 @@ final class LocalFileSets implements AutoCloseable {
         treeFactory.apply(set),
         stateFile,
         shared,
-        new SameFileSelectionCheck(set, shared.link(), peers, stateFile));
+        new FileFilterConsistencyCheck(set, shared.link(), peers, stateFile));
   }
 
   /**

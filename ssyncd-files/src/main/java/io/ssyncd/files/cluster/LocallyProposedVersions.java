@@ -69,9 +69,8 @@ final class LocallyProposedVersions {
   }
 
   /** Returns whether this member proposed the version from its live directory. */
-  boolean didThisMemberProposeFromLiveDirectory(
-      FileSetVersionHistory versions, FileSetVersion version) {
-    return wasProposedHereFrom(versions, version, ProposedVersionOrigin.LIVE_DIRECTORY);
+  boolean wasProposedFromLiveDirectory(FileSetVersionHistory versions, FileSetVersion version) {
+    return wasProposedFrom(versions, version, ProposedVersionOrigin.LIVE_DIRECTORY);
   }
 
   /**
@@ -79,12 +78,11 @@ final class LocallyProposedVersions {
    * directory. Such files come from {@code ssyncdctl files write --from}, or from restoring an
    * older version.
    */
-  boolean didThisMemberProposeFromImportedFiles(
-      FileSetVersionHistory versions, FileSetVersion version) {
-    return wasProposedHereFrom(versions, version, ProposedVersionOrigin.IMPORTED);
+  boolean wasProposedFromImportedFiles(FileSetVersionHistory versions, FileSetVersion version) {
+    return wasProposedFrom(versions, version, ProposedVersionOrigin.IMPORTED);
   }
 
-  private boolean wasProposedHereFrom(
+  private boolean wasProposedFrom(
       FileSetVersionHistory versions, FileSetVersion version, ProposedVersionOrigin source) {
     return sourceByProposal.entrySet().stream()
         .anyMatch(

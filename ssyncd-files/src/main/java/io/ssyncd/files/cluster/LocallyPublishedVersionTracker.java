@@ -1,7 +1,7 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.Manifest;
@@ -79,7 +79,7 @@ final class LocallyPublishedVersionTracker {
       FileSetVersion version = findVersionCreatedByProposal(versions, each);
       if (each.installedVersion() == installedVersion
           && version != null
-          && (version.state() == State.LIVE || version.state() == State.PROVEN)) {
+          && (version.state() == RolloutState.LIVE || version.state() == RolloutState.PROVEN)) {
         return version;
       }
     }
@@ -126,13 +126,13 @@ final class LocallyPublishedVersionTracker {
     if (version == null) {
       return live != proposal.installedVersion() || versions.find(live) != null;
     }
-    if (version.state() == State.BACK && live != version.number()) {
+    if (version.state() == RolloutState.BACK && live != version.number()) {
       FileSetVersion repair = findApprovedLocalVersionBasedOn(versions, version.number());
       if (repair != null) {
         // The cluster rolled this version back, but this member could not do so and published a
         // corrected version instead. The member's local edits were therefore never undone and
         // need no conflict copy.
-        return repair.state() == State.PROVEN;
+        return repair.state() == RolloutState.PROVEN;
       }
       FileSetVersion before = versions.find(version.base());
       if (before == null && version.base() != 0) {
@@ -142,8 +142,8 @@ final class LocallyPublishedVersionTracker {
           version.number(), fetchManifestOrEmpty(version), fetchManifestOrEmpty(before));
       return true;
     }
-    return version.state() == State.DROPPED
-        || (version.state() == State.PROVEN && live >= version.number());
+    return version.state() == RolloutState.DROPPED
+        || (version.state() == RolloutState.PROVEN && live >= version.number());
   }
 
   private Manifest fetchManifestOrEmpty(@Nullable FileSetVersion version) throws IOException {

@@ -2,12 +2,12 @@ package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
-import io.ssyncd.files.LocalEditsBlockReloadException;
 import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.ManifestCodec;
-import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
+import io.ssyncd.files.ReloadBlockedByLocalEditsException;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -63,14 +63,16 @@ final class ServiceReloader {
       throws IOException, FileSetRefusedException {
     long number = current.number();
     boolean retry =
-        reloadState.progress().hasVersionAndState(number, FileSetRolloutStepProgress.State.REFUSED);
+        reloadState
+            .progress()
+            .hasVersionAndState(number, FileSetRolloutStepProgress.StepState.REFUSED);
     reloadState.setProgress(FileSetRolloutStepProgress.ofRunningStep(number, 0, ""));
     publishState.run();
     // Save 0 (unknown) as the service's loaded version before reloading. If the reload fails or is
     // interrupted, the state file then does not name a version that the service may no longer have.
     stateFile.saveVersionLastReloadedByService(0);
     try {
-      reloadServiceWithLocalEditsIfPossible(current, retry);
+      reloadService(current, retry);
     } catch (FileSetRefusedException e) {
       reloadState.setProgress(
           FileSetRolloutStepProgress.ofRefusedStep(
@@ -94,12 +96,11 @@ final class ServiceReloader {
    *     leaves the edits in place, because an operator may have made them to fix the earlier
    *     failure
    */
-  private void reloadServiceWithLocalEditsIfPossible(
-      FileSetVersion current, boolean earlierAttemptFailed)
+  private void reloadService(FileSetVersion current, boolean earlierAttemptFailed)
       throws IOException, FileSetRefusedException {
     try {
       tree.runReloadCommand();
-    } catch (LocalEditsBlockReloadException e) {
+    } catch (ReloadBlockedByLocalEditsException e) {
       if (blockedVersion != current.number()) {
         blockedVersion = current.number();
         blockedSinceNanos = System.nanoTime();
@@ -108,14 +109,14 @@ final class ServiceReloader {
       // them to conflict copies. Wait at most a quarter of the reload timeout, because the leader
       // rolls the version back when the full timeout expires.
       long timeoutNanos = context.timings().reloadTimeout().toNanos() / 4;
-      if ((e.isFileStillBeingWritten() || !tree.isUnchangedForSettleTime())
+      if ((e.isFileStillBeingWritten() || !tree.haveFilesStoppedChanging())
           && System.nanoTime() - blockedSinceNanos < timeoutNanos) {
         throw e;
       }
-      retryReloadWithoutLocalEdits(current, Cause.CHECK_FAILED, e);
+      retryReloadWithoutLocalEdits(current, OverwriteCause.CHECK_FAILED, e);
     } catch (FileSetRefusedException e) {
       if (earlierAttemptFailed
-          || current.state() != State.PROVEN
+          || current.state() != RolloutState.PROVEN
           || Thread.currentThread().isInterrupted()
           || contents
               .loadManifest(current.manifest())
@@ -123,7 +124,7 @@ final class ServiceReloader {
               .equals(liveDirectoryDigestOrNull())) {
         throw e;
       }
-      retryReloadWithoutLocalEdits(current, Cause.RELOAD_FAILED, e);
+      retryReloadWithoutLocalEdits(current, OverwriteCause.RELOAD_FAILED, e);
     }
     blockedVersion = 0;
   }
@@ -137,7 +138,8 @@ final class ServiceReloader {
     }
   }
 
-  private void retryReloadWithoutLocalEdits(FileSetVersion current, Cause cause, Exception failure)
+  private void retryReloadWithoutLocalEdits(
+      FileSetVersion current, OverwriteCause cause, Exception failure)
       throws IOException, FileSetRefusedException {
     log.warn(
         "File set {}: the service failed to reload version {} together with the local edits, so the"

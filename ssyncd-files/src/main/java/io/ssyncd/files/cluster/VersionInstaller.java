@@ -4,7 +4,7 @@ import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalFileSetDirectory;
-import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import org.jspecify.annotations.Nullable;
@@ -87,8 +87,8 @@ final class VersionInstaller {
   void installOrReportFailure(FileSetVersion next) throws IOException {
     try {
       boolean replaces =
-          proposals.didThisMemberProposeFromImportedFiles(context.table().historyOf(name), next);
-      switchTo(next, replaces ? Cause.REPLACED : Cause.CONFLICT);
+          proposals.wasProposedFromImportedFiles(context.table().historyOf(name), next);
+      switchTo(next, replaces ? OverwriteCause.REPLACED : OverwriteCause.CONFLICT);
       switchFailures = 0;
     } catch (InterruptedIOException e) {
       throw e;
@@ -113,7 +113,7 @@ final class VersionInstaller {
    * @param cause the reason for the installation; it is recorded with each backup of an overwritten
    *     local edit
    */
-  void switchTo(FileSetVersion next, Cause cause) throws IOException {
+  void switchTo(FileSetVersion next, OverwriteCause cause) throws IOException {
     versionSwitch.switchTo(next, cause);
     preparation.invalidateStagedVersion();
     reloadState.resetProgressToLastReloadedVersion();
@@ -123,8 +123,8 @@ final class VersionInstaller {
    * Rebuilds the stored copy of the installed version, which a rollback needs, if that version's
    * manifest is missing from the blob store. Testing for the manifest is cheap.
    */
-  void rebuildRollbackCopyIfManifestMissing() {
-    rollbackCopy.rebuildRollbackCopyIfManifestMissing(installedManifestHash());
+  void repairBlobStoreIfManifestMissing() {
+    rollbackCopy.repairIfManifestMissing(installedManifestHash());
   }
 
   /**
@@ -139,8 +139,8 @@ final class VersionInstaller {
    * Waits until no version is being installed, and then interrupts the given thread. Any thread may
    * call this method.
    */
-  void awaitVersionSwitchThenInterrupt(Thread thread) {
-    versionSwitch.awaitVersionSwitchThenInterrupt(thread);
+  void interruptAfterVersionSwitch(Thread thread) {
+    versionSwitch.interruptAfterVersionSwitch(thread);
   }
 
   /**

@@ -1,7 +1,7 @@
 package io.ssyncd.files.tree;
 
 import io.ssyncd.files.FileSetContentValidator;
-import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
 import io.ssyncd.files.RevertedLocalChanges;
 import io.ssyncd.files.TreeEntry;
 import java.io.IOException;
@@ -44,13 +44,13 @@ final class ConcurrentWritePreserver {
   }
 
   /** Returns whether any replaced file had to be saved as a conflict copy. */
-  boolean wasAnyReplacedFileSavedAsConflictCopy() {
+  boolean hasSavedConflictCopies() {
     return preserved;
   }
 
   /**
    * Records the path that is about to be replaced or deleted, for crash recovery. The caller must
-   * call {@link #deleteReplacedFilePreservingLateWrites} afterwards.
+   * call {@link #cleanUpReplacedFile} afterwards.
    */
   void recordPathAboutToBeReplaced(String path) throws IOException {
     Path unused = Files.createSymbolicLink(originalPathLink, Path.of(path));
@@ -65,7 +65,7 @@ final class ConcurrentWritePreserver {
    * @param statFromScan the file's attributes in the scan before the installation, used to detect a
    *     late change of owner or mode; null if the file did not exist
    */
-  void deleteReplacedFilePreservingLateWrites(
+  void cleanUpReplacedFile(
       String path, @Nullable FileStat statJustBeforeReplacement, @Nullable FileStat statFromScan)
       throws IOException {
     writeObserver.beforeWrite("discard " + path);
@@ -80,9 +80,9 @@ final class ConcurrentWritePreserver {
           && (current.mode() != statFromScan.mode()
               || current.uid() != statFromScan.uid()
               || current.gid() != statFromScan.gid())) {
-        recordLostOwnerOrModeEditAsConflict(path);
+        recordOwnerOrModeConflict(path);
       }
-      removeReplacedFileKeepingCopyIfModified(
+      deleteOrPreserveReplacedFile(
           path,
           open
               || statJustBeforeReplacement == null
@@ -117,9 +117,9 @@ final class ConcurrentWritePreserver {
         }
       }
       if (sameContent && !sameAccess) {
-        recordLostOwnerOrModeEditAsConflict(path);
+        recordOwnerOrModeConflict(path);
       }
-      removeReplacedFileKeepingCopyIfModified(path, open || !sameContent);
+      deleteOrPreserveReplacedFile(path, open || !sameContent);
     }
     Files.deleteIfExists(originalPathLink);
   }
@@ -128,24 +128,24 @@ final class ConcurrentWritePreserver {
     return FileStat.of(file).fileType() == FileStat.FILE && NativeFiles.isBeingWritten(file);
   }
 
-  private void recordLostOwnerOrModeEditAsConflict(String path) throws IOException {
+  private void recordOwnerOrModeConflict(String path) throws IOException {
     conflictCopies.recordRevertedDeletionsAndMetadataEdits(
         Map.of(path, ConflictCopies.describeOwnerAndMode(file)),
-        Cause.BEING_WRITTEN,
+        OverwriteCause.BEING_WRITTEN,
         base,
         version);
     conflictCopies.syncCopiesAndIndexToDisk();
   }
 
-  private void removeReplacedFileKeepingCopyIfModified(String path, boolean wasModified)
-      throws IOException {
+  private void deleteOrPreserveReplacedFile(String path, boolean wasModified) throws IOException {
     if (FileStat.of(file).fileType() == FileStat.DIRECTORY) {
-      conflictCopies.moveToConflictCopy(file, path, Cause.BEING_WRITTEN, base, version);
+      conflictCopies.moveToConflictCopy(file, path, OverwriteCause.BEING_WRITTEN, base, version);
       preserved = true;
       return;
     }
     if (wasModified) {
-      conflictCopies.hardLinkAsConflictCopy(file, path, Cause.BEING_WRITTEN, base, version);
+      conflictCopies.hardLinkAsConflictCopy(
+          file, path, OverwriteCause.BEING_WRITTEN, base, version);
       conflictCopies.syncCopiesAndIndexToDisk();
       preserved = true;
     }

@@ -4,7 +4,7 @@ import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.OverwrittenLocalEdit;
-import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
 import io.ssyncd.files.RevertedLocalChanges;
 import io.ssyncd.files.TreeEntry;
 import java.io.IOException;
@@ -68,7 +68,8 @@ final class ConflictCopies {
    * it replaces or deletes the live file.
    */
   void hardLinkAsConflictCopy(
-      Path file, String path, Cause cause, long previousVersion, long version) throws IOException {
+      Path file, String path, OverwriteCause cause, long previousVersion, long version)
+      throws IOException {
     Path to = chooseCopyPath(file, path, version);
     if (!Files.exists(to, LinkOption.NOFOLLOW_LINKS)) {
       writeObserver.beforeWrite("keep " + path);
@@ -83,7 +84,8 @@ final class ConflictCopies {
    * Moves a file or a complete directory out of the live directory, and records it as a conflict
    * copy.
    */
-  void moveToConflictCopy(Path file, String path, Cause cause, long previousVersion, long version)
+  void moveToConflictCopy(
+      Path file, String path, OverwriteCause cause, long previousVersion, long version)
       throws IOException {
     Path to = chooseCopyPath(file, path, version);
     records.add(
@@ -101,7 +103,10 @@ final class ConflictCopies {
    * #syncCopiesAndIndexToDisk} afterwards.
    */
   void recordRevertedDeletionsAndMetadataEdits(
-      Map<String, String> editedStateByPath, Cause cause, long previousVersion, long version)
+      Map<String, String> editedStateByPath,
+      OverwriteCause cause,
+      long previousVersion,
+      long version)
       throws IOException {
     for (Map.Entry<String, String> each : editedStateByPath.entrySet()) {
       records.add(

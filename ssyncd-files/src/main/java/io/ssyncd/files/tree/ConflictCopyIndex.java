@@ -133,7 +133,7 @@ final class ConflictCopyIndex {
             new OverwrittenLocalEdit(
                 in.readUTF(),
                 in.readUTF(),
-                OverwrittenLocalEdit.Cause.valueOf(in.readUTF()),
+                OverwrittenLocalEdit.OverwriteCause.valueOf(in.readUTF()),
                 in.readLong(),
                 in.readLong(),
                 in.readUTF());

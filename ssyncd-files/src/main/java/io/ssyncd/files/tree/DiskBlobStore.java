@@ -95,7 +95,7 @@ public final class DiskBlobStore implements BlobStore {
   }
 
   @Override
-  public void markForHashCheckBeforeNextUse(Collection<Hash> hashes) {
+  public void markUnverified(Collection<Hash> hashes) {
     files.markUnverified(hashes);
   }
 
@@ -108,7 +108,7 @@ public final class DiskBlobStore implements BlobStore {
   }
 
   @Override
-  public Batch newBatch() {
+  public BlobBatch newBatch() {
     return new SmallBlobPackingBatch();
   }
 
@@ -116,7 +116,7 @@ public final class DiskBlobStore implements BlobStore {
    * Collects small blobs into pack files. If a pack cannot be written, its blobs stay pending, so
    * that {@link #close} fails as well.
    */
-  private final class SmallBlobPackingBatch implements Batch {
+  private final class SmallBlobPackingBatch implements BlobBatch {
     private BlobPack pack = new BlobPack();
 
     @Override

@@ -3,11 +3,11 @@ package io.ssyncd.files.tree;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
-import io.ssyncd.files.LocalEditsBlockReloadException;
 import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.OverwrittenLocalEdit;
+import io.ssyncd.files.ReloadBlockedByLocalEditsException;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.UnpublishablePath;
 import java.io.IOException;
@@ -110,7 +110,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   }
 
   @Override
-  public boolean isUnchangedForSettleTime() {
+  public boolean haveFilesStoppedChanging() {
     return watch.isPublishDelayOver();
   }
 
@@ -150,7 +150,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
 
   private PublishableTree scanAndBuildPublishableTree()
       throws IOException, FileSetRefusedException {
-    return treeBuilder.buildTreeWithoutWaitingForEditsToSettle(
+    return treeBuilder.buildTreeWithoutDebouncing(
         scanDirectory(ScanDepth.CHANGED_FILES), markers.installedVersionMarker());
   }
 
@@ -187,13 +187,12 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   @Override
   public Manifest scan(ScanDepth depth) throws IOException, FileSetRefusedException {
     return treeBuilder
-        .scanAndBuildTreeForAutomaticPublishing(
-            () -> scanDirectory(depth), markers::installedVersionMarker)
+        .scanForAutomaticPublishing(() -> scanDirectory(depth), markers::installedVersionMarker)
         .manifest();
   }
 
   @Override
-  public Manifest storeAndCheckFilesToPublish(Manifest before, boolean force)
+  public Manifest prepareFilesForPublishing(Manifest before, boolean force)
       throws IOException, FileSetRefusedException {
     PublishableTree collected =
         prepareScannedTreeForPublishing(scanAndBuildPublishableTree(), before, force);
@@ -202,7 +201,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   }
 
   @Override
-  public Manifest storeAndCheckFilesFromLastScan(Manifest before)
+  public Manifest prepareScannedFilesForPublishing(Manifest before)
       throws IOException, FileSetRefusedException {
     PublishableTree last = treeBuilder.lastScannedTreeIfUpToDate(installedVersion());
     return prepareScannedTreeForPublishing(
@@ -216,7 +215,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
    * Returns the result of the last directory scan, or null if a file may have changed since that
    * scan.
    */
-  private @Nullable FileSetScanResult lastScanIfNoFileChangedSince() {
+  private @Nullable FileSetScanResult lastScanIfUpToDate() {
     return watch.mayFilesHaveChangedSinceLastScan() ? null : lastScan;
   }
 
@@ -235,7 +234,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   }
 
   @Override
-  public Manifest storeAndCheckFilesToPublish(Path from, Manifest before, boolean force)
+  public Manifest prepareFilesForPublishing(Path from, Manifest before, boolean force)
       throws IOException, FileSetRefusedException {
     Manifest next =
         new FileSetScanner(from, set.path(), excludes, blobs.throttle)
@@ -245,8 +244,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
       FileToBlobStoreCopier.throwIfMostFilesWereDeleted(
           excludes.filterManifestByIncludePatterns(before), next);
     }
-    List<String> changed =
-        new FileToBlobStoreCopier(blobs).storeBlobsAndReturnChangedPaths(from, next);
+    List<String> changed = new FileToBlobStoreCopier(blobs).storeScannedFiles(from, next);
     if (!changed.isEmpty()) {
       throw FileToBlobStoreCopier.changedWhileReadingException(changed.get(0));
     }
@@ -289,7 +287,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
     FileSetContentValidator.checkSymlinksStayInsideFileSet(
         selected.entries(), set.path().toString());
     FileSetScanner.checkLocaleCanEncodePaths(selected);
-    FileSetScanResult live = lastScanIfNoFileChangedSince();
+    FileSetScanResult live = lastScanIfUpToDate();
     if (live == null) {
       live =
           scanner.scan(
@@ -303,10 +301,10 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
     }
     blobs.checkSpaceForStaging(set.path(), selected);
     installer.ensureMetadataDirectory();
-    new FileOwnerResolver().requireOwnersAndGroupsResolveToSameNames(selected, metadataDirectory);
+    new FileOwnerResolver().requireCanonicalOwnerNames(selected, metadataDirectory);
     VersionStagingDirectory staged = stagedTree(version);
     try {
-      staged.stageVersionAndRunCheckCommand(selected, live, commandRunner, done);
+      staged.stageAndValidateVersion(selected, live, commandRunner, done);
       blobs.sync();
       NativeFiles.syncFileSystem(metadataDirectory);
     } catch (IOException | FileSetRefusedException e) {
@@ -326,7 +324,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
 
   @Override
   public boolean installVersion(
-      long version, Manifest next, OverwrittenLocalEdit.Cause cause, boolean preserveBase)
+      long version, Manifest next, OverwrittenLocalEdit.OverwriteCause cause, boolean preserveBase)
       throws IOException {
     // Scan the directory again if this installation discards local edits. The last scan may lack
     // edits that inotify missed, and those would be lost without a conflict copy.
@@ -335,7 +333,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
                 || !cause.mergesNonConflictingLocalEdits()
                 || markers.isVersionInstallInProgress()
             ? null
-            : lastScanIfNoFileChangedSince();
+            : lastScanIfUpToDate();
     lastScan = null;
     return installer.installVersion(
         new LocalEditBackupPlan(version, cause, preserveBase), next, last);
@@ -348,7 +346,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   }
 
   @Override
-  public long resumeInstallAndGetLastCompleteVersion() throws IOException {
+  public long resumeInterruptedInstall() throws IOException {
     if (markers.isVersionInstallInProgress()) {
       lastScan = null;
       try {
@@ -366,7 +364,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   @Override
   public void markPublishedVersionAsInstalled(long version, Manifest publishedManifest)
       throws IOException {
-    FileSetScanResult last = lastScanIfNoFileChangedSince();
+    FileSetScanResult last = lastScanIfUpToDate();
     lastScan = null;
     installer.markPublishedVersionAsInstalled(version, publishedManifest, last);
   }
@@ -374,7 +372,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   @Override
   public void runReloadCommand() throws IOException, FileSetRefusedException {
     if (commandRunner.hasCheckCommand() || !set.reload().isEmpty()) {
-      runCheckCommandOnVersionWithLocalEdits();
+      validateFilesBeforeReload();
     }
     commandRunner.runReloadCommand();
   }
@@ -384,16 +382,14 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
    * version plus the local edits. Throws if a file is only partly written, even if no check command
    * is configured.
    */
-  private void runCheckCommandOnVersionWithLocalEdits()
-      throws IOException, FileSetRefusedException {
+  private void validateFilesBeforeReload() throws IOException, FileSetRefusedException {
     try {
       FileSetScanResult passed = null;
       for (int checks = 0; ; checks++) {
         FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
         now.ignoreStickyBitOnDirectories();
         PublishableTree snapshot =
-            treeBuilder.buildTreeWithoutWaitingForEditsToSettle(
-                now, markers.installedVersionMarker());
+            treeBuilder.buildTreeWithoutDebouncing(now, markers.installedVersionMarker());
         if (!commandRunner.hasCheckCommand()
             || !differsFromInstalledVersion(Manifest.of(now.entries.values()))
             || (passed != null && !treeBuilder.hasEditsBetweenScans(passed, now))) {
@@ -419,7 +415,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
       }
       if (commandRunner.hasCheckCommand()
           || e.reason() == FileSetRefusedException.RefusalReason.BUSY) {
-        throw new LocalEditsBlockReloadException(e);
+        throw new ReloadBlockedByLocalEditsException(e);
       }
       log.debug(
           "File set {}: the local edits cannot be published, but the service is reloaded anyway.",
@@ -460,8 +456,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   }
 
   @Override
-  public boolean deleteConflictCopiesContainedInVersion(long version, Manifest proven)
-      throws IOException {
+  public boolean deleteRedundantConflictCopies(long version, Manifest proven) throws IOException {
     // Delete nothing while the installation of a version is unfinished, because a conflict copy may
     // then still be a hard link to the live file.
     return !markers.isVersionInstallInProgress()

@@ -1,6 +1,6 @@
 package io.ssyncd.files.tree;
 
-import io.ssyncd.files.UnpublishablePath.Cause;
+import io.ssyncd.files.UnpublishablePath.UnpublishableReason;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.InvalidPathException;
@@ -43,11 +43,11 @@ final class FileNameEncoding {
 
   /**
    * Returns the reason to report for not publishing a file whose name cannot be decoded. If the
-   * JVM's locale is not UTF-8, the locale is blamed ({@link Cause#LOCALE}). Otherwise the result is
-   * {@code causeInUtf8Locale}.
+   * JVM's locale is not UTF-8, the locale is blamed ({@link UnpublishableReason#LOCALE}). Otherwise
+   * the result is {@code causeInUtf8Locale}.
    */
-  static Cause diagnoseUndecodableFileName(Cause causeInUtf8Locale) {
-    return CHARSET.equals(StandardCharsets.UTF_8) ? causeInUtf8Locale : Cause.LOCALE;
+  static UnpublishableReason diagnoseUndecodableFileName(UnpublishableReason causeInUtf8Locale) {
+    return CHARSET.equals(StandardCharsets.UTF_8) ? causeInUtf8Locale : UnpublishableReason.LOCALE;
   }
 
   /**

@@ -44,7 +44,7 @@ final class FileOwnerResolver {
    * @param probeDirectory a directory in which to create the temporary file
    * @throws FileSetRefusedException if an owner or group is unknown or has another name
    */
-  void requireOwnersAndGroupsResolveToSameNames(Manifest manifest, Path probeDirectory)
+  void requireCanonicalOwnerNames(Manifest manifest, Path probeDirectory)
       throws IOException, FileSetRefusedException {
     requireOwnersExist(manifest);
     Path probe = probeDirectory.resolve("owner");
@@ -53,18 +53,18 @@ final class FileOwnerResolver {
       PosixFileAttributeView view = Files.getFileAttributeView(probe, PosixFileAttributeView.class);
       for (Map.Entry<String, UserPrincipal> each : users.entrySet()) {
         view.setOwner(each.getValue());
-        requireSameAccountNameOnThisHost(each.getKey(), view.getOwner());
+        requireCanonicalAccountName(each.getKey(), view.getOwner());
       }
       for (Map.Entry<String, GroupPrincipal> each : groups.entrySet()) {
         view.setGroup(each.getValue());
-        requireSameAccountNameOnThisHost(each.getKey(), view.readAttributes().group());
+        requireCanonicalAccountName(each.getKey(), view.readAttributes().group());
       }
     } finally {
       Files.delete(probe);
     }
   }
 
-  private static void requireSameAccountNameOnThisHost(String expectedName, UserPrincipal resolved)
+  private static void requireCanonicalAccountName(String expectedName, UserPrincipal resolved)
       throws FileSetRefusedException {
     if (!expectedName.equals(resolved.getName())) {
       throw new FileSetRefusedException(

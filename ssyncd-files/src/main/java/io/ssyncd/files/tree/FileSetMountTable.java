@@ -44,7 +44,7 @@ final class FileSetMountTable {
    *
    * @param directory a path without symbolic links
    */
-  static List<String> mountinfoRootsOfEnclosingMounts(Path directory) throws IOException {
+  static List<String> sourcePathsOfEnclosingMounts(Path directory) throws IOException {
     return readMountInfo()
         .filter(mount -> (directory + "/").startsWith(unescape(mount[MOUNT_POINT]) + "/"))
         .map(mount -> mount[SOURCE])

@@ -6,7 +6,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.files.UnpublishablePath;
-import io.ssyncd.files.UnpublishablePath.Cause;
+import io.ssyncd.files.UnpublishablePath.UnpublishableReason;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -38,14 +38,14 @@ final class FileSetScanResult {
    * The paths that cannot be published in their current state, each with the cause. {@link
    * #entries} still describes them as they are on disk.
    */
-  final Map<String, Cause> withheld = new TreeMap<>();
+  final Map<String, UnpublishableReason> withheld = new TreeMap<>();
 
   /**
    * The files and directories whose names cannot be replicated, each with the cause. The keys are
    * paths in which unusual bytes are escaped. These files appear nowhere else in this scan result,
    * so installing a version leaves them untouched.
    */
-  final Map<String, Cause> misnamed = new TreeMap<>();
+  final Map<String, UnpublishableReason> misnamed = new TreeMap<>();
 
   final Set<String> mountPoints;
   final Set<String> abandoned;
@@ -84,11 +84,11 @@ final class FileSetScanResult {
     try {
       FileSetContentValidator.checkTotalsAreWithinLimits(entry.path(), files, directories, bytes);
     } catch (FileSetRefusedException e) {
-      recordErrorThatBlocksPublishAndInstall(e);
+      recordBlockingError(e);
     }
   }
 
-  void addPathWithUnsupportedName(String escapedPath, Cause cause) {
+  void addPathWithUnsupportedName(String escapedPath, UnpublishableReason cause) {
     if (misnamed.size() < FileSetContentValidator.MAX_FILES) {
       misnamed.put(escapedPath, cause);
     }
@@ -117,7 +117,7 @@ final class FileSetScanResult {
    * Records that publishing is blocked by a directory's sticky bit, which is not replicated. Only
    * the first reason is kept.
    */
-  void markUnpublishableDueToStickyDirectory(FileSetRefusedException error) {
+  void recordStickyBitError(FileSetRefusedException error) {
     if (stickyBitError == null) {
       stickyBitError = error;
     }
@@ -138,7 +138,7 @@ final class FileSetScanResult {
    * Records an error that prevents both publishing the scanned directory and installing a file set
    * version in it.
    */
-  void recordErrorThatBlocksPublishAndInstall(FileSetRefusedException error) {
+  void recordBlockingError(FileSetRefusedException error) {
     markUnpublishable(error);
     if (replaceError == null) {
       replaceError = error;

@@ -8,7 +8,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
-import io.ssyncd.files.UnpublishablePath.Cause;
+import io.ssyncd.files.UnpublishablePath.UnpublishableReason;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SeekableByteChannel;
@@ -129,21 +129,20 @@ final class FileSetScanner {
       }
       if (excludes.isExcluded(path)) {
         boolean unused = named && scanResult.ignored.add(path);
-        if (excludes.isExcludedOnlyAsVimWriteTestFile(path)
-            && isNeitherMissingNorEmptyRegularFile(file)) {
+        if (excludes.isExcludedOnlyAsVimWriteTestFile(path) && hasContentOrIsNotRegularFile(file)) {
           // The name 4913 is excluded, because vim creates an empty file with that name to test
           // write access. The file found here is not empty, so it belongs to a user. Report it as
           // unpublishable. It cannot be replicated, because members that run ssyncd 1.0.0 ignore
           // that name.
-          scanResult.addPathWithUnsupportedName(path, Cause.RESERVED);
+          scanResult.addPathWithUnsupportedName(path, UnpublishableReason.RESERVED);
         }
       } else if (!named) {
         scanResult.addPathWithUnsupportedName(
             parentPrefix + FileNameEncoding.escapedName(file),
-            FileNameEncoding.diagnoseUndecodableFileName(Cause.NAME));
+            FileNameEncoding.diagnoseUndecodableFileName(UnpublishableReason.NAME));
       } else if (FileNameEncoding.hasControlCharacter(path)) {
         scanResult.addPathWithUnsupportedName(
-            parentPrefix + FileNameEncoding.escapedName(file), Cause.NAME);
+            parentPrefix + FileNameEncoding.escapedName(file), UnpublishableReason.NAME);
       } else {
         scanEntryOrRecordError(directoryStream, file, path, scanResult);
       }
@@ -151,7 +150,7 @@ final class FileSetScanner {
   }
 
   /** Returns false for an empty regular file, and for one that no longer exists. */
-  private static boolean isNeitherMissingNorEmptyRegularFile(Path file) throws IOException {
+  private static boolean hasContentOrIsNotRegularFile(Path file) throws IOException {
     try {
       FileStat stat = FileStat.of(file);
       return stat.fileType() != FileStat.FILE || stat.size() > 0;
@@ -233,7 +232,10 @@ final class FileSetScanner {
     if (!isText || FileNameEncoding.hasControlCharacter(target)) {
       found.unsupported.add(path);
       found.withheld.put(
-          path, isText ? Cause.TARGET : FileNameEncoding.diagnoseUndecodableFileName(Cause.TARGET));
+          path,
+          isText
+              ? UnpublishableReason.TARGET
+              : FileNameEncoding.diagnoseUndecodableFileName(UnpublishableReason.TARGET));
     } else if (FileSetContentValidator.linkEscapesRoot(livePath, path, target)) {
       throw unsafePathError(
           path,
@@ -251,7 +253,7 @@ final class FileSetScanner {
       FileSetScanResult scanResult)
       throws IOException {
     if (scanResult.mountPoints.contains(path)) {
-      scanResult.recordErrorThatBlocksPublishAndInstall(
+      scanResult.recordBlockingError(
           unsafePathError(
               path,
               "is a mount point, which cannot be replicated. Add it to exclude in the file set's"
@@ -259,7 +261,7 @@ final class FileSetScanner {
       return;
     }
     if (stat.isStickyAndWritableByNonOwners()) {
-      scanResult.markUnpublishableDueToStickyDirectory(
+      scanResult.recordStickyBitError(
           unsafePathError(
               path,
               "has the sticky bit, which is not replicated. Add the directory to exclude in the"
@@ -277,7 +279,7 @@ final class FileSetScanner {
     if (scanResult.entries.size() > before || !scanResult.abandoned.contains(path)) {
       scanResult.add(entry, stat);
       if (hasAcl) {
-        scanResult.withheld.put(path, Cause.ACL);
+        scanResult.withheld.put(path, UnpublishableReason.ACL);
       }
     }
   }
@@ -295,7 +297,7 @@ final class FileSetScanner {
       // being written (a log file, for example), leave out just this file and let the others be
       // published.
       scanResult.unsupported.add(path);
-      scanResult.withheld.put(path, Cause.OPEN);
+      scanResult.withheld.put(path, UnpublishableReason.OPEN);
       return;
     }
     FileSetContentValidator.checkSize(path, stat.size());
@@ -314,9 +316,9 @@ final class FileSetScanner {
     TreeEntry entry =
         createEntry(Type.FILE, file, path, stat, FileContentIo.finishHash(digest), null);
     if (PosixAcls.hasAccessAcl(file)) {
-      scanResult.withheld.put(path, Cause.ACL);
+      scanResult.withheld.put(path, UnpublishableReason.ACL);
     } else if (NativeFiles.isBeingWritten(file) || !FileStat.of(file).equals(stat)) {
-      scanResult.withheld.put(path, Cause.OPEN);
+      scanResult.withheld.put(path, UnpublishableReason.OPEN);
     } else if (stat.wouldAnotherEditChangeCtime(nowMs)) {
       cache.put(path, new CachedEntry(stat, entry));
     }

@@ -74,7 +74,7 @@ final class FileSetVersionMarkerStore {
         cachedMountId =
             now.get("dev")
                 + " "
-                + FileSetMountTable.mountinfoRootsOfEnclosingMounts(root.toRealPath());
+                + FileSetMountTable.sourcePathsOfEnclosingMounts(root.toRealPath());
         lastDirectoryId = now;
       }
       return cachedMountId;

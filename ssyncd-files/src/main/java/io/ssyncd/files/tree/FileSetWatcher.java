@@ -133,8 +133,7 @@ final class FileSetWatcher implements Closeable {
    */
   boolean isPublishDelayOver() {
     processEvents();
-    return debouncer.wasLastScanForcedByMaxPublishDelay()
-        || (!awaitsOpenFile && hasQuietPeriodElapsed());
+    return debouncer.wasLastScanForcedByTimeout() || (!awaitsOpenFile && hasQuietPeriodElapsed());
   }
 
   private boolean hasQuietPeriodElapsed() {
@@ -148,7 +147,7 @@ final class FileSetWatcher implements Closeable {
    */
   boolean canStillPublishLastScanResult() {
     processEvents();
-    return debouncer.wasLastScanForcedByMaxPublishDelay() || (!changed && fullyWatched);
+    return debouncer.wasLastScanForcedByTimeout() || (!changed && fullyWatched);
   }
 
   LocalEditDebouncer debouncer() {
@@ -200,11 +199,11 @@ final class FileSetWatcher implements Closeable {
   void startFileChangeListenerThread(Runnable listener) {
     WatchService from = service;
     if (from != null) {
-      Threads.startDaemon("files-watch", () -> runListenerOnEventsUntilWatchCloses(from, listener));
+      Threads.startDaemon("files-watch", () -> runFileChangeListenerLoop(from, listener));
     }
   }
 
-  private void runListenerOnEventsUntilWatchCloses(WatchService watchService, Runnable listener) {
+  private void runFileChangeListenerLoop(WatchService watchService, Runnable listener) {
     try {
       while (true) {
         signalledKeys.add(watchService.take());
@@ -243,9 +242,7 @@ final class FileSetWatcher implements Closeable {
           debouncer.recordLostInotifyEvents();
           any = true;
         } else {
-          any |=
-              recordChangeAndCheckIfItDelaysPublishing(
-                  ((Path) key.watchable()).resolve((Path) event.context()));
+          any |= recordFileChange(((Path) key.watchable()).resolve((Path) event.context()));
         }
       }
       // reset() returns false if the watched directory was deleted. Count the deletion as a change,
@@ -266,12 +263,12 @@ final class FileSetWatcher implements Closeable {
    * Records a change, and returns whether it restarts the quiet period. Changes to excluded or
    * continuously changing files do not.
    */
-  private boolean recordChangeAndCheckIfItDelaysPublishing(Path file) {
+  private boolean recordFileChange(Path file) {
     String path = root.relativize(file).toString();
     if (file.endsWith(FileSetContentValidator.METADATA_DIRECTORY) || excludes.isExcluded(path)) {
       return false;
     }
-    boolean delays = debouncer.recordChangeAndCheckIfQuietPeriodRestarts(path);
+    boolean delays = debouncer.recordFileChange(path);
     unstablePathChanged |= !delays;
     return delays;
   }

@@ -57,12 +57,11 @@ final class FileToBlobStoreCopier {
    * Stores the contents of a manifest that was just scanned. Returns the paths of the files that
    * have changed since the scan.
    */
-  List<String> storeBlobsAndReturnChangedPaths(Path root, Manifest scannedManifest)
-      throws IOException {
+  List<String> storeScannedFiles(Path root, Manifest scannedManifest) throws IOException {
     Set<Hash> missing = new HashSet<>(blobs.findMissing(scannedManifest.contentHashes()));
     List<String> changed = new ArrayList<>();
     try (SecureDirectoryTree tree = new SecureDirectoryTree(root, BeforeDiskWriteHook.NONE);
-        BlobStore.Batch batch = blobs.newBatch()) {
+        BlobStore.BlobBatch batch = blobs.newBatch()) {
       for (TreeEntry entry : scannedManifest.entries()) {
         Hash hash = entry.hash();
         if (hash != null && missing.contains(hash)) {
@@ -91,7 +90,7 @@ final class FileToBlobStoreCopier {
       throws IOException {
     Set<Hash> missing = new HashSet<>(blobs.findMissing(version.contentHashes()));
     try (SecureDirectoryTree tree = new SecureDirectoryTree(root, BeforeDiskWriteHook.NONE);
-        BlobStore.Batch batch = blobs.newBatch()) {
+        BlobStore.BlobBatch batch = blobs.newBatch()) {
       for (TreeEntry entry : liveDirectoryScan.entries.values()) {
         Hash hash = entry.hash();
         if (hash != null && missing.contains(hash) && storeFile(tree, entry.path(), hash, batch)) {
@@ -104,7 +103,8 @@ final class FileToBlobStoreCopier {
 
   /** Stores one file. Returns false if the file is gone or no longer has the expected hash. */
   private static boolean storeFile(
-      SecureDirectoryTree tree, String path, Hash hash, BlobStore.Batch batch) throws IOException {
+      SecureDirectoryTree tree, String path, Hash hash, BlobStore.BlobBatch batch)
+      throws IOException {
     try (InputStream contents = tree.read(path)) {
       batch.put(hash, contents);
       return true;

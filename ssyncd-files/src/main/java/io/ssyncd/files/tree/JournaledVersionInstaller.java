@@ -5,7 +5,7 @@ import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.LocalEditHistory;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
 import io.ssyncd.files.RevertedLocalChanges;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.ThreeWayMerge;
@@ -110,17 +110,17 @@ final class JournaledVersionInstaller {
             requestedPlan.version(), installed.leftoverDirectories(), newManifest);
     FileSetScanResult live = recentScan == null ? scanLiveDirectory(target) : recentScan;
     addLocalEditsToHistory(live);
-    Cause cause = requestedPlan.cause();
+    OverwriteCause cause = requestedPlan.cause();
     if (cause.mergesNonConflictingLocalEdits()) {
       if (installed.version() == 0) {
-        cause = Cause.FIRST_VERSION;
+        cause = OverwriteCause.FIRST_VERSION;
       } else if (unfinished != null) {
         // An interrupted installation has left some of its files in the directory, where they look
         // like local edits. Do not merge local edits this time, because those files would be merged
         // into the new version too.
-        cause = Cause.INTERRUPTED;
+        cause = OverwriteCause.INTERRUPTED;
       } else if (isLiveDirectoryMissingMostFiles(installed, live)) {
-        cause = Cause.EMPTIED;
+        cause = OverwriteCause.EMPTIED;
       }
     }
     LocalEditBackupPlan plan =
@@ -226,7 +226,7 @@ final class JournaledVersionInstaller {
     NativeFiles.syncFileSystem(metadataDirectory);
     markers.recordVersionInstallFinished(
         new InstalledVersionMarker(
-            next.version(), update.undeletedDirectoriesWithExcludedFiles(), next.manifest()));
+            next.version(), update.directoriesThatCouldNotBeDeleted(), next.manifest()));
     history.recordLocalEditsAndDeletions(incoming, merged.byPath());
     Files.deleteIfExists(planFile);
     staged.deleteStagingDirectories();
@@ -264,12 +264,13 @@ final class JournaledVersionInstaller {
                           RevertedLocalChanges.describeOwnerAndMode(
                               unfinished.get(each.getKey()))));
     }
-    if (plan.cause() == Cause.LAST_KNOWN || plan.cause() == Cause.REPLACED) {
+    if (plan.cause() == OverwriteCause.LAST_KNOWN || plan.cause() == OverwriteCause.REPLACED) {
       // An operator explicitly asked to install this version, so do not report a conflict when it
       // brings back a locally deleted file.
       local.values().removeIf(RevertedLocalChanges.DELETED::equals);
     }
-    Cause cause = plan.cause().mergesNonConflictingLocalEdits() ? Cause.CONFLICT : plan.cause();
+    OverwriteCause cause =
+        plan.cause().mergesNonConflictingLocalEdits() ? OverwriteCause.CONFLICT : plan.cause();
     conflictCopies.recordRevertedDeletionsAndMetadataEdits(
         local, cause, installedVersion, plan.version());
     if (plan.version() > installedVersion) {
@@ -281,7 +282,7 @@ final class JournaledVersionInstaller {
       // and then created again, because the new file supersedes the incoming deletion.
       remote.keySet().removeIf(history::wasDeleted);
       conflictCopies.recordRevertedDeletionsAndMetadataEdits(
-          remote, Cause.EDITED_HERE, installedVersion, plan.version());
+          remote, OverwriteCause.EDITED_HERE, installedVersion, plan.version());
     }
     conflictCopies.syncCopiesAndIndexToDisk();
   }
@@ -303,7 +304,7 @@ final class JournaledVersionInstaller {
     ensureMetadataDirectory();
     conflictCopies.recordRevertedDeletionsAndMetadataEdits(
         RevertedLocalChanges.findRevertedDeletionsAndMetadataEdits(base, edited, live),
-        Cause.ROLLED_BACK,
+        OverwriteCause.ROLLED_BACK,
         version,
         installed.version());
     Set<String> preserved = conflictCopies.pathsSavedAsConflictCopies(edited);
@@ -327,9 +328,9 @@ final class JournaledVersionInstaller {
                 version);
             continue;
           }
-          staged.stageSingleEntryAtTemporaryPath(entry);
+          staged.stageTemporaryEntry(entry);
           conflictCopies.hardLinkAsConflictCopy(
-              tempEntry, path, Cause.ROLLED_BACK, version, installed.version());
+              tempEntry, path, OverwriteCause.ROLLED_BACK, version, installed.version());
           Files.delete(tempEntry);
         }
       }

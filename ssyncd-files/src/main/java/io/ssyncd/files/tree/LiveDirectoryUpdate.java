@@ -2,7 +2,7 @@ package io.ssyncd.files.tree;
 
 import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.Manifest;
-import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
 import io.ssyncd.files.RevertedLocalChanges;
 import io.ssyncd.files.ThreeWayMerge;
 import io.ssyncd.files.TreeEntry;
@@ -113,9 +113,9 @@ final class LiveDirectoryUpdate {
     existingPaths.addAll(live.unsupported);
     existingPaths.addAll(live.abandoned);
     replacedFileGuard.cleanUpAfterCrash(List.of(base, incoming, unfinished, wanted));
-    saveEditsFoundByScanAsConflictCopies(existingPaths);
+    saveLocalEditsAsConflictCopies(existingPaths);
     for (String path : List.copyOf(existingPaths)) {
-      if (wouldReplaceFileWithDirectoryOrViceVersa(path)) {
+      if (hasFileVersusDirectoryConflict(path)) {
         remove(path, NonEmptyDirectoryAction.PRESERVE);
         existingPaths.remove(path);
       }
@@ -151,7 +151,7 @@ final class LiveDirectoryUpdate {
   }
 
   /** Saves the edits that the scan found as conflict copies, with one disk sync for all of them. */
-  private void saveEditsFoundByScanAsConflictCopies(Set<String> existingPaths) throws IOException {
+  private void saveLocalEditsAsConflictCopies(Set<String> existingPaths) throws IOException {
     for (String path : existingPaths) {
       TreeEntry found = live.entries.get(path);
       boolean displaced =
@@ -159,7 +159,7 @@ final class LiveDirectoryUpdate {
               ? live.unsupported.contains(path)
                   && (wanted.containsKey(path) || mustBeRemovedFromLiveDirectory(path))
               : !ThreeWayMerge.hasSameContent(found, wanted.get(path))
-                  && !needsNoConflictCopyForScannedContent(found);
+                  && !canOverwriteWithoutConflictCopy(found);
       FileStat current = displaced ? statOrNull(path) : null;
       if (current != null && current.fileType() != FileStat.DIRECTORY) {
         conflictCopies.hardLinkAsConflictCopy(
@@ -171,13 +171,13 @@ final class LiveDirectoryUpdate {
   }
 
   /** Returns the directories that could not be deleted because they contain ignored files. */
-  Set<String> undeletedDirectoriesWithExcludedFiles() {
+  Set<String> directoriesThatCouldNotBeDeleted() {
     return abandoned;
   }
 
   /** Returns whether the update saved any local edit as a conflict copy. */
   boolean hasSavedConflictCopies() {
-    return savedConflictCopy || replacedFileGuard.wasAnyReplacedFileSavedAsConflictCopy();
+    return savedConflictCopy || replacedFileGuard.hasSavedConflictCopies();
   }
 
   /**
@@ -185,7 +185,7 @@ final class LiveDirectoryUpdate {
    * reverse. If the target version does not contain {@code path}, its nearest ancestor in that
    * version is checked instead.
    */
-  private boolean wouldReplaceFileWithDirectoryOrViceVersa(String path) throws IOException {
+  private boolean hasFileVersusDirectoryConflict(String path) throws IOException {
     for (String at = path; !at.isEmpty(); at = FileSetContentValidator.parentPath(at)) {
       TreeEntry next = wanted.get(at);
       if (next != null) {
@@ -218,7 +218,7 @@ final class LiveDirectoryUpdate {
       saveConflictCopyIfEdited(path, current);
       replacedFileGuard.recordPathAboutToBeReplaced(path);
       tree.moveFileToMetadataDirectory(path, metadataTree);
-      replacedFileGuard.deleteReplacedFilePreservingLateWrites(path, current, live.stats.get(path));
+      replacedFileGuard.cleanUpReplacedFile(path, current, live.stats.get(path));
     } else if (live.unsupported.contains(path)) {
       moveToConflictCopy(path);
     } else {
@@ -254,7 +254,7 @@ final class LiveDirectoryUpdate {
       if ((entry.mode() & ~FileStat.of(root.resolve(entry.path())).permissions()) == 0) {
         tree.setOwnerAndMode(entry.path(), entry);
       } else {
-        boolean unused = tree.tightenDirectoryModeAndCheckIfItHasAcl(entry.path(), entry);
+        boolean unused = tree.restrictDirectoryPermissions(entry.path(), entry);
         directoriesGainingPermissions.add(entry);
       }
     }
@@ -276,7 +276,7 @@ final class LiveDirectoryUpdate {
   private void installNewDirectory(TreeEntry entry) throws IOException {
     List<TreeEntry> all = staged.listSubtree(entry, wanted);
     if (all.isEmpty()) {
-      staged.stageSingleEntryAtTemporaryPath(entry);
+      staged.stageTemporaryEntry(entry);
       tree.moveDirectoryFrom(metadataTree, VersionStagingDirectory.SINGLE_ENTRY_NAME, entry.path());
       return;
     }
@@ -314,7 +314,7 @@ final class LiveDirectoryUpdate {
     // - It was not staged, because the live file was up to date at staging time.
     // - It was staged with the incoming owner and mode, but a local chown or chmod must be kept.
     if (!staged.isStaged(path) || !entry.equalsIgnoringTime(sent)) {
-      staged.stageSingleEntryAtTemporaryPath(entry);
+      staged.stageTemporaryEntry(entry);
       source = VersionStagingDirectory.SINGLE_ENTRY_NAME;
       // Read the attributes again, because the live file may have changed while the new one was
       // written.
@@ -334,7 +334,7 @@ final class LiveDirectoryUpdate {
     }
     replacedFileGuard.recordPathAboutToBeReplaced(path);
     tree.replaceWithStagedFile(metadataTree, source, path);
-    replacedFileGuard.deleteReplacedFilePreservingLateWrites(path, current, seen);
+    replacedFileGuard.cleanUpReplacedFile(path, current, seen);
   }
 
   /**
@@ -344,7 +344,7 @@ final class LiveDirectoryUpdate {
    */
   private void saveConflictCopyIfEdited(String path, FileStat current) throws IOException {
     TreeEntry found = live.entries.get(path);
-    boolean edited = found == null || !needsNoConflictCopyForScannedContent(found);
+    boolean edited = found == null || !canOverwriteWithoutConflictCopy(found);
     if (edited
         || !current.equals(live.stats.get(path))
         || (current.fileType() == FileStat.FILE
@@ -352,7 +352,7 @@ final class LiveDirectoryUpdate {
       conflictCopies.hardLinkAsConflictCopy(
           root.resolve(path),
           path,
-          edited ? chooseConflictCopyCause(found) : Cause.BEING_WRITTEN,
+          edited ? chooseConflictCopyCause(found) : OverwriteCause.BEING_WRITTEN,
           baseVersion,
           version);
       conflictCopies.syncCopiesAndIndexToDisk();
@@ -360,7 +360,7 @@ final class LiveDirectoryUpdate {
     }
   }
 
-  private boolean needsNoConflictCopyForScannedContent(TreeEntry found) {
+  private boolean canOverwriteWithoutConflictCopy(TreeEntry found) {
     String path = found.path();
     return ThreeWayMerge.hasSameContent(found, incoming.get(path))
         || (!plan.backUpUneditedFiles()
@@ -373,10 +373,10 @@ final class LiveDirectoryUpdate {
    * whole installation, such as {@code ROLLED_BACK}. A rollback reports {@code CONFLICT} instead
    * for a file that differs from the failed version, because that file holds a later local edit.
    */
-  private Cause chooseConflictCopyCause(@Nullable TreeEntry found) {
-    return plan.cause() == Cause.ROLLED_BACK
+  private OverwriteCause chooseConflictCopyCause(@Nullable TreeEntry found) {
+    return plan.cause() == OverwriteCause.ROLLED_BACK
             && (found == null || !ThreeWayMerge.hasSameContent(found, base.get(found.path())))
-        ? Cause.CONFLICT
+        ? OverwriteCause.CONFLICT
         : plan.cause();
   }
 

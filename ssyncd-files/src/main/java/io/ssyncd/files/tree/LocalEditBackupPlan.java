@@ -1,6 +1,6 @@
 package io.ssyncd.files.tree;
 
-import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
 import io.ssyncd.log.OwnFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -18,7 +18,7 @@ import java.nio.file.Path;
  * @param backUpUneditedFiles whether even unedited files of the previously installed version are
  *     backed up before they are replaced
  */
-record LocalEditBackupPlan(long version, Cause cause, boolean backUpUneditedFiles) {
+record LocalEditBackupPlan(long version, OverwriteCause cause, boolean backUpUneditedFiles) {
   /**
    * Reads the plan for installing {@code version} from {@code file}. If the file is missing or
    * holds no plan for that version, returns a plan that moves all local edits to conflict copies.
@@ -30,7 +30,7 @@ record LocalEditBackupPlan(long version, Cause cause, boolean backUpUneditedFile
     } catch (NoSuchFileException e) {
       stored = "";
     }
-    for (Cause cause : Cause.values()) {
+    for (OverwriteCause cause : OverwriteCause.values()) {
       for (boolean preserveBase : new boolean[] {false, true}) {
         LocalEditBackupPlan plan = new LocalEditBackupPlan(version, cause, preserveBase);
         if (plan.encode().equals(stored)) {
@@ -38,7 +38,8 @@ record LocalEditBackupPlan(long version, Cause cause, boolean backUpUneditedFile
         }
       }
     }
-    return new LocalEditBackupPlan(version, Cause.INTERRUPTED, /* backUpUneditedFiles= */ false);
+    return new LocalEditBackupPlan(
+        version, OverwriteCause.INTERRUPTED, /* backUpUneditedFiles= */ false);
   }
 
   /**

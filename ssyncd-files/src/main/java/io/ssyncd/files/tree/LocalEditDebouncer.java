@@ -71,7 +71,7 @@ final class LocalEditDebouncer {
    * Records that a path has changed. Returns whether the change restarts the quiet period, which is
    * the time without changes that must pass before edits are published.
    */
-  boolean recordChangeAndCheckIfQuietPeriodRestarts(String path) {
+  boolean recordFileChange(String path) {
     if (lastChangeNanos.size() >= MAX_RECENT_PATHS) {
       lastChangeNanos.clear();
       recordLostInotifyEvents();
@@ -127,7 +127,7 @@ final class LocalEditDebouncer {
    * Returns whether the last scan started because the maximum publishing delay expired while files
    * were still changing. The result of such a scan is published immediately.
    */
-  boolean wasLastScanForcedByMaxPublishDelay() {
+  boolean wasLastScanForcedByTimeout() {
     return forced;
   }
 

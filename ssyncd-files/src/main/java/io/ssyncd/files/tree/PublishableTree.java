@@ -6,7 +6,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.files.UnpublishablePath;
-import io.ssyncd.files.UnpublishablePath.Cause;
+import io.ssyncd.files.UnpublishablePath.UnpublishableReason;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -24,7 +24,7 @@ import java.util.TreeMap;
 final class PublishableTree {
   private final FileSetScanResult scan;
   private final InstalledVersionMarker base;
-  private final Map<String, Cause> causes;
+  private final Map<String, UnpublishableReason> causes;
   private final Manifest manifest;
   private final List<UnpublishablePath> withheld = new ArrayList<>();
 
@@ -44,28 +44,25 @@ final class PublishableTree {
   private PublishableTree(
       FileSetScanResult scan,
       InstalledVersionMarker base,
-      Map<String, Cause> known,
+      Map<String, UnpublishableReason> known,
       Collection<String> changing)
       throws FileSetRefusedException {
     scan.throwIfPublishingIsBlocked();
     this.scan = scan;
     this.base = base;
     this.causes = new TreeMap<>(known);
-    changing.forEach(path -> causes.putIfAbsent(path, Cause.CHANGING));
+    changing.forEach(path -> causes.putIfAbsent(path, UnpublishableReason.CHANGING));
     boolean complete = causes.isEmpty() && scan.misnamed.isEmpty();
-    this.manifest =
-        complete
-            ? scan.manifest()
-            : buildManifestWithoutUnpublishableChanges(base.manifest().byPath());
+    this.manifest = complete ? scan.manifest() : buildPublishableManifest(base.manifest().byPath());
   }
 
-  private Manifest buildManifestWithoutUnpublishableChanges(Map<String, TreeEntry> installedEntries)
+  private Manifest buildPublishableManifest(Map<String, TreeEntry> installedEntries)
       throws FileSetRefusedException {
     Map<String, TreeEntry> all = new HashMap<>(scan.entries);
     all.keySet().removeIf(this::isWithheldFromPublishing);
     // The scan skips file names that the JVM's locale cannot decode. If the installed version has
     // such files, copy their entries from that version, so that they are not published as deleted.
-    boolean hasUndecodableNames = scan.misnamed.containsValue(Cause.LOCALE);
+    boolean hasUndecodableNames = scan.misnamed.containsValue(UnpublishableReason.LOCALE);
     for (TreeEntry entry : installedEntries.values()) {
       if (isWithheldFromPublishing(entry.path())
           || (hasUndecodableNames && !FileNameEncoding.canEncode(entry.path()))) {
@@ -75,7 +72,7 @@ final class PublishableTree {
     causes.forEach(
         (path, cause) -> {
           TreeEntry here = scan.entries.get(path);
-          if (cause != Cause.CHANGING
+          if (cause != UnpublishableReason.CHANGING
               || here == null
               || !here.equalsIgnoringTime(installedEntries.get(path))) {
             withheld.add(new UnpublishablePath(path, cause));

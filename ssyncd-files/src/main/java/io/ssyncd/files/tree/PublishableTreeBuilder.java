@@ -5,7 +5,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.files.UnpublishablePath;
-import io.ssyncd.files.UnpublishablePath.Cause;
+import io.ssyncd.files.UnpublishablePath.UnpublishableReason;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -50,7 +50,7 @@ final class PublishableTreeBuilder {
   }
 
   /** Scans the live directory for automatic publication, and updates the inotify watches. */
-  PublishableTree scanAndBuildTreeForAutomaticPublishing(
+  PublishableTree scanForAutomaticPublishing(
       ScanResultSupplier directoryScan, InstalledVersionSupplier installedVersionSupplier)
       throws IOException, FileSetRefusedException {
     watch.onScanStart();
@@ -64,12 +64,11 @@ final class PublishableTreeBuilder {
       Set<String> unstablePaths =
           new HashSet<>(debouncer.findPathsStillChanging(found, live.manifest()));
       PublishableTree snapshot = new PublishableTree(found, live, unstablePaths);
-      awaited =
-          findFilesWhoseWritersDelayPublishing(found, debouncer::maySkipFileThatKeepsChanging);
+      awaited = findOpenFilesToWaitFor(found, debouncer::maySkipFileThatKeepsChanging);
       List<UnpublishablePath> report = new ArrayList<>(snapshot.pathsLeftUnpublished());
       report.removeAll(new HashSet<>(awaited));
       report.stream()
-          .filter(each -> each.cause() == Cause.OPEN)
+          .filter(each -> each.cause() == UnpublishableReason.OPEN)
           .forEach(each -> unstablePaths.add(each.path()));
       debouncer.setContinuouslyChangingPaths(unstablePaths);
       withheld = List.copyOf(report);
@@ -104,11 +103,14 @@ final class PublishableTreeBuilder {
    *
    * @param hasWaitedLongEnough tests whether publishing has already waited long enough for a path
    */
-  private static List<UnpublishablePath> findFilesWhoseWritersDelayPublishing(
+  private static List<UnpublishablePath> findOpenFilesToWaitFor(
       FileSetScanResult found, Predicate<String> hasWaitedLongEnough) {
     return found.withheld.entrySet().stream()
-        .filter(each -> each.getValue() == Cause.OPEN && !hasWaitedLongEnough.test(each.getKey()))
-        .map(each -> new UnpublishablePath(each.getKey(), Cause.OPEN))
+        .filter(
+            each ->
+                each.getValue() == UnpublishableReason.OPEN
+                    && !hasWaitedLongEnough.test(each.getKey()))
+        .map(each -> new UnpublishablePath(each.getKey(), UnpublishableReason.OPEN))
         .toList();
   }
 
@@ -132,14 +134,14 @@ final class PublishableTreeBuilder {
    * @throws FileSetRefusedException if a file is open for writing, unless publishing has already
    *     waited the maximum time for that file
    */
-  PublishableTree buildTreeWithoutWaitingForEditsToSettle(
-      FileSetScanResult found, InstalledVersionMarker base) throws FileSetRefusedException {
+  PublishableTree buildTreeWithoutDebouncing(FileSetScanResult found, InstalledVersionMarker base)
+      throws FileSetRefusedException {
     watch.processEvents();
     PublishableTree snapshot =
         new PublishableTree(
             found, base, debouncer.findDeletionsTooRecentToPublish(found, base.manifest()));
     List<UnpublishablePath> awaited =
-        findFilesWhoseWritersDelayPublishing(found, debouncer::mayStopWaitingForPathToSettle);
+        findOpenFilesToWaitFor(found, debouncer::mayStopWaitingForPathToSettle);
     if (!awaited.isEmpty()) {
       throw UnpublishablePath.toException("", awaited);
     }
@@ -154,7 +156,7 @@ final class PublishableTreeBuilder {
    */
   PublishableTree copyFilesToBlobStore(PublishableTree scannedTree)
       throws IOException, FileSetRefusedException {
-    List<String> changed = collector.storeBlobsAndReturnChangedPaths(root, scannedTree.manifest());
+    List<String> changed = collector.storeScannedFiles(root, scannedTree.manifest());
     for (String path : changed) {
       if (!debouncer.mayStopWaitingForPathToSettle(path)
           && !scannedTree.isWithheldFromPublishing(path)) {
@@ -179,8 +181,7 @@ final class PublishableTreeBuilder {
     PublishableTree unused = copyFilesToBlobStore(scannedTree);
     Map<String, TreeEntry> entries = new HashMap<>(scanResult.entries);
     Map<String, TreeEntry> before = installedVersion.manifest().byPath();
-    for (String path :
-        collector.storeBlobsAndReturnChangedPaths(root, Manifest.of(entries.values()))) {
+    for (String path : collector.storeScannedFiles(root, Manifest.of(entries.values()))) {
       TreeEntry published = before.get(path);
       if (published != null && published.type() == Type.FILE) {
         entries.put(path, published);

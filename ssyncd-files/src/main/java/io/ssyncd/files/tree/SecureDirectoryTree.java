@@ -168,7 +168,7 @@ final class SecureDirectoryTree implements Closeable {
    * existing ACL is kept.
    */
   void setOwnerAndMode(String path, TreeEntry directory) throws IOException {
-    boolean hasAcl = tightenDirectoryModeAndCheckIfItHasAcl(path, directory);
+    boolean hasAcl = restrictDirectoryPermissions(path, directory);
     if (hasAcl) {
       owners.setOwner(attributeView(path), directory);
     } else {
@@ -182,8 +182,7 @@ final class SecureDirectoryTree implements Closeable {
    *
    * @return whether the directory has an ACL
    */
-  boolean tightenDirectoryModeAndCheckIfItHasAcl(String path, TreeEntry manifestEntry)
-      throws IOException {
+  boolean restrictDirectoryPermissions(String path, TreeEntry manifestEntry) throws IOException {
     writeObserver.beforeWrite("chmod " + path);
     try (NativeFiles.Directory open = NativeFiles.openDirectory(root, path)) {
       if (PosixAcls.hasAccessAcl(open.path())) {

@@ -74,7 +74,7 @@ final class VersionStagingDirectory {
    * @param onProgress receives the number of entries written so far
    * @throws FileSetRefusedException if the check command fails
    */
-  void stageVersionAndRunCheckCommand(
+  void stageAndValidateVersion(
       Manifest newVersion,
       FileSetScanResult liveDirectoryScan,
       FileSetCommandRunner commandRunner,
@@ -159,14 +159,14 @@ final class VersionStagingDirectory {
     List<TreeEntry> all = new ArrayList<>(List.of(directory));
     for (int at = 0; at < all.size(); at++) {
       if (all.get(at).type() == Type.DIRECTORY
-          && !collectChildrenIfAllAreInManifest(all.get(at).path(), versionEntriesByPath, all)) {
+          && !tryCollectChildEntries(all.get(at).path(), versionEntriesByPath, all)) {
         return List.of();
       }
     }
     return all;
   }
 
-  private boolean collectChildrenIfAllAreInManifest(
+  private boolean tryCollectChildEntries(
       String path, Map<String, TreeEntry> versionEntriesByPath, List<TreeEntry> collectedEntries) {
     Path directory = root.resolve(path);
     String[] names =
@@ -202,7 +202,7 @@ final class VersionStagingDirectory {
    * Creates a single file, symbolic link or empty directory at {@link #SINGLE_ENTRY_NAME}, with the
    * entry's owner and mode.
    */
-  void stageSingleEntryAtTemporaryPath(TreeEntry entry) throws IOException {
+  void stageTemporaryEntry(TreeEntry entry) throws IOException {
     Files.deleteIfExists(metadataDirectory.resolve(SINGLE_ENTRY_NAME));
     createEntry(entry, metadataDirectory.resolve(SINGLE_ENTRY_NAME));
   }

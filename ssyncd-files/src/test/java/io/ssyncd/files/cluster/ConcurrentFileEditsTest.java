@@ -6,7 +6,7 @@ import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.files.ConflictDismissalResult;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.UnpublishablePath;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
@@ -83,7 +83,7 @@ class ConcurrentFileEditsTest {
   void reportsUnpublishableFilesOnlyOnMemberThatHasThem() throws Exception {
     startCluster(true);
     cluster.host("b").withheld =
-        List.of(new UnpublishablePath("shop.key", UnpublishablePath.Cause.ACL));
+        List.of(new UnpublishablePath("shop.key", UnpublishablePath.UnpublishableReason.ACL));
     assertThat(warningTexts("b", "files-withheld")).singleElement().asString().contains("shop.key");
     assertThat(cluster.sets("b").withheldPaths().get(SET)).hasSize(1);
     assertThat(cluster.sets("a").withheldPaths().get(SET)).isEmpty();
@@ -164,7 +164,8 @@ class ConcurrentFileEditsTest {
     startCluster(false);
     cluster.host("b").edit("index", "crash c");
     cluster.host("b").edit("draft", "pending");
-    assertThat(cluster.editAndPublish("a", "index", "crash c").state()).isEqualTo(State.BACK);
+    assertThat(cluster.editAndPublish("a", "index", "crash c").state())
+        .isEqualTo(RolloutState.BACK);
     awaitConflictCopyWarning("on a, the edit of index", "rolled back");
     awaitConflictCopyWarning("on b, the edit of index", "rolled back");
     assertThat(cluster.host("b").liveFiles())
@@ -176,7 +177,8 @@ class ConcurrentFileEditsTest {
   void movesLocalEditToConflictCopyIfItFailsCheckCommand() throws Exception {
     startCluster(false);
     cluster.host("b").edit("draft", "refuse b");
-    assertThat(cluster.editAndPublish("a", "index", "second").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("a", "index", "second").state())
+        .isEqualTo(RolloutState.PROVEN);
     awaitConflictCopyWarning("on b, the edit of draft", "did not pass the check");
     assertThat(cluster.host("b").filesLoadedByService()).isEqualTo(Map.of("index", "second"));
   }
@@ -185,7 +187,7 @@ class ConcurrentFileEditsTest {
   void localEditIsMovedAsideWhenItBreaksServiceReload() throws Exception {
     startCluster(false);
     cluster.host("b").edit("draft", "crash b");
-    assertThat(cluster.editAndPublish("a", "index", "second").state()).isEqualTo(State.BACK);
+    assertThat(cluster.editAndPublish("a", "index", "second").state()).isEqualTo(RolloutState.BACK);
     awaitConflictCopyWarning("on b, the edit of draft", "could not reload");
     cluster.awaitConvergence(HOLDERS);
   }

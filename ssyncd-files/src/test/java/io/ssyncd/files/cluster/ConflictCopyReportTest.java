@@ -20,7 +20,7 @@ class ConflictCopyReportTest {
   private static ConflictCopyReport report(String path, int copies) {
     OverwrittenLocalEdit copy =
         new OverwrittenLocalEdit(
-            path, ".ssyncd/aside/8/" + path, OverwrittenLocalEdit.Cause.CONFLICT, 7, 8);
+            path, ".ssyncd/aside/8/" + path, OverwrittenLocalEdit.OverwriteCause.CONFLICT, 7, 8);
     return ConflictCopyReport.summarize(ROOT, Collections.nCopies(copies, copy));
   }
 
@@ -70,8 +70,8 @@ class ConflictCopyReportTest {
   }
 
   @Test
-  void reportMentionsNoConflictCopyForUndoneChmodOrDeletion() {
-    OverwrittenLocalEdit.Cause cause = OverwrittenLocalEdit.Cause.ROLLED_BACK;
+  void describesRolledBackChmodAndDeletion() {
+    OverwrittenLocalEdit.OverwriteCause cause = OverwrittenLocalEdit.OverwriteCause.ROLLED_BACK;
     List<OverwrittenLocalEdit> undone =
         List.of(
             new OverwrittenLocalEdit("key", "", cause, 8, 7, "mode 0600 and owner root:root"),

@@ -6,10 +6,10 @@ import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalEditHistory;
-import io.ssyncd.files.LocalEditsBlockReloadException;
 import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.OverwrittenLocalEdit;
+import io.ssyncd.files.ReloadBlockedByLocalEditsException;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.ThreeWayMerge;
 import io.ssyncd.files.TreeEntry;
@@ -276,7 +276,7 @@ final class FakeHost {
     }
 
     @Override
-    public boolean isUnchangedForSettleTime() {
+    public boolean haveFilesStoppedChanging() {
       synchronized (FakeHost.this) {
         return !copying;
       }
@@ -324,7 +324,7 @@ final class FakeHost {
     }
 
     @Override
-    public Manifest storeAndCheckFilesToPublish(Manifest before, boolean force)
+    public Manifest prepareFilesForPublishing(Manifest before, boolean force)
         throws FileSetRefusedException {
       synchronized (FakeHost.this) {
         Manifest tree = manifest(live);
@@ -339,7 +339,7 @@ final class FakeHost {
     }
 
     @Override
-    public Manifest storeAndCheckFilesToPublish(Path from, Manifest before, boolean force) {
+    public Manifest prepareFilesForPublishing(Path from, Manifest before, boolean force) {
       throw new UnsupportedOperationException();
     }
 
@@ -376,7 +376,7 @@ final class FakeHost {
 
     @Override
     public boolean installVersion(
-        long number, Manifest next, OverwrittenLocalEdit.Cause cause, boolean preserveBase)
+        long number, Manifest next, OverwrittenLocalEdit.OverwriteCause cause, boolean preserveBase)
         throws IOException {
       synchronized (FakeHost.this) {
         checkAlive();
@@ -445,7 +445,7 @@ final class FakeHost {
             String copy = "aside/" + conflictCopies.size() + "/" + path;
             displaced.put(
                 new OverwrittenLocalEdit(
-                    path, copy, OverwrittenLocalEdit.Cause.ROLLED_BACK, number, version),
+                    path, copy, OverwrittenLocalEdit.OverwriteCause.ROLLED_BACK, number, version),
                 text);
             conflictCopies.add(Map.of(path, text));
           }
@@ -454,7 +454,7 @@ final class FakeHost {
     }
 
     @Override
-    public long resumeInstallAndGetLastCompleteVersion() {
+    public long resumeInterruptedInstall() {
       return installedVersion();
     }
 
@@ -474,7 +474,7 @@ final class FakeHost {
     }
 
     @Override
-    public boolean deleteConflictCopiesContainedInVersion(long number, Manifest proven) {
+    public boolean deleteRedundantConflictCopies(long number, Manifest proven) {
       synchronized (FakeHost.this) {
         displaced
             .entrySet()
@@ -519,7 +519,7 @@ final class FakeHost {
       synchronized (FakeHost.this) {
         crashIfScheduled("reload");
         if (!manifest(live).equals(appliedManifest) && live.containsValue("refuse " + name)) {
-          throw new LocalEditsBlockReloadException(
+          throw new ReloadBlockedByLocalEditsException(
               new FileSetRefusedException(RefusalReason.CHECK, "an edit is bad"));
         }
         reloads.add(name);
@@ -553,7 +553,7 @@ final class FakeHost {
     }
 
     @Override
-    public void markForHashCheckBeforeNextUse(Collection<Hash> some) {
+    public void markUnverified(Collection<Hash> some) {
       synchronized (FakeHost.this) {
         some.forEach(
             hash ->
@@ -563,9 +563,9 @@ final class FakeHost {
     }
 
     @Override
-    public Batch newBatch() {
+    public BlobBatch newBatch() {
       List<byte[]> received = new ArrayList<>();
-      return new Batch() {
+      return new BlobBatch() {
         @Override
         public void put(Hash expectedHash, InputStream from) throws IOException {
           byte[] bytes = from.readAllBytes();

@@ -46,7 +46,7 @@ class FileSetRandomFaultsTest {
     try (FilesCluster cluster =
         new FilesCluster(directory, random.nextBoolean(), "a", "b", "c").start()) {
       assertThat(cluster.editAndPublish("a", "index", "hello").state())
-          .isEqualTo(FileSetVersion.State.PROVEN);
+          .isEqualTo(FileSetVersion.RolloutState.PROVEN);
       cluster.awaitConvergence(MEMBERS);
       for (int round = 0; round < count; round++) {
         log.info("round {}", round);
@@ -127,7 +127,9 @@ class FileSetRandomFaultsTest {
     writeUniqueFile(cluster, author);
     return cluster
         .publish(author)
-        .handle((version, error) -> error == null && version.state() == FileSetVersion.State.PROVEN)
+        .handle(
+            (version, error) ->
+                error == null && version.state() == FileSetVersion.RolloutState.PROVEN)
         .completeOnTimeout(false, 3, TimeUnit.SECONDS)
         .get();
   }

@@ -3,7 +3,7 @@ package io.ssyncd.files.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.node.ClusterLink;
 import java.util.ArrayList;
@@ -34,7 +34,7 @@ class FileSetRolloutPlannerTest {
     return all;
   }
 
-  private static FileSetVersionHistory versions(State state, boolean dryRun) {
+  private static FileSetVersionHistory versions(RolloutState state, boolean dryRun) {
     FileSetVersion version =
         new FileSetVersion(VERSION, 0, Hash.of(new byte[0]), "lb1", "", 0, state, null);
     return new FileSetVersionHistory(List.of(version), 10, dryRun);
@@ -57,7 +57,7 @@ class FileSetRolloutPlannerTest {
   }
 
   private void setStagingProgress(
-      String member, FileSetRolloutStepProgress.State state, String why) {
+      String member, FileSetRolloutStepProgress.StepState state, String why) {
     states.put(
         member,
         state(
@@ -71,57 +71,58 @@ class FileSetRolloutPlannerTest {
         member, state(VERSION, FileSetRolloutStepProgress.ofCompletedStep(VERSION), reloaded));
   }
 
-  private static FileSetLogEntry stateChangeEntry(State to, String why) {
+  private static FileSetLogEntry stateChangeEntry(RolloutState to, String why) {
     return new FileSetLogEntry.ChangeState("web", VERSION, to, why);
   }
 
   @Test
   void activatesVersionOnlyAfterAllParticipatingMembersHaveStagedIt() {
-    FileSetVersionHistory staged = versions(State.STAGED, false);
-    setStagingProgress("lb1", FileSetRolloutStepProgress.State.READY, "");
-    setStagingProgress("lb2", FileSetRolloutStepProgress.State.WORKING, "");
+    FileSetVersionHistory staged = versions(RolloutState.STAGED, false);
+    setStagingProgress("lb1", FileSetRolloutStepProgress.StepState.READY, "");
+    setStagingProgress("lb2", FileSetRolloutStepProgress.StepState.WORKING, "");
     assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), 0)).isNull();
     assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2", "lb3"), SECOND))
         .isNull();
-    setStagingProgress("lb2", FileSetRolloutStepProgress.State.READY, "");
+    setStagingProgress("lb2", FileSetRolloutStepProgress.StepState.READY, "");
     assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2", "lb3"), SECOND))
         .isNull();
     assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), SECOND))
-        .isEqualTo(stateChangeEntry(State.LIVE, ""));
+        .isEqualTo(stateChangeEntry(RolloutState.LIVE, ""));
     assertThat(
             planner.decideNextRolloutStep(
-                versions(State.STAGED, true), members("lb1", "lb2"), SECOND))
+                versions(RolloutState.STAGED, true), members("lb1", "lb2"), SECOND))
         .as("a dry run")
-        .isEqualTo(stateChangeEntry(State.DROPPED, ""));
+        .isEqualTo(stateChangeEntry(RolloutState.DROPPED, ""));
   }
 
   @Test
   void abortsRolloutWhenAnyMemberRejectsStagedVersion() {
-    setStagingProgress("lb1", FileSetRolloutStepProgress.State.READY, "");
-    setStagingProgress("lb2", FileSetRolloutStepProgress.State.REFUSED, "line 3 is bad");
+    setStagingProgress("lb1", FileSetRolloutStepProgress.StepState.READY, "");
+    setStagingProgress("lb2", FileSetRolloutStepProgress.StepState.REFUSED, "line 3 is bad");
     assertThat(
-            planner.decideNextRolloutStep(versions(State.STAGED, false), members("lb1", "lb2"), 0))
-        .isEqualTo(stateChangeEntry(State.DROPPED, "lb2: line 3 is bad"));
+            planner.decideNextRolloutStep(
+                versions(RolloutState.STAGED, false), members("lb1", "lb2"), 0))
+        .isEqualTo(stateChangeEntry(RolloutState.DROPPED, "lb2: line 3 is bad"));
   }
 
   @Test
   void abortsRolloutAndReportsWhichMemberTimedOut() {
-    FileSetVersionHistory staged = versions(State.STAGED, false);
-    setStagingProgress("lb1", FileSetRolloutStepProgress.State.READY, "");
-    setStagingProgress("lb2", FileSetRolloutStepProgress.State.WORKING, "the disk is full");
+    FileSetVersionHistory staged = versions(RolloutState.STAGED, false);
+    setStagingProgress("lb1", FileSetRolloutStepProgress.StepState.READY, "");
+    setStagingProgress("lb2", FileSetRolloutStepProgress.StepState.WORKING, "the disk is full");
     assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), 0)).isNull();
     assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), 59 * SECOND)).isNull();
     assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), 60 * SECOND))
         .isEqualTo(
             stateChangeEntry(
-                State.DROPPED,
+                RolloutState.DROPPED,
                 "the version was not fetched and checked within 60 s by lb2 (the disk is full)"));
   }
 
   @Test
   void waitsForMemberWhileItsFetchMakesProgress() {
-    FileSetVersionHistory staged = versions(State.STAGED, false);
-    setStagingProgress("lb1", FileSetRolloutStepProgress.State.READY, "");
+    FileSetVersionHistory staged = versions(RolloutState.STAGED, false);
+    setStagingProgress("lb1", FileSetRolloutStepProgress.StepState.READY, "");
     for (int done = 0; done < 5; done++) {
       states.put(
           "lb2",
@@ -135,12 +136,13 @@ class FileSetRolloutPlannerTest {
     assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), 260 * SECOND))
         .isEqualTo(
             stateChangeEntry(
-                State.DROPPED, "the version was not fetched and checked within 60 s by lb2"));
+                RolloutState.DROPPED,
+                "the version was not fetched and checked within 60 s by lb2"));
   }
 
   @Test
   void reloadsMembersOneAtATimeWithVipHolderLast() {
-    FileSetVersionHistory live = versions(State.LIVE, false);
+    FileSetVersionHistory live = versions(RolloutState.LIVE, false);
     List<ClusterLink.Member> all = members("lb1", "lb2", "lb3");
     for (String member : List.of("lb1", "lb2", "lb3")) {
       setReloadProgress(member, FileSetRolloutStepProgress.NONE);
@@ -154,37 +156,38 @@ class FileSetRolloutPlannerTest {
       setReloadProgress(next, FileSetRolloutStepProgress.ofCompletedStep(VERSION));
     }
     assertThat(planner.decideNextRolloutStep(live, all, 0))
-        .isEqualTo(stateChangeEntry(State.PROVEN, ""));
+        .isEqualTo(stateChangeEntry(RolloutState.PROVEN, ""));
     assertThat(reloads).isEmpty();
   }
 
   @Test
   void failedOrHungReloadRollsBackBeforeVipHolderReloads() {
-    FileSetVersionHistory live = versions(State.LIVE, false);
+    FileSetVersionHistory live = versions(RolloutState.LIVE, false);
     setReloadProgress("lb1", FileSetRolloutStepProgress.NONE);
     setReloadProgress(
         "lb2", FileSetRolloutStepProgress.ofRefusedStep(VERSION, "it does not start"));
     assertThat(planner.decideNextRolloutStep(live, members("lb1", "lb2"), 0))
-        .isEqualTo(stateChangeEntry(State.BACK, "lb2: it does not start"));
+        .isEqualTo(stateChangeEntry(RolloutState.BACK, "lb2: it does not start"));
     assertThat(reloads).isEmpty();
 
     setReloadProgress("lb2", FileSetRolloutStepProgress.ofRunningStep(VERSION, 0, ""));
     assertThat(planner.decideNextRolloutStep(live, members("lb1", "lb2"), SECOND)).isNull();
     assertThat(planner.decideNextRolloutStep(live, members("lb1", "lb2"), 121 * SECOND))
-        .isEqualTo(stateChangeEntry(State.BACK, "lb2 did not reload its service within 120 s"));
+        .isEqualTo(
+            stateChangeEntry(RolloutState.BACK, "lb2 did not reload its service within 120 s"));
   }
 
   @Test
   void doesNotRollBackLiveVersionWhenLaggingMemberRejectsIt() {
-    FileSetVersionHistory live = versions(State.LIVE, false);
+    FileSetVersionHistory live = versions(RolloutState.LIVE, false);
     setReloadProgress("lb1", FileSetRolloutStepProgress.ofCompletedStep(VERSION));
-    setStagingProgress("lb2", FileSetRolloutStepProgress.State.WORKING, "");
+    setStagingProgress("lb2", FileSetRolloutStepProgress.StepState.WORKING, "");
     assertThat(planner.decideNextRolloutStep(live, members("lb1", "lb2"), 0))
         .as("it catches up")
         .isNull();
-    setStagingProgress("lb2", FileSetRolloutStepProgress.State.REFUSED, "no such user");
+    setStagingProgress("lb2", FileSetRolloutStepProgress.StepState.REFUSED, "no such user");
     assertThat(planner.decideNextRolloutStep(live, members("lb1", "lb2"), 0))
-        .isEqualTo(stateChangeEntry(State.PROVEN, ""));
+        .isEqualTo(stateChangeEntry(RolloutState.PROVEN, ""));
   }
 
   /**
@@ -197,14 +200,18 @@ class FileSetRolloutPlannerTest {
         FileSetRolloutStepProgress.ofRefusedStep(VERSION, "not permitted");
     setReloadProgress("lb1", FileSetRolloutStepProgress.NONE);
     states.put("lb2", state(0, FileSetRolloutStepProgress.NONE, failed));
-    assertThat(planner.decideNextRolloutStep(versions(State.LIVE, false), members("lb1", "lb2"), 0))
-        .isEqualTo(stateChangeEntry(State.BACK, "lb2: not permitted"));
+    assertThat(
+            planner.decideNextRolloutStep(
+                versions(RolloutState.LIVE, false), members("lb1", "lb2"), 0))
+        .isEqualTo(stateChangeEntry(RolloutState.BACK, "lb2: not permitted"));
   }
 
   @Test
   void plansNoRolloutStepWhenThereAreNoMembersOrNoVersions() {
-    assertThat(planner.decideNextRolloutStep(versions(State.LIVE, false), List.of(), 0)).isNull();
-    assertThat(planner.decideNextRolloutStep(versions(State.STAGED, false), List.of(), 0)).isNull();
+    assertThat(planner.decideNextRolloutStep(versions(RolloutState.LIVE, false), List.of(), 0))
+        .isNull();
+    assertThat(planner.decideNextRolloutStep(versions(RolloutState.STAGED, false), List.of(), 0))
+        .isNull();
     assertThat(planner.decideNextRolloutStep(FileSetVersionHistory.NONE, members("lb1"), 0))
         .isNull();
   }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.session.Bytes;
@@ -31,8 +31,9 @@ class FileSetVersionHistoryTest {
         "web", after, Hash.of(Bytes.utf8(tree).toArray()), "lb1", "", 2, tree.startsWith("dry"));
   }
 
-  private static FileSetLogEntry stateChangeEntry(long version, State to) {
-    return new FileSetLogEntry.ChangeState("web", version, to, to == State.PROVEN ? "" : "why");
+  private static FileSetLogEntry stateChangeEntry(long version, RolloutState to) {
+    return new FileSetLogEntry.ChangeState(
+        "web", version, to, to == RolloutState.PROVEN ? "" : "why");
   }
 
   /** Moves a new version through the states STAGED, LIVE and PROVEN, and returns its number. */
@@ -40,8 +41,8 @@ class FileSetVersionHistoryTest {
     assertThat(apply(stageEntry(table.historyOf("web").newestVersionNumber(), tree)))
         .isEqualTo(Outcome.APPLIED);
     long number = index;
-    assertThat(apply(stateChangeEntry(number, State.LIVE))).isEqualTo(Outcome.APPLIED);
-    assertThat(apply(stateChangeEntry(number, State.PROVEN))).isEqualTo(Outcome.APPLIED);
+    assertThat(apply(stateChangeEntry(number, RolloutState.LIVE))).isEqualTo(Outcome.APPLIED);
+    assertThat(apply(stateChangeEntry(number, RolloutState.PROVEN))).isEqualTo(Outcome.APPLIED);
     return number;
   }
 
@@ -56,9 +57,9 @@ class FileSetVersionHistoryTest {
     assertThat(staged.atMs()).isEqualTo(second * 1000);
     assertThat(table.historyOf("web").currentVersionNumber()).isEqualTo(first);
 
-    apply(stateChangeEntry(second, State.LIVE));
+    apply(stateChangeEntry(second, RolloutState.LIVE));
     assertThat(table.historyOf("web").currentVersionNumber()).isEqualTo(second);
-    apply(stateChangeEntry(second, State.BACK));
+    apply(stateChangeEntry(second, RolloutState.BACK));
     assertThat(table.historyOf("web").currentVersionNumber()).isEqualTo(first);
     assertThat(table.historyOf("web").versionBeingRolledOut()).isNull();
     assertThat(table.historyOf("web").find(second).why()).isEqualTo("why");
@@ -72,7 +73,7 @@ class FileSetVersionHistoryTest {
     long second = index;
     assertThat(apply(stageEntry(first, "c"))).isEqualTo(Outcome.CONFLICT);
     assertThat(apply(stageEntry(second, "c"))).as("while one is open").isEqualTo(Outcome.CONFLICT);
-    apply(stateChangeEntry(second, State.DROPPED));
+    apply(stateChangeEntry(second, RolloutState.DROPPED));
     assertThat(apply(stageEntry(first, "c"))).as("who knew too little").isEqualTo(Outcome.CONFLICT);
     assertThat(apply(stageEntry(second, "c"))).isEqualTo(Outcome.APPLIED);
   }
@@ -84,24 +85,24 @@ class FileSetVersionHistoryTest {
     apply(again);
     long second = index;
     assertThat(apply(again)).isEqualTo(Outcome.DUPLICATE);
-    apply(stateChangeEntry(second, State.DROPPED));
+    apply(stateChangeEntry(second, RolloutState.DROPPED));
     assertThat(apply(again)).isEqualTo(Outcome.DUPLICATE);
-    assertThat(apply(stateChangeEntry(second, State.DROPPED))).isEqualTo(Outcome.DUPLICATE);
-    assertThat(apply(stateChangeEntry(second, State.LIVE))).isEqualTo(Outcome.CONFLICT);
+    assertThat(apply(stateChangeEntry(second, RolloutState.DROPPED))).isEqualTo(Outcome.DUPLICATE);
+    assertThat(apply(stateChangeEntry(second, RolloutState.LIVE))).isEqualTo(Outcome.CONFLICT);
     for (String tree : List.of("c", "d", "e")) {
       publishSuccessfulVersion(tree);
     }
     long current = table.historyOf("web").currentVersionNumber();
     assertThat(apply(again)).isNotEqualTo(Outcome.APPLIED);
-    assertThat(apply(stateChangeEntry(first, State.LIVE))).isEqualTo(Outcome.CONFLICT);
+    assertThat(apply(stateChangeEntry(first, RolloutState.LIVE))).isEqualTo(Outcome.CONFLICT);
     assertThat(table.historyOf("web").currentVersionNumber()).isEqualTo(current);
   }
 
   @Test
   void dryRunVersionCannotBeActivated() {
     apply(stageEntry(0, "dry"));
-    assertThat(apply(stateChangeEntry(index, State.LIVE))).isEqualTo(Outcome.CONFLICT);
-    assertThat(apply(stateChangeEntry(1, State.DROPPED))).isEqualTo(Outcome.APPLIED);
+    assertThat(apply(stateChangeEntry(index, RolloutState.LIVE))).isEqualTo(Outcome.CONFLICT);
+    assertThat(apply(stateChangeEntry(1, RolloutState.DROPPED))).isEqualTo(Outcome.APPLIED);
   }
 
   @Test
@@ -112,12 +113,14 @@ class FileSetVersionHistoryTest {
     }
     for (int i = 0; i < 5; i++) {
       apply(stageEntry(table.historyOf("web").newestVersionNumber(), "bad" + i));
-      apply(stateChangeEntry(index, State.DROPPED));
+      apply(stateChangeEntry(index, RolloutState.DROPPED));
     }
     List<FileSetVersion> kept = table.historyOf("web").all();
     assertThat(kept).hasSize(4).isSortedAccordingTo((a, b) -> Long.compare(a.number(), b.number()));
     assertThat(
-            kept.stream().filter(each -> each.state() == State.PROVEN).map(FileSetVersion::number))
+            kept.stream()
+                .filter(each -> each.state() == RolloutState.PROVEN)
+                .map(FileSetVersion::number))
         .containsExactlyElementsOf(proven.subList(1, 3));
   }
 
@@ -128,7 +131,7 @@ class FileSetVersionHistoryTest {
     FileSetVersionTable other = new FileSetVersionTable(set -> {});
     for (int i = 0; i < 400; i++) {
       long some = Math.max(0, table.historyOf("web").newestVersionNumber() - random.nextInt(3));
-      State to = State.values()[random.nextInt(State.values().length)];
+      RolloutState to = RolloutState.values()[random.nextInt(RolloutState.values().length)];
       FileSetLogEntry step =
           random.nextBoolean()
               ? stageEntry(some, "t" + random.nextInt(4))

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetStatus;
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.UnpublishablePath;
 import io.ssyncd.node.ClusterService;
@@ -65,7 +65,7 @@ class FileSetsTest {
     long next = cluster.editAndPublish("a", "index", "hello").number() + 1;
     awaitReadiness("b", "");
     cluster.host("a").withheld =
-        List.of(new UnpublishablePath("shop.key", UnpublishablePath.Cause.ACL));
+        List.of(new UnpublishablePath("shop.key", UnpublishablePath.UnpublishableReason.ACL));
     cluster.host("b").edit("page", "draft");
     for (String member : List.of("a", "b")) {
       FileSetWorker local = cluster.sets(member).localFileSetsOrThrow().workersByName().get(SET);
@@ -100,7 +100,7 @@ class FileSetsTest {
   }
 
   @Test
-  void burstOfWorkerWakeUpsDoesNotCrowdOutOperatorRequest() throws Exception {
+  void operatorCommandSucceedsDuringBurstOfEvents() throws Exception {
     startCluster(false, "a", "b", "w");
     FileSetWorker local = cluster.sets("b").localFileSetsOrThrow().workersByName().get(SET);
     CompletableFuture<Void> burstIsOver = new CompletableFuture<>();
@@ -141,7 +141,7 @@ class FileSetsTest {
         () -> cluster.vipHolderByMember().equals(Map.of("a", "a", "b", "a", "c", "a", "w", "a")));
 
     FileSetVersion first = cluster.editAndPublish("b", "index", "hello".repeat(50_000));
-    assertThat(first.state()).isEqualTo(State.PROVEN);
+    assertThat(first.state()).isEqualTo(RolloutState.PROVEN);
     assertThat(first.author()).isEqualTo("b");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     assertThat(cluster.reloads).containsExactly("b", "c", "a");
@@ -174,7 +174,7 @@ class FileSetsTest {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "hello");
     FileSetVersion bad = cluster.editAndPublish("a", "page", "refuse c");
-    assertThat(bad.state()).isEqualTo(State.DROPPED);
+    assertThat(bad.state()).isEqualTo(RolloutState.DROPPED);
     assertThat(bad.why()).isEqualTo("c: page is bad");
     assertThat(cluster.host("b").liveFiles()).containsOnlyKeys("index");
     assertThat(cluster.sets("c").counters().get("refused_check")).isPositive();
@@ -194,7 +194,7 @@ class FileSetsTest {
     cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.reloads.clear();
     FileSetVersion bad = cluster.editAndPublish("c", "page", "crash b");
-    assertThat(bad.state()).isEqualTo(State.BACK);
+    assertThat(bad.state()).isEqualTo(RolloutState.BACK);
     assertThat(bad.why()).isEqualTo("b: page is bad");
     awaitThat("who had reloaded does so again", () -> cluster.reloads.size() == 4);
     cluster.awaitConvergence(List.of("a", "b", "c"));
@@ -219,7 +219,7 @@ class FileSetsTest {
 
     assertThat(cluster.sets("b").republishEarlierVersion(SET, bad.number()))
         .succeedsWithin(AWAIT_TIMEOUT)
-        .satisfies(again -> assertThat(again.state()).isEqualTo(State.BACK));
+        .satisfies(again -> assertThat(again.state()).isEqualTo(RolloutState.BACK));
 
     cluster.awaitCurrentVersion("b");
     assertThat(cluster.host("b").conflictCopies).isEmpty();
@@ -243,7 +243,7 @@ class FileSetsTest {
     cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.host("b").setImmutable(true);
     FileSetVersion back = cluster.editAndPublish("a", "index", "other");
-    assertThat(back.state()).isEqualTo(State.BACK);
+    assertThat(back.state()).isEqualTo(RolloutState.BACK);
     assertThat(back.why()).startsWith("b: ").endsWith("not permitted");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     assertThat(cluster.host("a").liveFiles()).containsEntry("index", "hello");
@@ -275,7 +275,7 @@ class FileSetsTest {
   }
 
   @Test
-  void emptyMemberFetchesFilesFromPeerInsteadOfPublishingEmptyDirectory() throws Exception {
+  void wipedMemberRestoresFilesFromPeers() throws Exception {
     startCluster(true, "a", "b", "c");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
@@ -295,7 +295,7 @@ class FileSetsTest {
   }
 
   @Test
-  void reloadsServiceOnlyOnFirstRestartAfterLosingStateDirectory() throws Exception {
+  void reloadsServiceOnceAfterStateDirectoryIsLost() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
@@ -390,18 +390,19 @@ class FileSetsTest {
         .hasMessageContaining("exclude or only differs on b");
     cluster.sets("a").reconfigure(cluster.fileSetWithExcludes("local"));
     awaitThat("they agree", () -> !warningCodes("a").contains("files-differ"));
-    assertThat(cluster.editAndPublish("a", "index", "more").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("a", "index", "more").state()).isEqualTo(RolloutState.PROVEN);
   }
 
   @Test
-  void rollsBackEvenIfAllMembersLostStoredContentOfOldVersion() throws Exception {
+  void rollbackSucceedsDespiteMissingBlobs() throws Exception {
     startCluster(false, "a", "b");
     cluster.editAndPublish("a", "index", "good");
     cluster.awaitConvergence(List.of("a", "b"));
     cluster.host("a").deleteBlob("good");
     cluster.host("b").deleteBlob("good");
 
-    assertThat(cluster.editAndPublish("a", "index", "crash b").state()).isEqualTo(State.BACK);
+    assertThat(cluster.editAndPublish("a", "index", "crash b").state())
+        .isEqualTo(RolloutState.BACK);
 
     cluster.awaitConvergence(List.of("a", "b"));
     assertThat(cluster.host("a").liveFiles()).containsEntry("index", "good");
@@ -418,7 +419,8 @@ class FileSetsTest {
       cluster.editAndPublish("b", "key", "next " + i);
       cluster.awaitConvergence(List.of("a", "b"));
     }
-    assertThat(cluster.editAndPublish("b", "key", "refuse a").state()).isEqualTo(State.DROPPED);
+    assertThat(cluster.editAndPublish("b", "key", "refuse a").state())
+        .isEqualTo(RolloutState.DROPPED);
     cluster.editAndPublish("b", "key", "last");
 
     awaitThat(
@@ -432,13 +434,14 @@ class FileSetsTest {
   @Test
   void warnsWhenFailedFirstVersionHasNoRollbackTarget() throws Exception {
     startCluster(false, "a", "b");
-    assertThat(cluster.editAndPublish("a", "index", "crash b").state()).isEqualTo(State.BACK);
+    assertThat(cluster.editAndPublish("a", "index", "crash b").state())
+        .isEqualTo(RolloutState.BACK);
     awaitThat(
         "the warning is raised",
         () ->
             warningCodes("a").contains("files-behind")
                 && copyStatusOf("b").mismatchReason().contains("no earlier version"));
-    assertThat(cluster.editAndPublish("a", "index", "good").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("a", "index", "good").state()).isEqualTo(RolloutState.PROVEN);
     awaitThat("all is well", () -> warningCodes("a").isEmpty());
   }
 
@@ -453,9 +456,10 @@ class FileSetsTest {
     cluster.awaitConvergence(List.of("a", "b"));
     cluster.host("a").rejectInCheck("old");
     cluster.host("b").rejectInCheck("old");
-    assertThat(cluster.editAndPublish("a", "index", "crash b").state()).isEqualTo(State.BACK);
+    assertThat(cluster.editAndPublish("a", "index", "crash b").state())
+        .isEqualTo(RolloutState.BACK);
     awaitThat("the warning is raised", () -> warningCodes("a").contains("files-behind"));
-    assertThat(cluster.editAndPublish("a", "index", "new").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("a", "index", "new").state()).isEqualTo(RolloutState.PROVEN);
     cluster.awaitConvergence(List.of("a", "b"));
   }
 
@@ -465,7 +469,8 @@ class FileSetsTest {
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.kill("c");
-    assertThat(cluster.editAndPublish("a", "index", "crash c").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("a", "index", "crash c").state())
+        .isEqualTo(RolloutState.PROVEN);
     cluster.restart("c");
     awaitThat("the warning is raised", () -> warningCodes("a").contains("files-behind"));
     assertThat(copyStatusOf("c").inSync()).isFalse();
@@ -507,12 +512,13 @@ class FileSetsTest {
     cluster.nodes.stop("w");
     cluster.restart("w");
     awaitThat("all have them", () -> !warningCodes("a").contains("files-differ"));
-    assertThat(cluster.editAndPublish("a", "index", "hello").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("a", "index", "hello").state())
+        .isEqualTo(RolloutState.PROVEN);
     cluster.awaitConvergence(List.of("a", "b"));
   }
 
   @Test
-  void publishingDoesNotWaitForNewLeaderToWriteSessions() throws Exception {
+  void canPublishFilesWhileNewLeaderRestoresSessions() throws Exception {
     CountDownLatch taken = new CountDownLatch(1);
     cluster = new FilesCluster(directory, false, "a", "b", "c");
     cluster.nodes.hosts.get("a").prepare(TestCluster.F1).gate = taken;
@@ -520,7 +526,8 @@ class FileSetsTest {
     cluster.nodes.log.elect("a");
     cluster.nodes.awaitState("a", NodeState.WRITING);
 
-    assertThat(cluster.editAndPublish("c", "pound.cfg", "mended").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("c", "pound.cfg", "mended").state())
+        .isEqualTo(RolloutState.PROVEN);
     cluster.awaitConvergence(List.of("a", "b", "c"));
     taken.countDown();
   }
@@ -549,7 +556,8 @@ class FileSetsTest {
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b", "c"));
     cluster.kill("c");
-    assertThat(cluster.editAndPublish("a", "page", "refuse c").state()).isEqualTo(State.PROVEN);
+    assertThat(cluster.editAndPublish("a", "page", "refuse c").state())
+        .isEqualTo(RolloutState.PROVEN);
     cluster.restart("c");
     awaitThat("the warning is raised", () -> warningCodes("a").contains("files-behind"));
     assertThat(cluster.host("c").liveFiles()).containsOnlyKeys("index");
@@ -567,7 +575,7 @@ class FileSetsTest {
     cluster.host("a").edit("index", "three");
     assertThat(cluster.sets("a").publish(SET, Optional.empty(), "", true, false))
         .succeedsWithin(AWAIT_TIMEOUT)
-        .satisfies(dry -> assertThat(dry.state()).isEqualTo(State.DROPPED))
+        .satisfies(dry -> assertThat(dry.state()).isEqualTo(RolloutState.DROPPED))
         .satisfies(dry -> assertThat(dry.note()).isEqualTo("dry run"))
         .satisfies(dry -> assertThat(dry.why()).isNull());
     assertThat(cluster.host("b").liveFiles()).containsEntry("index", "two");
@@ -592,7 +600,7 @@ class FileSetsTest {
    * new version.
    */
   @Test
-  void installsPeerVersionIdenticalToEarlierLocalDryRun() throws Exception {
+  void dryRunDoesNotPreventLaterInstallOfSameContent() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "one");
     cluster.awaitConvergence(List.of("a", "b", "c"));

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class LocallyProposedVersionsTest {
   @Test
-  void proposingSameFilesAgainCancelsEarlierWithdrawal() {
+  void withdrawnProposalCanBeResubmitted() {
     Hash manifest = Hash.of(new byte[] {1});
     FileSetVersionHistory now =
         FileSetVersionHistory.NONE.apply(

@@ -4,7 +4,7 @@ import static io.ssyncd.files.cluster.FilesCluster.awaitThat;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.files.FileSetVersion;
-import io.ssyncd.files.FileSetVersion.State;
+import io.ssyncd.files.FileSetVersion.RolloutState;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -35,7 +35,7 @@ class LocallyPublishedVersionTrackerTest {
     cluster.close();
   }
 
-  private void proposeOnBAndCrash(String text, State outcome) {
+  private void proposeOnBAndCrash(String text, RolloutState outcome) {
     cluster.host("b").scheduleCrashAt("acknowledge");
     cluster.host("b").edit("index", text);
     var unused = cluster.publish("b");
@@ -60,10 +60,10 @@ class LocallyPublishedVersionTrackerTest {
   @ValueSource(booleans = {false, true})
   void keepsEditMadeWhilePublisherWasDownAfterCrash(boolean anotherVersionFollows)
       throws Exception {
-    proposeOnBAndCrash("second", State.PROVEN);
+    proposeOnBAndCrash("second", RolloutState.PROVEN);
     cluster.host("b").edit("index", "first");
     if (anotherVersionFollows) {
-      assertThat(cluster.editAndPublish("a", "page", "new").state()).isEqualTo(State.PROVEN);
+      assertThat(cluster.editAndPublish("a", "page", "new").state()).isEqualTo(RolloutState.PROVEN);
     }
     cluster.restart("b");
     awaitThat("b follows", () -> cluster.host("b").version() == cluster.host("a").version());
@@ -73,7 +73,7 @@ class LocallyPublishedVersionTrackerTest {
 
   @Test
   void savesConflictCopyIfVersionWasRolledBackWhilePublisherWasDown() throws Exception {
-    proposeOnBAndCrash("crash c", State.BACK);
+    proposeOnBAndCrash("crash c", RolloutState.BACK);
     cluster.host("b").edit("index", "later");
     cluster.restart("b");
     awaitThat(

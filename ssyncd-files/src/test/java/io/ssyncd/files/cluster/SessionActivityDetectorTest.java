@@ -11,8 +11,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class SessionActivityDetectorTest {
   @Test
-  void reportsRecentChangeForOneSecondAfterSessionIsAdded(@TempDir Path directory)
-      throws Exception {
+  void newSessionCountsAsActivityForOneSecond(@TempDir Path directory) throws Exception {
     try (FilesCluster cluster = new FilesCluster(directory, false, "a").start()) {
       AtomicLong nanos = new AtomicLong();
       SessionActivityDetector traffic =

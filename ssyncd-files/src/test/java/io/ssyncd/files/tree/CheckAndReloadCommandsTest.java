@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.files.FileSetRefusedException;
-import io.ssyncd.files.LocalEditsBlockReloadException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
+import io.ssyncd.files.ReloadBlockedByLocalEditsException;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.UnpublishablePath;
 import java.io.IOException;
@@ -114,11 +114,13 @@ class CheckAndReloadCommandsTest {
       writer.write('h');
       assertThatThrownBy(() -> two.tree().runReloadCommand())
           .isInstanceOfSatisfying(
-              LocalEditsBlockReloadException.class,
+              ReloadBlockedByLocalEditsException.class,
               e -> assertThat(e.isFileStillBeingWritten()).isTrue())
           .hasMessageContaining(
               UnpublishablePath.describe(
-                  List.of(new UnpublishablePath("next.pem", UnpublishablePath.Cause.OPEN))));
+                  List.of(
+                      new UnpublishablePath(
+                          "next.pem", UnpublishablePath.UnpublishableReason.OPEN))));
     }
     two.tree().runReloadCommand();
   }
@@ -152,7 +154,7 @@ class CheckAndReloadCommandsTest {
     two.write("a.cfg", "old");
     setCheckScript("grep -q new \"$1/a.cfg\"");
 
-    assertThat(two.tree().storeAndCheckFilesToPublish(from, Manifest.EMPTY, false).byPath())
+    assertThat(two.tree().prepareFilesForPublishing(from, Manifest.EMPTY, false).byPath())
         .containsOnlyKeys("a.cfg");
     assertThat(two.read("a.cfg")).isEqualTo("old");
     assertThatThrownBy(two::collect).hasMessageContaining("code 1");

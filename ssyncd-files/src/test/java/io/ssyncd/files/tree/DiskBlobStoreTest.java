@@ -50,7 +50,7 @@ class DiskBlobStoreTest {
   }
 
   private List<Hash> putBatch(List<byte[]> all) throws IOException {
-    try (BlobStore.Batch batch = blobs.newBatch()) {
+    try (BlobStore.BlobBatch batch = blobs.newBatch()) {
       for (byte[] each : all) {
         batch.put(Hash.of(each), new ByteArrayInputStream(each));
       }
@@ -153,7 +153,7 @@ class DiskBlobStoreTest {
   }
 
   @Test
-  void deletesBlobAddedByAnotherStoreOnlyOnSecondPrune() throws Exception {
+  void externallyAddedBlobSurvivesOnePruningPass() throws Exception {
     assertThat(blobs.has(HASH)).isFalse();
     new DiskBlobStore(dir.resolve("blobs"), 0).put(HASH, new ByteArrayInputStream(KEY));
     blobs.retainOnly(List.of());

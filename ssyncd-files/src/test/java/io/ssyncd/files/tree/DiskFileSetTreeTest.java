@@ -10,7 +10,7 @@ import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
-import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.testkit.ExternalCommand;
@@ -270,12 +270,12 @@ class DiskFileSetTreeTest {
     assertThat(one.collect()).isNotEqualTo(first);
 
     editWithoutInotifyEvent(two, "b", "untold");
-    assertThat(two.tree().installVersion(7, first, Cause.LAST_KNOWN, false)).isTrue();
+    assertThat(two.tree().installVersion(7, first, OverwriteCause.LAST_KNOWN, false)).isTrue();
     assertThat(two.read("b")).isEqualTo("1");
   }
 
   @Test
-  void refillsDeletedContentStoreFromUneditedInstalledFiles() throws Exception {
+  void restoresDeletedBlobsFromInstalledFiles() throws Exception {
     Manifest first = one.write("a", "1").write("b", "2").collect();
     one.tree().markPublishedVersionAsInstalled(7, first);
     VersionStagingDirectory.deleteDirectoryRecursively(dir.resolve("one/data/blobs"));
@@ -361,14 +361,14 @@ class DiskFileSetTreeTest {
     assertRefused(
         RefusalReason.SHRUNK,
         "2 of 3 files",
-        () -> one.tree().storeAndCheckFilesToPublish(before, false));
-    assertThat(one.tree().storeAndCheckFilesToPublish(before, true).entries()).hasSize(1);
+        () -> one.tree().prepareFilesForPublishing(before, false));
+    assertThat(one.tree().prepareFilesForPublishing(before, true).entries()).hasSize(1);
 
     VersionStagingDirectory.deleteDirectoryRecursively(one.etc);
     assertRefused(
         RefusalReason.SHRUNK,
         "not a directory",
-        () -> one.tree().storeAndCheckFilesToPublish(before, true));
+        () -> one.tree().prepareFilesForPublishing(before, true));
     assertRefused(
         RefusalReason.SHRUNK, "not a directory", () -> one.tree().stageAndCheckVersion(7, before));
     assertThat(one.etc).doesNotExist();
@@ -390,7 +390,7 @@ class DiskFileSetTreeTest {
 
   /** An owner with a different local name would appear as a local edit in the next scan. */
   @Test
-  void rejectsVersionIfOwnerIsBareUidOfNamedLocalUser() throws Exception {
+  void rejectsNumericFileOwnerThatMapsToLocalUser() throws Exception {
     assumeTrue("root".equals(System.getProperty("user.name")), "only root gives files away");
     TreeEntry entry = one.write("a.cfg", "1").collect().entries().get(0);
     TreeEntry numbered =
@@ -465,7 +465,7 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void installsNewerAndOlderVersionsAfterDiscardingStagedOne() throws Exception {
+  void discardingStagedVersionDoesNotAffectLaterInstalls() throws Exception {
     Manifest first = one.write("a", "1").collect();
     two.applyVersion(7, first, one);
     Manifest second = one.write("a", "2").collect();

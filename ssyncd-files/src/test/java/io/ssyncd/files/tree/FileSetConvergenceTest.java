@@ -80,7 +80,7 @@ class FileSetConvergenceTest {
 
   private static long publish(TestHost one, TestHost two, long version) throws Exception {
     try {
-      Manifest next = one.tree().storeAndCheckFilesToPublish(Manifest.EMPTY, true);
+      Manifest next = one.tree().prepareFilesForPublishing(Manifest.EMPTY, true);
       two.applyVersion(version, next, one);
       return version;
     } catch (FileSetRefusedException e) {

@@ -64,7 +64,7 @@ class FileSetOnlySettingTest {
     Manifest unrestricted = one.write("new", "theirs").collect();
 
     two.applyVersion(7, unrestricted, one);
-    Manifest selected = two.tree().storeAndCheckFilesToPublish(unrestricted, false);
+    Manifest selected = two.tree().prepareFilesForPublishing(unrestricted, false);
     two.applyVersion(8, selected, two);
 
     assertThat(selected.byPath()).containsOnlyKeys("a.cfg");

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.files.FileSetRefusedException;
-import io.ssyncd.files.LocalEditsBlockReloadException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.OverwrittenLocalEdit;
-import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
+import io.ssyncd.files.ReloadBlockedByLocalEditsException;
 import io.ssyncd.files.ScanDepth;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -92,11 +92,11 @@ class OverwrittenLocalEditsTest {
   void deletesConflictCopyOnceItsContentIsPublished() throws Exception {
     applyConflictingVersion(8, "mine");
     Manifest withIt = one.write("a", "mine").collect();
-    two.tree().deleteConflictCopiesContainedInVersion(6, withIt);
-    two.tree().deleteConflictCopiesContainedInVersion(9, one.write("a", "else").collect());
+    two.tree().deleteRedundantConflictCopies(6, withIt);
+    two.tree().deleteRedundantConflictCopies(9, one.write("a", "else").collect());
     assertThat(describeConflictCopies()).hasSize(1);
 
-    assertThat(two.tree().deleteConflictCopiesContainedInVersion(10, withIt)).isTrue();
+    assertThat(two.tree().deleteRedundantConflictCopies(10, withIt)).isTrue();
     assertThat(describeConflictCopies()).isEmpty();
     assertThat(two.tree().conflictDirectories()).isEmpty();
   }
@@ -106,10 +106,10 @@ class OverwrittenLocalEditsTest {
     try (OutputStream writer =
         Files.newOutputStream(two.etc.resolve("a"), StandardOpenOption.APPEND)) {
       two.applyVersion(8, one.write("a", "2").collect(), one);
-      assertThat(two.tree().deleteConflictCopiesContainedInVersion(7, first)).isFalse();
+      assertThat(two.tree().deleteRedundantConflictCopies(7, first)).isFalse();
       writer.write('!');
     }
-    assertThat(two.tree().deleteConflictCopiesContainedInVersion(7, first)).isTrue();
+    assertThat(two.tree().deleteRedundantConflictCopies(7, first)).isTrue();
     assertThat(describeConflictCopies()).containsExactly("a BEING_WRITTEN 1!");
   }
 
@@ -187,7 +187,7 @@ class OverwrittenLocalEditsTest {
         .markPublishedVersionAsInstalled(8, two.write("a", "bad").write("new", "bad").collect());
     two.write("b", "pending");
     two.tree().stageAndCheckVersion(7, first);
-    two.tree().installVersion(7, first, Cause.ROLLED_BACK, true);
+    two.tree().installVersion(7, first, OverwriteCause.ROLLED_BACK, true);
     assertThat(describeConflictCopies())
         .containsExactlyInAnyOrder("a ROLLED_BACK bad", "new ROLLED_BACK bad");
     assertThat(two.names()).containsExactly("a", "b", "c");
@@ -265,8 +265,10 @@ class OverwrittenLocalEditsTest {
   @Test
   void savingConflictCopyDoesNotFollowSymlinks() throws Exception {
     Path outside = Files.createDirectory(dir.resolve("outside"));
-    two.link("d", outside.toString()).tree().installVersion(7, first, Cause.LAST_KNOWN, false);
-    two.write("d/x", "mine").tree().installVersion(7, first, Cause.LAST_KNOWN, false);
+    two.link("d", outside.toString())
+        .tree()
+        .installVersion(7, first, OverwriteCause.LAST_KNOWN, false);
+    two.write("d/x", "mine").tree().installVersion(7, first, OverwriteCause.LAST_KNOWN, false);
     assertThat(outside).isEmptyDirectory();
     assertThat(two.readConflictCopy(7, "d~/x")).isEqualTo("mine");
   }
@@ -293,21 +295,21 @@ class OverwrittenLocalEditsTest {
     two.open(BeforeDiskWriteHook.NONE);
     two.write("b", "2").applyVersion(8, one.write("a", "2").collect(), one);
     assertThatThrownBy(two.tree()::runReloadCommand)
-        .isInstanceOf(LocalEditsBlockReloadException.class);
+        .isInstanceOf(ReloadBlockedByLocalEditsException.class);
     assertThat(dir.resolve("reloaded")).doesNotExist();
   }
 
   @Test
-  void checkCommandRunsAgainForEditMadeDuringItsPreviousRun() throws Exception {
+  void editDuringCheckIsValidatedBeforeReload() throws Exception {
     configureCheckAndReload();
     two.write("a", "2").open(editAfterEachCheck("b", () -> "2"));
     assertThatThrownBy(two.tree()::runReloadCommand)
-        .isInstanceOf(LocalEditsBlockReloadException.class);
+        .isInstanceOf(ReloadBlockedByLocalEditsException.class);
     assertThat(dir.resolve("reloaded")).doesNotExist();
   }
 
   @Test
-  void serviceReloadsEvenIfAFileChangesDuringEveryCheckCommandRun() throws Exception {
+  void constantlyChangingFileDoesNotBlockServiceReload() throws Exception {
     configureCheckAndReload();
     AtomicInteger checks = new AtomicInteger();
     two.write("a", "2").open(editAfterEachCheck("c", () -> "check " + checks.incrementAndGet()));
@@ -338,7 +340,7 @@ class OverwrittenLocalEditsTest {
       two.link("link-" + link, "/outside");
     }
     List<String> steps = new ArrayList<>();
-    two.open(steps::add).installVersion(7, first, Cause.LAST_KNOWN, false);
+    two.open(steps::add).installVersion(7, first, OverwriteCause.LAST_KNOWN, false);
     assertThat(two.tree().listOverwrittenLocalEdits()).hasSize(20);
     assertThat(steps).containsOnlyOnce("write displaced");
   }

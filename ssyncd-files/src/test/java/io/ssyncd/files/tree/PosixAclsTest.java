@@ -7,7 +7,7 @@ import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.UnpublishablePath;
-import io.ssyncd.files.UnpublishablePath.Cause;
+import io.ssyncd.files.UnpublishablePath.UnpublishableReason;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -83,13 +83,14 @@ class PosixAclsTest {
 
     assertThat(one.collect().byPath()).containsOnlyKeys("a.cfg");
     assertThat(one.tree().pathsOmittedFromLastPublish())
-        .containsExactly(new UnpublishablePath("shop.key", Cause.ACL));
-    assertThatThrownBy(() -> two.tree().storeAndCheckFilesToPublish(one.etc, Manifest.EMPTY, false))
+        .containsExactly(new UnpublishablePath("shop.key", UnpublishableReason.ACL));
+    assertThatThrownBy(() -> two.tree().prepareFilesForPublishing(one.etc, Manifest.EMPTY, false))
         .isInstanceOfSatisfying(
             FileSetRefusedException.class,
             e -> assertThat(e.reason()).isEqualTo(FileSetRefusedException.RefusalReason.UNSAFE))
         .hasMessageContaining(
-            UnpublishablePath.describe(List.of(new UnpublishablePath("shop.key", Cause.ACL))));
+            UnpublishablePath.describe(
+                List.of(new UnpublishablePath("shop.key", UnpublishableReason.ACL))));
 
     NativeFiles.removeExtendedAttribute(key, PosixAcls.ACCESS);
     assertThat(one.collect().byPath()).containsOnlyKeys("a.cfg", "shop.key");
@@ -104,7 +105,7 @@ class PosixAclsTest {
 
     assertThat(one.tree().scan(ScanDepth.CHANGED_FILES)).isEqualTo(first);
     assertThat(one.tree().pathsWithheldFromPublishing())
-        .containsExactly(new UnpublishablePath("keys", Cause.ACL));
+        .containsExactly(new UnpublishablePath("keys", UnpublishableReason.ACL));
   }
 
   @Test
@@ -144,7 +145,7 @@ class PosixAclsTest {
   }
 
   @Test
-  void stricterModeFromNewVersionAlsoAppliesToPathsWithLocalAcl() throws Exception {
+  void installTightensPermissionsOfPathsWithAcls() throws Exception {
     two.applyVersion(7, one.write("keys/a", "1").collect(), one);
     setAcl(two.etc.resolve("keys"), 0755, 5);
     setAcl(two.etc.resolve("keys/a"), 0644, 4);

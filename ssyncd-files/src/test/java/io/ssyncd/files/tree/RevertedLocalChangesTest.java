@@ -6,10 +6,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
-import io.ssyncd.files.LocalEditsBlockReloadException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.OverwrittenLocalEdit;
-import io.ssyncd.files.OverwrittenLocalEdit.Cause;
+import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
+import io.ssyncd.files.ReloadBlockedByLocalEditsException;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
@@ -78,7 +78,7 @@ class RevertedLocalChangesTest {
 
   private void rollBack(long version, Manifest edited) throws Exception {
     two.tree().stageAndCheckVersion(7, first);
-    two.tree().installVersion(7, first, Cause.ROLLED_BACK, true);
+    two.tree().installVersion(7, first, OverwriteCause.ROLLED_BACK, true);
     two.tree().saveRolledBackChangesAsConflictCopies(version, edited, first);
   }
 
@@ -89,22 +89,22 @@ class RevertedLocalChangesTest {
     Manifest edited = two.collect();
     two.tree().markPublishedVersionAsInstalled(8, edited);
     rollBack(8, edited);
-    two.open(BeforeDiskWriteHook.NONE).deleteConflictCopiesContainedInVersion(9, first);
+    two.open(BeforeDiskWriteHook.NONE).deleteRedundantConflictCopies(9, first);
     assertThat(describeUndoneChanges())
         .containsExactly("a ROLLED_BACK mode 0600", "d/x ROLLED_BACK deleted");
 
     two.applyVersion(10, edited, two);
-    assertThat(two.tree().deleteConflictCopiesContainedInVersion(10, edited)).isTrue();
+    assertThat(two.tree().deleteRedundantConflictCopies(10, edited)).isTrue();
     assertThat(describeUndoneChanges()).isEmpty();
   }
 
   @Test
-  void reportsEditsUndoneAfterCheckCommandFailsUntilDismissed() throws Exception {
+  void reportsEditsRevertedByFailedCheck() throws Exception {
     assumeRoot();
     chmod(two, "a", 0600);
     Files.delete(two.etc.resolve("b"));
     Files.setAttribute(two.etc.resolve("c"), "unix:uid", 54321);
-    two.tree().installVersion(7, first, Cause.CHECK_FAILED, false);
+    two.tree().installVersion(7, first, OverwriteCause.CHECK_FAILED, false);
     assertThat(describeUndoneChanges())
         .hasSize(3)
         .contains("a CHECK_FAILED mode 0600", "b CHECK_FAILED deleted");
@@ -115,12 +115,12 @@ class RevertedLocalChangesTest {
   }
 
   @Test
-  void reportsLocalOrRemoteDeletionOverriddenByConcurrentEdit() throws Exception {
+  void reportsConflictBetweenDeletionAndEdit() throws Exception {
     Files.delete(one.write("a", "theirs").etc.resolve("b"));
     Files.delete(two.write("b", "mine").etc.resolve("a"));
     Manifest next = one.collect();
     two.applyVersion(8, next, one);
-    two.tree().deleteConflictCopiesContainedInVersion(8, next);
+    two.tree().deleteRedundantConflictCopies(8, next);
     assertThat(describeUndoneChanges())
         .containsExactly("a CONFLICT deleted", "b EDITED_HERE deleted");
   }
@@ -134,7 +134,7 @@ class RevertedLocalChangesTest {
   }
 
   @Test
-  void keepsLocallyRecreatedFileWhenPeerPublishesSameDeletion() throws Exception {
+  void recreatedFileSurvivesDelayedDeletionFromPeer() throws Exception {
     Files.delete(one.etc.resolve("a"));
     Files.delete(two.etc.resolve("a"));
     two.tree().readManifestOfLiveDirectory();
@@ -146,14 +146,14 @@ class RevertedLocalChangesTest {
   @Test
   void restoreCommandRecreatesDeletedFileWithoutReportingConflict() throws Exception {
     Files.delete(two.etc.resolve("a"));
-    two.tree().installVersion(7, first, Cause.LAST_KNOWN, false);
+    two.tree().installVersion(7, first, OverwriteCause.LAST_KNOWN, false);
     assertThat(describeUndoneChanges()).isEmpty();
   }
 
   @Test
   void reportsConflictWhenInstallRecreatesLocallyDeletedFile() throws Exception {
     Files.delete(one.etc.resolve("a"));
-    one.open(BeforeDiskWriteHook.NONE).installVersion(7, first, Cause.CONFLICT, true);
+    one.open(BeforeDiskWriteHook.NONE).installVersion(7, first, OverwriteCause.CONFLICT, true);
     assertThat(one.tree().listOverwrittenLocalEdits())
         .extracting(OverwrittenLocalEdit::path)
         .containsExactly("a");
@@ -191,8 +191,7 @@ class RevertedLocalChangesTest {
           }
         });
     assertThatThrownBy(() -> two.applyVersion(8, next, one)).hasMessage("crash");
-    assertThat(two.open(BeforeDiskWriteHook.NONE).resumeInstallAndGetLastCompleteVersion())
-        .isEqualTo(8);
+    assertThat(two.open(BeforeDiskWriteHook.NONE).resumeInterruptedInstall()).isEqualTo(8);
     assertThat(describeUndoneChanges())
         .isEqualTo(text == null ? List.of() : List.of(path + " BEING_WRITTEN late"));
   }
@@ -237,7 +236,9 @@ class RevertedLocalChangesTest {
     String name = "n".repeat(length);
     List<String> expected = new ArrayList<>();
     for (int round = 0; round < 4; round++) {
-      two.write(name, "edit " + round).tree().installVersion(7, first, Cause.LAST_KNOWN, false);
+      two.write(name, "edit " + round)
+          .tree()
+          .installVersion(7, first, OverwriteCause.LAST_KNOWN, false);
       expected.add(name + " LAST_KNOWN edit " + round);
     }
     assertThat(describeUndoneChanges()).isEqualTo(expected);
@@ -251,7 +252,7 @@ class RevertedLocalChangesTest {
   }
 
   @Test
-  void serviceReloadsEvenIfStickyBitBlocksPublishing() throws Exception {
+  void directoryWithStickyBitDoesNotBlockServiceReload() throws Exception {
     configureCheckAndReload();
     chmod(two, "d", 01777);
     two.write("b", "pending").applyVersion(8, one.write("a", "2").collect(), one);
@@ -288,9 +289,9 @@ class RevertedLocalChangesTest {
     two.applyVersion(8, next, one);
     if (!kind.equals("owner")) {
       assertThatThrownBy(two.tree()::runReloadCommand)
-          .isInstanceOf(LocalEditsBlockReloadException.class);
+          .isInstanceOf(ReloadBlockedByLocalEditsException.class);
       two.tree().stageAndCheckVersion(8, next);
-      two.tree().installVersion(8, next, Cause.CHECK_FAILED, false);
+      two.tree().installVersion(8, next, OverwriteCause.CHECK_FAILED, false);
       assertThat(two.tree().listOverwrittenLocalEdits())
           .singleElement()
           .matches(OverwrittenLocalEdit::hasConflictCopy);

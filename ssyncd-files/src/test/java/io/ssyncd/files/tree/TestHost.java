@@ -74,7 +74,7 @@ final class TestHost implements AutoCloseable {
   }
 
   Manifest collect() throws Exception {
-    return tree().storeAndCheckFilesToPublish(Manifest.EMPTY, false);
+    return tree().prepareFilesForPublishing(Manifest.EMPTY, false);
   }
 
   void fetch(Manifest next, TestHost from) throws IOException {

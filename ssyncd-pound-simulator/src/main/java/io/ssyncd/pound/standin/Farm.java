@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param globalServices services outside any listener; Pound does not number them, so their events
  *     carry listener 0 and service 0, and dumps omit them
  */
-public record Farm(String name, List<Listener> listeners, List<Service> globalServices) {
+public record Farm(
+    String name, List<SimulatedListener> listeners, List<SimulatedService> globalServices) {
   /**
    * The shortest farm name, in bytes, that overflows the send buffer of Pound 2.8a.15. Pound
    * reserves 55 bytes, of which a frame's fixed fields take 29, leaving 26 for the name.
@@ -27,7 +28,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globalSe
   }
 
   /** Creates a farm without global services. */
-  public Farm(String name, List<Listener> listeners) {
+  public Farm(String name, List<SimulatedListener> listeners) {
     this(name, listeners, List.of());
   }
 
@@ -38,8 +39,8 @@ public record Farm(String name, List<Listener> listeners, List<Service> globalSe
    * @param port the TCP port, or 0 if it does not matter
    * @param services the services, in file order
    */
-  public record Listener(String address, int port, List<Service> services) {
-    public Listener {
+  public record SimulatedListener(String address, int port, List<SimulatedService> services) {
+    public SimulatedListener {
       services = List.copyOf(services);
     }
   }
@@ -55,35 +56,39 @@ public record Farm(String name, List<Listener> listeners, List<Service> globalSe
    * @param backends the backends in file order, including redirects
    * @param emergency the backend used when all others are down, or null; it has no id, so its
    *     sessions are reported as backend 0 with its own address
-   * @param path the URL path prefix; if empty, {@link #urlPrefixAsListenerService} derives it from
-   *     the service's position
+   * @param path the URL path prefix; if empty, {@link #listenerScopedUrlPrefix} derives it from the
+   *     service's position
    */
-  public record Service(
+  public record SimulatedService(
       String name,
       SimulatorSessionType type,
       String id,
       int ttlSeconds,
-      List<Backend> backends,
-      @Nullable Backend emergency,
+      List<SimulatedBackend> backends,
+      @Nullable SimulatedBackend emergency,
       String path) {
-    public Service {
+    public SimulatedService {
       backends = List.copyOf(backends);
     }
 
     /** Creates a service whose URL path prefix is derived from its position. */
-    public Service(
+    public SimulatedService(
         String name,
         SimulatorSessionType type,
         String id,
         int ttlSeconds,
-        List<Backend> backends,
-        @Nullable Backend emergency) {
+        List<SimulatedBackend> backends,
+        @Nullable SimulatedBackend emergency) {
       this(name, type, id, ttlSeconds, backends, emergency, "");
     }
 
     /** Creates a service without an Emergency backend. */
-    public Service(
-        String name, SimulatorSessionType type, String id, int ttlSeconds, List<Backend> backends) {
+    public SimulatedService(
+        String name,
+        SimulatorSessionType type,
+        String id,
+        int ttlSeconds,
+        List<SimulatedBackend> backends) {
       this(name, type, id, ttlSeconds, backends, null);
     }
 
@@ -93,7 +98,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globalSe
      *
      * @param position the service's index within its listener
      */
-    public String urlPrefixAsListenerService(int position) {
+    public String listenerScopedUrlPrefix(int position) {
       return path.isEmpty() ? "/s" + position + "/" : path;
     }
 
@@ -103,7 +108,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globalSe
      *
      * @param position the service's index among the global services
      */
-    public String urlPrefixAsGlobalService(int position) {
+    public String globalUrlPrefix(int position) {
       return path.isEmpty() ? "/g" + position + "/" : path;
     }
   }
@@ -117,7 +122,7 @@ public record Farm(String name, List<Listener> listeners, List<Service> globalSe
    * @param priority the weight, 1 to 9, used to choose a backend for a new session
    * @param disabled whether the backend gets no new sessions ({@code Disabled 1})
    */
-  public record Backend(String address, int port, int priority, boolean disabled) {
+  public record SimulatedBackend(String address, int port, int priority, boolean disabled) {
     /** The placeholder that Pound uses as the address of a {@code Redirect}. */
     public static final String REDIRECT = "(UNKNOWN)";
 
@@ -125,8 +130,8 @@ public record Farm(String name, List<Listener> listeners, List<Service> globalSe
     public static final int DEFAULT_PRIORITY = 5;
 
     /** Returns an enabled backend with the default priority. */
-    public static Backend of(String address, int port) {
-      return new Backend(address, port, DEFAULT_PRIORITY, false);
+    public static SimulatedBackend of(String address, int port) {
+      return new SimulatedBackend(address, port, DEFAULT_PRIORITY, false);
     }
 
     /** Returns whether this entry is a {@code Redirect} instead of a real backend. */
@@ -145,18 +150,18 @@ public record Farm(String name, List<Listener> listeners, List<Service> globalSe
    * @throws PoundCfgException if the specification is malformed
    */
   public static Farm ofSpec(String name, String spec) throws PoundCfgException {
-    List<Listener> listeners = new ArrayList<>();
+    List<SimulatedListener> listeners = new ArrayList<>();
     for (String listener : spec.split("/", -1)) {
-      List<Service> services = new ArrayList<>();
+      List<SimulatedService> services = new ArrayList<>();
       for (String service : listener.split(",", -1)) {
         services.add(parseServiceSpec(service, listeners.size() + 1, services.size() + 1));
       }
-      listeners.add(new Listener("127.0.0.1", 0, services));
+      listeners.add(new SimulatedListener("127.0.0.1", 0, services));
     }
     return new Farm(name, listeners);
   }
 
-  private static Service parseServiceSpec(String spec, int listener, int service)
+  private static SimulatedService parseServiceSpec(String spec, int listener, int service)
       throws PoundCfgException {
     int[] numbers;
     try {
@@ -168,11 +173,11 @@ public record Farm(String name, List<Listener> listeners, List<Service> globalSe
       throw new PoundCfgException(
           "--spec must have the form BACKENDSxTTL with at most 250 backends, not '" + spec + "'");
     }
-    List<Backend> backends = new ArrayList<>();
+    List<SimulatedBackend> backends = new ArrayList<>();
     for (int b = 1; b <= numbers[0]; b++) {
-      backends.add(Backend.of("10." + listener + "." + service + "." + b, 80));
+      backends.add(SimulatedBackend.of("10." + listener + "." + service + "." + b, 80));
     }
-    return new Service(
+    return new SimulatedService(
         "s" + (service - 1), SimulatorSessionType.HEADER, "X-Session", numbers[1], backends);
   }
 }

@@ -1,8 +1,8 @@
 package io.ssyncd.pound.standin;
 
-import io.ssyncd.pound.standin.Farm.Backend;
-import io.ssyncd.pound.standin.Farm.Listener;
-import io.ssyncd.pound.standin.Farm.Service;
+import io.ssyncd.pound.standin.Farm.SimulatedBackend;
+import io.ssyncd.pound.standin.Farm.SimulatedListener;
+import io.ssyncd.pound.standin.Farm.SimulatedService;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -78,8 +78,8 @@ public final class PoundCfgReader {
   }
 
   private Farm parseFarm() throws PoundCfgException {
-    List<Listener> listeners = new ArrayList<>();
-    List<Service> globals = new ArrayList<>();
+    List<SimulatedListener> listeners = new ArrayList<>();
+    List<SimulatedService> globals = new ArrayList<>();
     for (Directive line = nextDirective(); line != null; line = nextDirective()) {
       if (line.hasKeyword("Name")) {
         name = line.value;
@@ -92,10 +92,10 @@ public final class PoundCfgReader {
     return new Farm(name, listeners, globals);
   }
 
-  private Listener parseListener() throws PoundCfgException {
+  private SimulatedListener parseListener() throws PoundCfgException {
     String address = "0.0.0.0";
     int port = 0;
-    List<Service> services = new ArrayList<>();
+    List<SimulatedService> services = new ArrayList<>();
     for (Directive line = nextLineInBlock("listener");
         !line.hasKeyword("End");
         line = nextLineInBlock("listener")) {
@@ -106,37 +106,37 @@ public final class PoundCfgReader {
         default -> {}
       }
     }
-    return new Listener(address, port, services);
+    return new SimulatedListener(address, port, services);
   }
 
-  private Service parseService(String serviceName) throws PoundCfgException {
+  private SimulatedService parseService(String serviceName) throws PoundCfgException {
     SimulatorSessionType type = SimulatorSessionType.NONE;
     String id = "";
     int ttl = 0;
-    Backend emergency = null;
-    List<Backend> backends = new ArrayList<>();
+    SimulatedBackend emergency = null;
+    List<SimulatedBackend> backends = new ArrayList<>();
     for (Directive line = nextLineInBlock("Service");
         !line.hasKeyword("End");
         line = nextLineInBlock("Service")) {
       switch (line.keyword.toLowerCase(Locale.ROOT)) {
         case "session" -> {
-          Service session = parseSessionBlock(line.sourceLocation);
+          SimulatedService session = parseSessionBlock(line.sourceLocation);
           type = session.type();
           id = session.id();
           ttl = session.ttlSeconds();
         }
         case "backend" -> backends.add(parseBackend(line.sourceLocation));
         case "redirect", "redirectappend", "redirectdynamic" ->
-            backends.add(new Backend(Backend.REDIRECT, 0, 1, false));
+            backends.add(new SimulatedBackend(SimulatedBackend.REDIRECT, 0, 1, false));
         case "emergency" -> emergency = parseBackend(line.sourceLocation);
         case "orurls" -> skipBlock();
         default -> {}
       }
     }
-    return new Service(serviceName, type, id, ttl, backends, emergency);
+    return new SimulatedService(serviceName, type, id, ttl, backends, emergency);
   }
 
-  private Service parseSessionBlock(String sourceLocation) throws PoundCfgException {
+  private SimulatedService parseSessionBlock(String sourceLocation) throws PoundCfgException {
     SimulatorSessionType type = SimulatorSessionType.NONE;
     String id = "";
     int ttl = 0;
@@ -160,7 +160,7 @@ public final class PoundCfgReader {
               + ": a Session block needs Type and TTL, and an ID only for the types COOKIE, URL and"
               + " HEADER");
     }
-    return new Service("", type, id, ttl, List.of());
+    return new SimulatedService("", type, id, ttl, List.of());
   }
 
   private static SimulatorSessionType parseSessionType(Directive line) throws PoundCfgException {
@@ -172,10 +172,10 @@ public final class PoundCfgReader {
     throw new PoundCfgException(line.sourceLocation + ": unknown session type " + line.value);
   }
 
-  private Backend parseBackend(String sourceLocation) throws PoundCfgException {
+  private SimulatedBackend parseBackend(String sourceLocation) throws PoundCfgException {
     String address = null;
     int port = 0;
-    int priority = Backend.DEFAULT_PRIORITY;
+    int priority = SimulatedBackend.DEFAULT_PRIORITY;
     boolean disabled = false;
     for (Directive line = nextLineInBlock("BackEnd");
         !line.hasKeyword("End");
@@ -191,7 +191,8 @@ public final class PoundCfgReader {
     if (address == null) {
       throw new PoundCfgException(sourceLocation + ": the BackEnd block has no Address");
     }
-    return new Backend(PoundAddressFormat.formatBackendAddress(address), port, priority, disabled);
+    return new SimulatedBackend(
+        PoundAddressFormat.formatBackendAddress(address), port, priority, disabled);
   }
 
   private void skipBlock() throws PoundCfgException {

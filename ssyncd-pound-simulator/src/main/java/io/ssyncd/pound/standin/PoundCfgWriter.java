@@ -1,8 +1,8 @@
 package io.ssyncd.pound.standin;
 
-import io.ssyncd.pound.standin.Farm.Backend;
-import io.ssyncd.pound.standin.Farm.Listener;
-import io.ssyncd.pound.standin.Farm.Service;
+import io.ssyncd.pound.standin.Farm.SimulatedBackend;
+import io.ssyncd.pound.standin.Farm.SimulatedListener;
+import io.ssyncd.pound.standin.Farm.SimulatedService;
 import java.util.Locale;
 
 /**
@@ -28,24 +28,24 @@ public final class PoundCfgWriter {
     }
     farm.listeners().forEach(writer::appendListener);
     for (int s = 0; s < farm.globalServices().size(); s++) {
-      Service global = farm.globalServices().get(s);
-      writer.appendService(0, global, global.urlPrefixAsGlobalService(s));
+      SimulatedService global = farm.globalServices().get(s);
+      writer.appendService(0, global, global.globalUrlPrefix(s));
     }
     return writer.out.toString();
   }
 
-  private void appendListener(Listener listener) {
+  private void appendListener(SimulatedListener listener) {
     appendLine(0, "ListenHTTP");
     appendLine(1, "Address " + listener.address());
     appendLine(1, "Port " + Math.max(1, listener.port()));
     for (int s = 0; s < listener.services().size(); s++) {
-      Service service = listener.services().get(s);
-      appendService(1, service, service.urlPrefixAsListenerService(s));
+      SimulatedService service = listener.services().get(s);
+      appendService(1, service, service.listenerScopedUrlPrefix(s));
     }
     appendLine(0, "End");
   }
 
-  private void appendService(int indentLevel, Service service, String urlPrefix) {
+  private void appendService(int indentLevel, SimulatedService service, String urlPrefix) {
     appendLine(
         indentLevel, service.name().isEmpty() ? "Service" : "Service \"" + service.name() + "\"");
     appendLine(indentLevel + 1, "URL \"^" + urlPrefix + "\"");
@@ -58,17 +58,17 @@ public final class PoundCfgWriter {
       appendLine(indentLevel + 2, "TTL " + service.ttlSeconds());
       appendLine(indentLevel + 1, "End");
     }
-    for (Backend backend : service.backends()) {
+    for (SimulatedBackend backend : service.backends()) {
       appendBackend(indentLevel + 1, "BackEnd", backend);
     }
-    Backend emergency = service.emergency();
+    SimulatedBackend emergency = service.emergency();
     if (emergency != null) {
       appendBackend(indentLevel + 1, "Emergency", emergency);
     }
     appendLine(indentLevel, "End");
   }
 
-  private void appendBackend(int depth, String blockKeyword, Backend backend) {
+  private void appendBackend(int depth, String blockKeyword, SimulatedBackend backend) {
     if (backend.isRedirect()) {
       appendLine(depth, "Redirect \"http://127.0.0.1/\"");
       return;
@@ -76,7 +76,7 @@ public final class PoundCfgWriter {
     appendLine(depth, blockKeyword);
     appendLine(depth + 1, "Address " + backend.address());
     appendLine(depth + 1, "Port " + Math.max(1, backend.port()));
-    if (backend.priority() != Backend.DEFAULT_PRIORITY && blockKeyword.equals("BackEnd")) {
+    if (backend.priority() != SimulatedBackend.DEFAULT_PRIORITY && blockKeyword.equals("BackEnd")) {
       appendLine(depth + 1, "Priority " + backend.priority());
     }
     if (backend.disabled()) {

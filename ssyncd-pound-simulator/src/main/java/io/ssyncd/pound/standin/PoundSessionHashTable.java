@@ -93,7 +93,7 @@ final class PoundSessionHashTable {
    * existed.
    */
   boolean put(SessionEntry entry) {
-    if (scaledEntriesPerBucket() >= SPLIT_LOAD) {
+    if (fixedPointLoadFactor() >= SPLIT_LOAD) {
       grow();
     }
     int bucket = bucketOf(entry.hash);
@@ -128,7 +128,7 @@ final class PoundSessionHashTable {
           before.next = e.next;
         }
         size--;
-        if (inUse > MIN_BUCKETS && scaledEntriesPerBucket() <= mergeLoad) {
+        if (inUse > MIN_BUCKETS && fixedPointLoadFactor() <= mergeLoad) {
           shrink();
         }
         return e;
@@ -165,7 +165,7 @@ final class PoundSessionHashTable {
     }
   }
 
-  private long scaledEntriesPerBucket() {
+  private long fixedPointLoadFactor() {
     return (long) size * LOAD_UNIT / inUse;
   }
 

@@ -163,8 +163,8 @@ public final class PoundSimulator implements Closeable {
   }
 
   /** Simulates a response from the service's Emergency backend that carries a session key. */
-  public void createOrRefreshSessionViaEmergencyBackend(int listener, int service, byte[] key) {
-    requireService(listener, service).createOrRefreshSessionViaEmergencyBackend(key);
+  public void simulateEmergencyBackendResponse(int listener, int service, byte[] key) {
+    requireService(listener, service).simulateEmergencyBackendResponse(key);
   }
 
   /** Adds or replaces a session, like {@code poundctl -N}. The key is truncated to 127 bytes. */
@@ -234,7 +234,7 @@ public final class PoundSimulator implements Closeable {
   }
 
   /** Returns the sessions in the order in which Pound would dump them. */
-  public List<Session> sessions() {
+  public List<SimulatedSession> sessions() {
     return requireLiveWorker().tables().sessions();
   }
 

@@ -123,11 +123,10 @@ final class SimulatedPoundReceiveBuffer {
 
   /** Returns the frame's length field, computed from signed bytes as Pound does. */
   private int readFrameLengthField() {
-    return signedByteAtOrZero(start + LENGTH_OFFSET)
-        | (signedByteAtOrZero(start + LENGTH_OFFSET + 1) << 8);
+    return peekByteOrZero(start + LENGTH_OFFSET) | (peekByteOrZero(start + LENGTH_OFFSET + 1) << 8);
   }
 
-  private int signedByteAtOrZero(int offset) {
+  private int peekByteOrZero(int offset) {
     return offset < end ? bytes[offset] : 0;
   }
 
@@ -140,7 +139,7 @@ final class SimulatedPoundReceiveBuffer {
     }
 
     int readUnsignedByte() {
-      return signedByteAtOrZero(at++) & 0xff;
+      return peekByteOrZero(at++) & 0xff;
     }
 
     void skip(int count) {
@@ -156,9 +155,7 @@ final class SimulatedPoundReceiveBuffer {
       byte[] content = withContent ? readLengthPrefixed() : null;
       long lastAccess = withContent ? readLittleEndian(8) : 0;
       byte[] text =
-          key.length == 0
-              ? null
-              : readKeySimulatingPoundBufferOverread(key, content == null ? 0 : content.length);
+          key.length == 0 ? null : decodeKeyLikePound(key, content == null ? 0 : content.length);
       return new PoundRequestFrame(
           action,
           listener,
@@ -186,13 +183,12 @@ final class SimulatedPoundReceiveBuffer {
     }
   }
 
-  private static byte[] readKeySimulatingPoundBufferOverread(
-      byte[] field, int backendAddressLength) {
+  private static byte[] decodeKeyLikePound(byte[] field, int backendAddressLength) {
     byte[] text = SimulatedServiceSessionTable.truncateAtFirstNul(field);
     boolean ended = text.length < field.length;
     return ended || !wouldFillMallocBlockExactly(field.length)
         ? text
-        : simulateReadPastUnterminatedKey(text, backendAddressLength);
+        : appendSimulatedHeapGarbage(text, backendAddressLength);
   }
 
   /**
@@ -208,7 +204,7 @@ final class SimulatedPoundReceiveBuffer {
    * reads past the key into the malloc header of the next heap block, which holds the backend
    * address. The key thereby gains one or two bytes: that block's size and flag bits.
    */
-  private static byte[] simulateReadPastUnterminatedKey(byte[] key, int backendAddressLength) {
+  private static byte[] appendSimulatedHeapGarbage(byte[] key, int backendAddressLength) {
     int block = Math.max(32, (backendAddressLength + 8 + 15) & ~15) | 5;
     byte[] garbled = Arrays.copyOf(key, key.length + (block > 0xff ? 2 : 1));
     garbled[key.length] = (byte) block;

@@ -22,7 +22,7 @@ final class SimulatedServiceSessionTable {
 
   private final int listener;
   private final int service;
-  private final Farm.Service config;
+  private final Farm.SimulatedService config;
   private final SimulatorEventSender eventSender;
   private final LongSupplier clock;
   private final SplittableRandom random;
@@ -34,7 +34,7 @@ final class SimulatedServiceSessionTable {
   SimulatedServiceSessionTable(
       int listener,
       int service,
-      Farm.Service config,
+      Farm.SimulatedService config,
       SimulatorEventSender eventSender,
       LongSupplier clock,
       SplittableRandom random) {
@@ -51,7 +51,7 @@ final class SimulatedServiceSessionTable {
     }
   }
 
-  Farm.Service config() {
+  Farm.SimulatedService config() {
     return config;
   }
 
@@ -109,7 +109,7 @@ final class SimulatedServiceSessionTable {
    * down. In a COOKIE or HEADER service, a response can carry a session key. This method refreshes
    * that key's session, or creates it on the Emergency backend.
    */
-  synchronized void createOrRefreshSessionViaEmergencyBackend(byte[] responseKey) {
+  synchronized void simulateEmergencyBackendResponse(byte[] responseKey) {
     if (config.emergency() == null) {
       throw new IllegalArgumentException("the service has no Emergency");
     }
@@ -214,12 +214,12 @@ final class SimulatedServiceSessionTable {
   }
 
   /** Returns the sessions in the iteration order of Pound's hash table, which dumps also use. */
-  synchronized List<Session> sessions() {
-    List<Session> all = new ArrayList<>(sessions.size());
+  synchronized List<SimulatedSession> sessions() {
+    List<SimulatedSession> all = new ArrayList<>(sessions.size());
     sessions.forEach(
         e ->
             all.add(
-                new Session(
+                new SimulatedSession(
                     listener, service, backendIndex(e), e.key, backendAddress(e), e.lastAccess)));
     return all;
   }
@@ -240,7 +240,7 @@ final class SimulatedServiceSessionTable {
   }
 
   private String backendAddress(SessionEntry entry) {
-    Farm.Backend emergency = config.emergency();
+    Farm.SimulatedBackend emergency = config.emergency();
     return entry.backend == EMERGENCY && emergency != null
         ? emergency.address()
         : config.backends().get(entry.backend).address();

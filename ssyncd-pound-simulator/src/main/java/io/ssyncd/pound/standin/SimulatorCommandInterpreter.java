@@ -78,9 +78,8 @@ public final class SimulatorCommandInterpreter {
 
   private String dispatch(CommandTokens tokens, Consumer<String> out) throws IOException {
     return switch (tokens.nextToken()) {
-      case "add", "request", "emergency", "touch", "delete" -> runCommandThatTargetsSession(tokens);
-      case "flush", "killbackend", "revive", "disable", "enable" ->
-          runCommandThatTargetsBackend(tokens);
+      case "add", "request", "emergency", "touch", "delete" -> runSessionCommand(tokens);
+      case "flush", "killbackend", "revive", "disable", "enable" -> runBackendCommand(tokens);
       case "traffic" -> {
         pound.generateTraffic(tokens.nextInt(), tokens.nextTokenOr("t"));
         yield "ok";
@@ -107,7 +106,7 @@ public final class SimulatorCommandInterpreter {
     };
   }
 
-  private String runCommandThatTargetsSession(CommandTokens tokens) {
+  private String runSessionCommand(CommandTokens tokens) {
     String command = tokens.commandName();
     int[] at = tokens.nextListenerAndServiceIds();
     byte[] key = tokens.nextKey();
@@ -118,7 +117,7 @@ public final class SimulatorCommandInterpreter {
       }
       case "request" -> "ok " + pound.routeClientRequestToBackend(at[0], at[1], key);
       case "emergency" -> {
-        pound.createOrRefreshSessionViaEmergencyBackend(at[0], at[1], key);
+        pound.simulateEmergencyBackendResponse(at[0], at[1], key);
         yield "ok";
       }
       case "touch" -> pound.refreshSession(at[0], at[1], key) ? "ok" : "err no such session";
@@ -126,7 +125,7 @@ public final class SimulatorCommandInterpreter {
     };
   }
 
-  private String runCommandThatTargetsBackend(CommandTokens tokens) {
+  private String runBackendCommand(CommandTokens tokens) {
     String command = tokens.commandName();
     int l = tokens.nextInt();
     int s = tokens.nextInt();
@@ -156,7 +155,7 @@ public final class SimulatorCommandInterpreter {
   }
 
   private String dumpSessions(Consumer<String> out) {
-    List<Session> sessions = pound.sessions();
+    List<SimulatedSession> sessions = pound.sessions();
     sessions.forEach(session -> out.accept(session.toDumpLine()));
     return "ok " + sessions.size();
   }

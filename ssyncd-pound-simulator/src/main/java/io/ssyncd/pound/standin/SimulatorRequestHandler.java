@@ -36,7 +36,7 @@ final class SimulatorRequestHandler {
     dumps.increment();
     stream.setSubscribed(true);
     for (SimulatedServiceSessionTable service : tables.servicesOfAllListeners()) {
-      for (Session s : service.sessions()) {
+      for (SimulatedSession s : service.sessions()) {
         stream.sendEvent(
             SimulatorEventSender.ADD,
             s.listener(),

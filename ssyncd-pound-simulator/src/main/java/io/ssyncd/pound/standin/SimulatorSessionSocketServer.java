@@ -115,7 +115,7 @@ final class SimulatorSessionSocketServer implements Closeable {
       while (!closed) {
         // The callback form of select() preserves epoll's order, so the channel that became ready
         // first is handled first.
-        selector.select(this::acceptOrReadReadyChannel);
+        selector.select(this::handleSelectedKey);
       }
     } catch (UncheckedCrashException e) {
       reason = e.reason;
@@ -144,7 +144,7 @@ final class SimulatorSessionSocketServer implements Closeable {
     }
   }
 
-  private void acceptOrReadReadyChannel(SelectionKey key) {
+  private void handleSelectedKey(SelectionKey key) {
     waitWhileStalled();
     if (closed || !key.isValid()) {
       return;
@@ -185,7 +185,7 @@ final class SimulatorSessionSocketServer implements Closeable {
   private void readAndHandleRequests(SocketChannel connection)
       throws IOException, PoundCrashException {
     received.clear();
-    if (!readAndCheckStillConnected(connection)) {
+    if (!tryReadAvailableBytes(connection)) {
       stream.onConnectionClosed();
       buffer.clear();
       connection.close();
@@ -206,7 +206,7 @@ final class SimulatorSessionSocketServer implements Closeable {
    * Reads the available bytes, and returns whether the client is still connected. The result is
    * false after a hang-up, even if this call read data before the hang-up.
    */
-  private boolean readAndCheckStillConnected(SocketChannel connection) {
+  private boolean tryReadAvailableBytes(SocketChannel connection) {
     try {
       int count = connection.read(received);
       while (count > 0 && received.remaining() >= MIN_FREE_READ_BYTES) {

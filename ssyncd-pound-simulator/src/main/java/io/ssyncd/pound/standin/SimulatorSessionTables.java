@@ -23,16 +23,16 @@ final class SimulatorSessionTables {
 
   SimulatorSessionTables(
       Farm farm, SimulatorEventSender eventSender, LongSupplier clock, SplittableRandom random) {
-    for (Farm.Listener listener : farm.listeners()) {
+    for (Farm.SimulatedListener listener : farm.listeners()) {
       List<SimulatedServiceSessionTable> services = new ArrayList<>();
-      for (Farm.Service service : listener.services()) {
+      for (Farm.SimulatedService service : listener.services()) {
         services.add(
             new SimulatedServiceSessionTable(
                 listeners.size(), services.size(), service, eventSender, clock, random.split()));
       }
       listeners.add(services);
     }
-    for (Farm.Service service : farm.globalServices()) {
+    for (Farm.SimulatedService service : farm.globalServices()) {
       globals.add(
           new SimulatedServiceSessionTable(0, 0, service, eventSender, clock, random.split()));
     }
@@ -77,8 +77,8 @@ final class SimulatorSessionTables {
   }
 
   /** Returns the sessions in dump order, without those of global services. */
-  List<Session> sessions() {
-    List<Session> all = new ArrayList<>();
+  List<SimulatedSession> sessions() {
+    List<SimulatedSession> all = new ArrayList<>();
     for (SimulatedServiceSessionTable service : servicesOfAllListeners()) {
       all.addAll(service.sessions());
     }
@@ -89,19 +89,19 @@ final class SimulatorSessionTables {
    * Returns an order-independent SHA-256 digest of the sessions' ids, keys, addresses and last
    * access times, truncated to 32 hex digits.
    */
-  static String orderIndependentDigest(List<Session> sessions) {
-    List<Session> sorted = new ArrayList<>(sessions);
+  static String orderIndependentDigest(List<SimulatedSession> sessions) {
+    List<SimulatedSession> sorted = new ArrayList<>(sessions);
     sorted.sort(
-        Comparator.comparingInt(Session::listener)
-            .thenComparingInt(Session::service)
-            .thenComparing(Session::key, Arrays::compareUnsigned));
+        Comparator.comparingInt(SimulatedSession::listener)
+            .thenComparingInt(SimulatedSession::service)
+            .thenComparing(SimulatedSession::key, Arrays::compareUnsigned));
     MessageDigest sha;
     try {
       sha = MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
       throw new IllegalStateException("every JDK has SHA-256", e);
     }
-    for (Session s : sorted) {
+    for (SimulatedSession s : sorted) {
       byte[] content = s.backendAddress().getBytes(StandardCharsets.ISO_8859_1);
       ByteBuffer b = ByteBuffer.allocate(28 + s.key().length + content.length);
       b.putInt(s.listener()).putInt(s.service()).putInt(s.backend());

@@ -77,16 +77,16 @@ class PoundCfgTest {
     assertThat(farm.name()).isEqualTo("shop");
     assertThat(farm.listeners()).hasSize(2);
     assertThat(farm.listeners().get(0).services()).hasSize(2);
-    Farm.Service service = farm.listeners().get(0).services().get(0);
+    Farm.SimulatedService service = farm.listeners().get(0).services().get(0);
     assertThat(service.name()).isEqualTo("a b");
     assertThat(service.type()).isEqualTo(SimulatorSessionType.COOKIE);
     assertThat(service.ttlSeconds()).isEqualTo(300);
     assertThat(service.backends())
         .containsExactly(
-            new Farm.Backend("10.0.0.2", 8080, 9, true),
-            new Farm.Backend("(UNKNOWN)", 0, 1, false),
-            Farm.Backend.of("2001:db8::1:0:0:1", 8080));
-    assertThat(service.emergency()).isEqualTo(Farm.Backend.of("10.0.0.9", 1));
+            new Farm.SimulatedBackend("10.0.0.2", 8080, 9, true),
+            new Farm.SimulatedBackend("(UNKNOWN)", 0, 1, false),
+            Farm.SimulatedBackend.of("2001:db8::1:0:0:1", 8080));
+    assertThat(service.emergency()).isEqualTo(Farm.SimulatedBackend.of("10.0.0.9", 1));
     assertThat(farm.globalServices()).hasSize(1);
     assertThat(farm.globalServices().get(0).ttlSeconds()).isEqualTo(-1);
   }
@@ -97,21 +97,22 @@ class PoundCfgTest {
         new Farm(
             "f1",
             List.of(
-                new Farm.Listener(
+                new Farm.SimulatedListener(
                     "127.0.0.1",
                     8080,
                     List.of(
-                        new Farm.Service("", SimulatorSessionType.NONE, "", 0, List.of()),
-                        new Farm.Service(
+                        new Farm.SimulatedService("", SimulatorSessionType.NONE, "", 0, List.of()),
+                        new Farm.SimulatedService(
                             "s",
                             SimulatorSessionType.HEADER,
                             "X-User",
                             60,
                             List.of(
-                                new Farm.Backend("10.0.0.1", 80, 2, true),
-                                new Farm.Backend(Farm.Backend.REDIRECT, 0, 1, false)),
-                            Farm.Backend.of("10.0.0.3", 80))))),
-            List.of(new Farm.Service("g", SimulatorSessionType.IP, "", 5, List.of())));
+                                new Farm.SimulatedBackend("10.0.0.1", 80, 2, true),
+                                new Farm.SimulatedBackend(
+                                    Farm.SimulatedBackend.REDIRECT, 0, 1, false)),
+                            Farm.SimulatedBackend.of("10.0.0.3", 80))))),
+            List.of(new Farm.SimulatedService("g", SimulatorSessionType.IP, "", 5, List.of())));
 
     assertThat(read(PoundCfgWriter.write(farm, "Daemon 0"))).isEqualTo(farm);
   }

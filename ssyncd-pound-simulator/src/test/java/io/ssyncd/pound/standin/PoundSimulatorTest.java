@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class PoundSimulatorTest {
-  private static final Farm.Backend BACKEND = Farm.Backend.of("10.0.0.1", 80);
+  private static final Farm.SimulatedBackend BACKEND = Farm.SimulatedBackend.of("10.0.0.1", 80);
   private static final byte[] SYNC = HexFormat.of().parseHex("efab06090001026631");
 
   @TempDir private Path directory;
@@ -33,12 +33,12 @@ class PoundSimulatorTest {
         PoundSimulator.SimulatorOptions.DEFAULT.withClock(clock).withSweepInterval(Duration.ZERO));
   }
 
-  private static Farm farm(String name, Farm.Service... services) {
-    return new Farm(name, List.of(new Farm.Listener("127.0.0.1", 0, List.of(services))));
+  private static Farm farm(String name, Farm.SimulatedService... services) {
+    return new Farm(name, List.of(new Farm.SimulatedListener("127.0.0.1", 0, List.of(services))));
   }
 
-  private static Farm.Service service(int ttl, int backends) {
-    return new Farm.Service(
+  private static Farm.SimulatedService service(int ttl, int backends) {
+    return new Farm.SimulatedService(
         "s",
         SimulatorSessionType.HEADER,
         "X",
@@ -148,7 +148,7 @@ class PoundSimulatorTest {
       assertThat(pound.expireSessions()).isZero();
       clock.set(1_061);
       assertThat(pound.expireSessions()).isEqualTo(1);
-      assertThat(pound.sessions()).extracting(Session::keyText).containsExactly("young");
+      assertThat(pound.sessions()).extracting(SimulatedSession::keyText).containsExactly("young");
     }
   }
 
@@ -169,7 +169,8 @@ class PoundSimulatorTest {
 
   @Test
   void serviceCreatesNoSessionsWhenStickinessIsOffOrTtlIsNegative() throws IOException {
-    Farm.Service none = new Farm.Service("n", SimulatorSessionType.NONE, "", 0, List.of(BACKEND));
+    Farm.SimulatedService none =
+        new Farm.SimulatedService("n", SimulatorSessionType.NONE, "", 0, List.of(BACKEND));
     try (PoundSimulator pound = start(farm("f1", none, service(-1, 1)))) {
       pound.routeClientRequestToBackend(0, 0, key("a"));
       pound.routeClientRequestToBackend(0, 1, key("a"));
@@ -205,12 +206,12 @@ class PoundSimulatorTest {
             "f1",
             farm("f1", service(60, 1)).listeners(),
             List.of(
-                new Farm.Service(
+                new Farm.SimulatedService(
                     "g",
                     SimulatorSessionType.HEADER,
                     "X",
                     60,
-                    List.of(Farm.Backend.of("10.0.0.9", 80)))));
+                    List.of(Farm.SimulatedBackend.of("10.0.0.9", 80)))));
     try (PoundSimulator pound = start(farm);
         SocketChannel client = connect(pound)) {
       clock.set(1);
@@ -233,19 +234,20 @@ class PoundSimulatorTest {
 
   @Test
   void sessionOnEmergencyBackendHasBackendIndexZero() throws IOException {
-    Farm.Service service =
-        new Farm.Service(
+    Farm.SimulatedService service =
+        new Farm.SimulatedService(
             "s",
             SimulatorSessionType.HEADER,
             "X",
             60,
             List.of(BACKEND),
-            Farm.Backend.of("10.0.0.7", 80));
+            Farm.SimulatedBackend.of("10.0.0.7", 80));
     try (PoundSimulator pound = start(farm("f1", service))) {
       clock.set(9);
-      pound.createOrRefreshSessionViaEmergencyBackend(0, 0, key("a"));
+      pound.simulateEmergencyBackendResponse(0, 0, key("a"));
 
-      assertThat(pound.sessions()).containsExactly(new Session(0, 0, 0, key("a"), "10.0.0.7", 9));
+      assertThat(pound.sessions())
+          .containsExactly(new SimulatedSession(0, 0, 0, key("a"), "10.0.0.7", 9));
       assertThat(pound.deleteSessionsOfBackend(0, 0, 0)).isZero();
     }
   }

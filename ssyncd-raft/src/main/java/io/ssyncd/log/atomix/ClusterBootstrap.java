@@ -93,7 +93,7 @@ final class ClusterBootstrap {
    * Returns why this member cannot join its cluster yet, or null if it has joined or no peer has
    * responded.
    */
-  @Nullable String describeWhyClusterJoinIsPending() {
+  @Nullable String reasonNotJoined() {
     return joined ? null : waitReason;
   }
 

@@ -215,7 +215,7 @@ final class EmbeddedRaftServer {
                     && dependencies.transport().membershipRejectionReason() == null);
     CommitIndexAdvancer commits =
         new CommitIndexAdvancer(
-            context, dependencies.lastContact(), eligibility.leaderAppenderAccess());
+            context, dependencies.lastContact(), eligibility.leaderCommitInvoker());
     CheckQuorum quorum =
         new CheckQuorum(
             context,
@@ -233,7 +233,7 @@ final class EmbeddedRaftServer {
             .add("update the log readers", readers::closeReplacedLogReaders)
             .add(
                 "advance the leader's log reader",
-                () -> IdleLogReaderAdvancer.advanceLeaderReaderTowardsLogEnd(context))
+                () -> IdleLogReaderAdvancer.advanceReaderIfLeader(context))
             .add("take snapshots", snapshots::finalizeOrStartSnapshotIfDue)
             .add("apply membership changes", reconfiguration::advanceReconfigurationIfLeader)
             .add("record acknowledged entries", this::storeAcknowledgedIndexIfFsyncIsDisabled);
@@ -390,12 +390,11 @@ final class EmbeddedRaftServer {
         () ->
             closeFiles(
                 shutdown
-                    .runStepAndSaveAnyFailure("the periodic tasks", this::stopPeriodicTasks)
-                    .runStepAndSaveAnyFailure(
-                        "the Raft role", () -> context.transition(RaftServer.Role.INACTIVE))),
+                    .runStep("the periodic tasks", this::stopPeriodicTasks)
+                    .runStep("the Raft role", () -> context.transition(RaftServer.Role.INACTIVE))),
         timeout);
     shutdown
-        .runStepAndSaveAnyFailure("the cluster view", () -> onViewChanged.accept(view))
+        .runStep("the cluster view", () -> onViewChanged.accept(view))
         .logAndReturnFirstFailure();
   }
 
@@ -408,7 +407,7 @@ final class EmbeddedRaftServer {
 
   private void shutDownOnRaftThread(
       ShutdownSequence shutdown, Runnable closeTask, Duration timeout) {
-    shutdown.runStepAndSaveAnyFailure(
+    shutdown.runStep(
         "the Raft thread",
         () -> {
           try {
@@ -435,8 +434,8 @@ final class EmbeddedRaftServer {
   private void closeFiles(ShutdownSequence shutdown) {
     closed = true;
     shutdown
-        .runStepAndSaveAnyFailure("the Raft membership", context.getCluster()::close)
-        .runStepAndSaveAnyFailure("the Raft files", context::close)
-        .runStepAndSaveAnyFailure("the log segment preallocator", guards.preallocator()::close);
+        .runStep("the Raft membership", context.getCluster()::close)
+        .runStep("the Raft files", context::close)
+        .runStep("the log segment preallocator", guards.preallocator()::close);
   }
 }

@@ -42,7 +42,7 @@ final class ForceNewCluster {
    * @param lastLogIndex the last index of the log
    * @throws LogRefusedException if the files cannot be read or written
    */
-  static void makeLocalMemberTheOnlyMember(LogConfig config, long lastLogIndex)
+  static void resetToSingleMemberCluster(LogConfig config, long lastLogIndex)
       throws LogRefusedException {
     try {
       ChecksummedFile members =
@@ -72,8 +72,7 @@ final class ForceNewCluster {
           serializer.encode(
               new Configuration(
                   index, raft.term(), now.toEpochMilli(), new ArrayList<>(List.of(voter))));
-      RaftConfigurationFile.overwriteMembershipFileAndItsBackup(
-          config.directory(), singleMemberConfiguration);
+      RaftConfigurationFile.overwriteFileAndBackup(config.directory(), singleMemberConfiguration);
       ChecksummedFile catchUpFile =
           new ChecksummedFile(
               config.directory(),
@@ -92,7 +91,7 @@ final class ForceNewCluster {
             config.member());
       }
       catchUpFile.delete();
-      PairModeJoinHandler.firstPeerNameFile(config).delete();
+      PairModeJoinHandler.autoAddedPeerFile(config).delete();
       log.warn(
           "{} continues as the only member of cluster {} from log entry {}. The previous members"
               + " were {}.",

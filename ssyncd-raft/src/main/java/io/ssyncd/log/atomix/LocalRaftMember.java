@@ -33,7 +33,7 @@ import io.ssyncd.log.atomix.roster.Membership;
 import io.ssyncd.log.atomix.server.LogListenerNotifier;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
-import io.ssyncd.log.atomix.storage.AckRecordingDisk;
+import io.ssyncd.log.atomix.storage.AcknowledgedIndexRecorder;
 import io.ssyncd.log.atomix.storage.DiskSpaceMonitor;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.LeaderChangeLogger;
@@ -117,7 +117,7 @@ final class LocalRaftMember {
     this.tuning = tuning;
     this.transport = transport;
     this.ledgers = ledgers;
-    proposalThread = newSingleThreadScheduler("ssyncd-line-" + config.member());
+    proposalThread = newSingleThreadScheduler("ssyncd-propose-" + config.member());
     probeThread = newSingleThreadScheduler("ssyncd-peers-" + config.member());
     syncThread = newSingleThreadScheduler("ssyncd-sync-" + config.member());
     listenerThread = newSingleThreadScheduler("ssyncd-events-" + config.member());
@@ -138,7 +138,7 @@ final class LocalRaftMember {
             new FreeSpace(config.directory(), tuning.minFreeBytes()),
             this::transferLeadership,
             halt);
-    AckRecordingDisk ledger = new AckRecordingDisk(disk, logEnd, ledgers.acks());
+    AcknowledgedIndexRecorder ledger = new AcknowledgedIndexRecorder(disk, logEnd, ledgers.acks());
     LogSyncer syncer = new LogSyncer(disk == null ? null : ledger, syncThread, halt, counters);
     SegmentPreallocator preallocator =
         new SegmentPreallocator(config.directory(), LogFiles.PREFIX, LogFiles.MAX_ENTRY_BYTES);
@@ -244,7 +244,7 @@ final class LocalRaftMember {
     String failure = transport.reasonNotConnected(member);
     RaftPeer peer = peers.peer(member);
     LogConfig.MemberAddress address = membership.memberList().members().get(member);
-    if (peer == null || address == null || !peer.isBlockedOnlyTowardsPeer()) {
+    if (peer == null || address == null || !peer.isOnlyOutboundTrafficBlocked()) {
       return failure;
     }
     return (failure == null ? "the other member does not respond" : failure)
@@ -271,7 +271,7 @@ final class LocalRaftMember {
     }
     String refused = transport.membershipRejectionReason();
     if (refused == null || raftServer.roleLeaderAndTerm().leader() != null) {
-      return clusterBootstrap.describeWhyClusterJoinIsPending();
+      return clusterBootstrap.reasonNotJoined();
     }
     if (transport.isClusterDissolved()) {
       return refused
@@ -387,17 +387,17 @@ final class LocalRaftMember {
   private void stopComponents(String reason, Runnable stopServer) {
     Throwable unused =
         new ShutdownSequence("the Raft log of " + config.member())
-            .runStepAndSaveAnyFailure("the pending requests", () -> proposals.close(reason))
-            .runStepAndSaveAnyFailure("the member probes", peers::stop)
-            .runStepAndSaveAnyFailure("the membership change client", changeClient::stop)
-            .runStepAndSaveAnyFailure("the join procedure", clusterBootstrap::stop)
-            .runStepAndSaveAnyFailure("the Raft server", stopServer::run)
-            .runStepAndSaveAnyFailure("the network transport", () -> transport.stop(STOP_TIMEOUT))
-            .runStepAndSaveAnyFailure("the probe thread", probeThread::shutdownNow)
-            .runStepAndSaveAnyFailure("the proposal thread", proposalThread::shutdown)
-            .runStepAndSaveAnyFailure("the disk sync thread", syncThread::shutdown)
-            .runStepAndSaveAnyFailure("the vote and acknowledgement files", ledgers::close)
-            .runStepAndSaveAnyFailure("the listener thread", listenerThread::shutdown)
+            .runStep("the pending requests", () -> proposals.close(reason))
+            .runStep("the member probes", peers::stop)
+            .runStep("the membership change client", changeClient::stop)
+            .runStep("the join procedure", clusterBootstrap::stop)
+            .runStep("the Raft server", stopServer::run)
+            .runStep("the network transport", () -> transport.stop(STOP_TIMEOUT))
+            .runStep("the probe thread", probeThread::shutdownNow)
+            .runStep("the proposal thread", proposalThread::shutdown)
+            .runStep("the disk sync thread", syncThread::shutdown)
+            .runStep("the vote and acknowledgement files", ledgers::close)
+            .runStep("the listener thread", listenerThread::shutdown)
             .logAndReturnFirstFailure();
     log.info("{} stopped: {}.", config.member(), reason);
   }

@@ -83,7 +83,7 @@ final class MemberChangeClient {
 
   private void sendToLeader(PendingChange pending, String lastError) {
     if (pending.outcomeUnknown().get()
-        && pending.change() instanceof MemberListChange.Remove remove
+        && pending.change() instanceof MemberListChange.RemoveMember remove
         && remove.name().equals(config.member())
         && member.describeWhyNotInCluster() != null) {
       // This member asked to be removed and got no response, but is no longer part of the cluster.
@@ -101,7 +101,7 @@ final class MemberChangeClient {
       response =
           CompletableFuture.completedFuture(
               MemberChangeResult.notLeader("the membership cannot be changed without a quorum"));
-    } else if (pending.change() instanceof MemberListChange.Remove remove
+    } else if (pending.change() instanceof MemberListChange.RemoveMember remove
         && remove.name().equals(leader)) {
       response = transferLeadershipBeforeRemoving(leader);
     } else if (leader.equals(config.member())) {
@@ -134,9 +134,9 @@ final class MemberChangeClient {
       scheduleRetry(pending, "the leader did not respond: " + describeError(error));
       return;
     }
-    if (result.code() == MemberChangeResult.Code.REFUSED
+    if (result.code() == MemberChangeResult.ResultCode.REFUSED
         && pending.outcomeUnknown().get()
-        && pending.change() instanceof MemberListChange.Remove remove
+        && pending.change() instanceof MemberListChange.RemoveMember remove
         && !member.isMember(remove.name())) {
       // Report success. An earlier attempt removed the member, but its response was lost, so the
       // leader rejected this retry.

@@ -59,14 +59,14 @@ final class PairModeJoinHandler implements JoinService {
     this.config = config;
     this.membership = membership;
     this.proposeChange = proposeChange;
-    this.firstPeerFile = firstPeerNameFile(config);
+    this.firstPeerFile = autoAddedPeerFile(config);
   }
 
   /**
    * Returns the file that stores the name of the one host that was added to this cluster
    * automatically.
    */
-  static ChecksummedFile firstPeerNameFile(LogConfig config) {
+  static ChecksummedFile autoAddedPeerFile(LogConfig config) {
     return new ChecksummedFile(config.directory(), "first-comer", 255);
   }
 
@@ -74,12 +74,11 @@ final class PairModeJoinHandler implements JoinService {
   public CompletableFuture<byte[]> handleJoinRequest(
       String name, InetSocketAddress localAddress, byte[] request) {
     return CompletableFuture.completedFuture(
-        validateJoinRequestAndBuildResponse(
-                Introduction.decodeJoinRequest(request), localAddress.getAddress())
+        processJoinRequest(Introduction.decodeJoinRequest(request), localAddress.getAddress())
             .encode());
   }
 
-  private synchronized Introduced validateJoinRequestAndBuildResponse(
+  private synchronized Introduced processJoinRequest(
       Introduction joinRequest, InetAddress localAddress) {
     if (!ADDRESS.matcher(joinRequest.address().host()).matches()
         || isWildcardAddress(joinRequest.address())) {
@@ -117,7 +116,7 @@ final class PairModeJoinHandler implements JoinService {
     if (joinRequest.cluster().isPresent()
         || members.size() > 1
         || !membership.includesLocalMember()
-        || hasAlreadyAddedFirstPeer()) {
+        || hasAutoAddedPeer()) {
       String assignedName =
           joinRequest.cluster().isPresent()
               ? requestedName
@@ -137,30 +136,29 @@ final class PairModeJoinHandler implements JoinService {
     String assignedName = chooseUniqueName(members, requestedName);
     if (!addInProgress) {
       addInProgress = true;
-      proposeAddingFirstPeer(assignedName, joinRequest.address(), localAddress);
+      autoAddPeer(assignedName, joinRequest.address(), localAddress);
     }
     return buildJoinResponse(
         Introduced.Code.LATER, assignedName, assignedName + " is being added to the cluster");
   }
 
-  private boolean hasAlreadyAddedFirstPeer() {
+  private boolean hasAutoAddedPeer() {
     return firstPeerFile.read() != null;
   }
 
-  private void proposeAddingFirstPeer(
-      String name, MemberAddress address, InetAddress localAddress) {
+  private void autoAddPeer(String name, MemberAddress address, InetAddress localAddress) {
     log.info(
         "Adding {} at {} to the cluster because it is the first host that requested to join.",
         name,
         address.text());
     var unused =
-        replaceOwnWildcardAddressInMemberList(localAddress)
+        replaceLocalWildcardAddress(localAddress)
             .thenCompose(
-                done -> proposeChange.apply(new MemberListChange.AddOrUpdate(name, address)))
-            .whenComplete((done, error) -> onAddingFirstPeerCompleted(name, error));
+                done -> proposeChange.apply(new MemberListChange.AddOrUpdateMember(name, address)))
+            .whenComplete((done, error) -> onPeerAdditionCompleted(name, error));
   }
 
-  private synchronized void onAddingFirstPeerCompleted(String name, @Nullable Throwable error) {
+  private synchronized void onPeerAdditionCompleted(String name, @Nullable Throwable error) {
     addInProgress = false;
     if (error == null) {
       try {
@@ -181,13 +179,13 @@ final class PairModeJoinHandler implements JoinService {
    * Replaces this member's wildcard address in the member list with a concrete address, so that
    * other members can connect to it.
    */
-  private CompletableFuture<Void> replaceOwnWildcardAddressInMemberList(InetAddress localAddress) {
+  private CompletableFuture<Void> replaceLocalWildcardAddress(InetAddress localAddress) {
     MemberAddress ownAddress = membership.memberList().members().get(config.member());
     if (ownAddress == null || !isWildcardAddress(ownAddress)) {
       return CompletableFuture.completedFuture(null);
     }
     return proposeChange.apply(
-        new MemberListChange.AddOrUpdate(
+        new MemberListChange.AddOrUpdateMember(
             config.member(),
             new MemberAddress(
                 localAddress.getHostAddress(), ownAddress.port(), ownAddress.witness())));

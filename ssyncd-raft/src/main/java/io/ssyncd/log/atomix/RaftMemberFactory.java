@@ -66,9 +66,9 @@ final class RaftMemberFactory {
     requireFreeSpace(space);
     VoteAndAckFiles ledgers = VoteAndAckFiles.open(config.directory());
     try {
-      long last = files.verifyFilesAndRecoverLastIndex(ledgers);
+      long last = files.verifyAndRecoverLog(ledgers);
       if (config.pairing().filter(LogConfig.Pairing::alone).isPresent()) {
-        ForceNewCluster.makeLocalMemberTheOnlyMember(config, last);
+        ForceNewCluster.resetToSingleMemberCluster(config, last);
       }
       return open(
           ledgers, new LogEndTracker(ledgers.acks().acknowledgedTerm(), last), machine, listener);

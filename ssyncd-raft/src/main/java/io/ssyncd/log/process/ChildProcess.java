@@ -7,8 +7,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A program that {@link ProcessLauncher} started. Closing it kills the program unless {@link
- * #disableKillOnTimeoutOrClose} was called, so a try-with-resources block leaves nothing running
- * when it fails. Thread-safe.
+ * #disableAutomaticKill} was called, so a try-with-resources block leaves nothing running when it
+ * fails. Thread-safe.
  */
 public final class ChildProcess implements AutoCloseable {
   private final Process process;
@@ -21,8 +21,7 @@ public final class ChildProcess implements AutoCloseable {
 
   /**
    * The timer for {@link #killAfter}. If the timeout expires, this future fails and the program is
-   * killed. {@link #disableKillOnTimeoutOrClose} cancels the timer by completing the future
-   * normally.
+   * killed. {@link #disableAutomaticKill} cancels the timer by completing the future normally.
    */
   private final CompletableFuture<Boolean> watchdog = new CompletableFuture<>();
 
@@ -47,9 +46,9 @@ public final class ChildProcess implements AutoCloseable {
   }
 
   /**
-   * Kills the program after the timeout, unless {@link #disableKillOnTimeoutOrClose} or {@link
-   * #close} is called first. The kill also unblocks a caller that is reading or writing one of the
-   * program's pipes.
+   * Kills the program after the timeout, unless {@link #disableAutomaticKill} or {@link #close} is
+   * called first. The kill also unblocks a caller that is reading or writing one of the program's
+   * pipes.
    */
   public void killAfter(Duration timeout) {
     var unused =
@@ -98,7 +97,7 @@ public final class ChildProcess implements AutoCloseable {
    * Cancels the kill timeout, and prevents {@link #close} from killing the program or its
    * descendants.
    */
-  public void disableKillOnTimeoutOrClose() {
+  public void disableAutomaticKill() {
     released = true;
     watchdog.complete(true);
   }
@@ -106,7 +105,7 @@ public final class ChildProcess implements AutoCloseable {
   @Override
   public void close() {
     if (!released) {
-      disableKillOnTimeoutOrClose();
+      disableAutomaticKill();
       boolean unused = tryKillWithTrackedDescendants();
     }
   }

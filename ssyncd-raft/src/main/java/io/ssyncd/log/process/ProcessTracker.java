@@ -62,7 +62,7 @@ public final class ProcessTracker {
    */
   public boolean tryKillAllOrphans() {
     long startNanos = System.nanoTime();
-    while (killProcessesAndCheckIfMoreMayRemain()) {
+    while (scanAndKillTrackedProcesses()) {
       if (System.nanoTime() - startNanos > SCAN_TIMEOUT_NANOS) {
         return false;
       }
@@ -77,7 +77,7 @@ public final class ProcessTracker {
    * @return true if another scan is needed, because a process was killed or its environment is not
    *     readable yet
    */
-  private boolean killProcessesAndCheckIfMoreMayRemain() {
+  private boolean scanAndKillTrackedProcesses() {
     boolean found = false;
     for (ProcessHandle each : (Iterable<ProcessHandle>) ProcessHandle.allProcesses()::iterator) {
       Path process = Path.of("/proc", Long.toString(each.pid()));
@@ -99,7 +99,7 @@ public final class ProcessTracker {
    */
   private static boolean isInExecve(Path process) {
     return Files.exists(process.resolve("exe"))
-        && (readEnvEndFromProcStat(process) == 0
+        && (readEnvironmentEndAddress(process) == 0
             || !readOrEmpty(process.resolve("environ")).isEmpty());
   }
 
@@ -108,7 +108,7 @@ public final class ProcessTracker {
    * if it is unreadable. Parsing starts after field 2, because that field holds the program name,
    * which may contain spaces.
    */
-  private static long readEnvEndFromProcStat(Path process) {
+  private static long readEnvironmentEndAddress(Path process) {
     String stat = readOrEmpty(process.resolve("stat"));
     String[] fromThird = stat.substring(stat.lastIndexOf(')') + 1).strip().split(" ");
     return fromThird.length > 48 ? Long.parseUnsignedLong(fromThird[48]) : -1;

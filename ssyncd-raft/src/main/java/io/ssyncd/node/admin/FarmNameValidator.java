@@ -41,7 +41,7 @@ public final class FarmNameValidator {
    * Returns a future that fails with {@link UnknownFarmException} if the operation names an unknown
    * farm. A read barrier first rules out a stale local replica.
    */
-  public CompletableFuture<Void> failIfOperationNamesUnknownFarm(Operation operation) {
+  public CompletableFuture<Void> requireKnownFarm(Operation operation) {
     Feed farm = farmNamedInOperation(operation);
     if (farm == null || witness || knownFarms().contains(farm)) {
       return CompletableFuture.completedFuture(null);

@@ -103,7 +103,7 @@ public final class LocalClearCommandExecutor implements TableListener {
   }
 
   /** Returns the number of records that the latest clear command removed from each local table. */
-  public CompletableFuture<SortedMap<Scope, Integer>> recordCountsRemovedByLastClearCommand() {
+  public CompletableFuture<SortedMap<Scope, Integer>> lastClearCommandResult() {
     return latestResult.copy();
   }
 
@@ -111,9 +111,7 @@ public final class LocalClearCommandExecutor implements TableListener {
   public @Nullable Warning clearFailureWarning() {
     return failures.entrySet().stream()
         .filter(
-            failed ->
-                feeds.feedsIncludingThoseThatFailedToOpen().stream()
-                    .anyMatch(its -> its.feed().equals(failed.getKey())))
+            failed -> feeds.allFeeds().stream().anyMatch(its -> its.feed().equals(failed.getKey())))
         .map(Map.Entry::getValue)
         .findFirst()
         .orElse(null);
@@ -143,7 +141,7 @@ public final class LocalClearCommandExecutor implements TableListener {
           local
               .writer()
               .submit(endpoint -> endpoint.forget(its))
-              .whenComplete((gone, error) -> setOrRemoveWarningAboutFailedDeletion(local, error));
+              .whenComplete((gone, error) -> updateClearFailureWarning(local, error));
     }
   }
 
@@ -158,8 +156,7 @@ public final class LocalClearCommandExecutor implements TableListener {
             local
                 .writer()
                 .submit(endpoint -> endpoint.clear(scopes))
-                .whenComplete(
-                    (lost, error) -> setOrRemoveWarningAboutFailedDeletion(local, error)));
+                .whenComplete((lost, error) -> updateClearFailureWarning(local, error)));
       }
     }
     return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
@@ -171,8 +168,7 @@ public final class LocalClearCommandExecutor implements TableListener {
             });
   }
 
-  private void setOrRemoveWarningAboutFailedDeletion(
-      LocalFeed localFeed, @Nullable Throwable error) {
+  private void updateClearFailureWarning(LocalFeed localFeed, @Nullable Throwable error) {
     if (error == null) {
       failures.remove(localFeed.feed());
       return;

@@ -44,7 +44,7 @@ public final class OperatorCommandExecutor {
   public CompletableFuture<Void> execute(Entry.Operation operation) {
     byte[] entry;
     try {
-      enforceLimitsOnStartAndStopCommands(operation);
+      enforceFarmCountLimits(operation);
       entry = EntryCodec.encode(new Entry.Command(requestId(operation), operation));
     } catch (IllegalArgumentException e) {
       return CompletableFuture.failedFuture(e);
@@ -77,7 +77,7 @@ public final class OperatorCommandExecutor {
     }
   }
 
-  private void enforceLimitsOnStartAndStopCommands(Entry.Operation operation) {
+  private void enforceFarmCountLimits(Entry.Operation operation) {
     if (operation instanceof Entry.Operation.StartFeed start
         && !table.startedFeeds().contains(start.feed())
         && table.startedFeeds().size() >= LocalFeedRegistry.MAX_FEEDS) {

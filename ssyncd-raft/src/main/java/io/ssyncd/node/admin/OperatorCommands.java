@@ -36,9 +36,7 @@ public final class OperatorCommands {
    * Validates an operator's command and commits it to the Raft log; see {@link SyncNode#execute}.
    */
   public CompletableFuture<Void> execute(Entry.Operation operation) {
-    return farms
-        .failIfOperationNamesUnknownFarm(operation)
-        .thenCompose(checked -> commands.execute(operation));
+    return farms.requireKnownFarm(operation).thenCompose(checked -> commands.execute(operation));
   }
 
   /**
@@ -52,6 +50,6 @@ public final class OperatorCommands {
               "This member has not caught up with the cluster since it started. Retry shortly."));
     }
     return execute(new Entry.Operation.Clear(kind, scope))
-        .thenCompose(applied -> clears.recordCountsRemovedByLastClearCommand());
+        .thenCompose(applied -> clears.lastClearCommandResult());
   }
 }

@@ -106,7 +106,7 @@ public final class PurgeCoordinator {
       // reverse order, a failure between the two steps would lose the timestamp for good, because a
       // repeated purge would find no matching records.
       commitPurgeTimestamps(found);
-      long end = commitDeletionsAndForceNewLogSegment(found);
+      long end = commitDeletionsAndRollLogSegment(found);
       log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);
       return awaitLogCompactionOnReachableMembers(counts, end);
     } finally {
@@ -159,8 +159,7 @@ public final class PurgeCoordinator {
    *
    * @return the log index of the last entry
    */
-  private long commitDeletionsAndForceNewLogSegment(
-      SortedMap<Scope, List<Mutation>> deletionsByScope)
+  private long commitDeletionsAndRollLogSegment(SortedMap<Scope, List<Mutation>> deletionsByScope)
       throws LogUnavailableException, InterruptedException {
     BatchBuilder step = new BatchBuilder();
     for (List<Mutation> deletes : deletionsByScope.values()) {
@@ -220,7 +219,7 @@ public final class PurgeCoordinator {
         boolean own = name.equals(self);
         long purged =
             own
-                ? compactor.indexOfLastPurgeErasedFromDisk()
+                ? compactor.lastCompletedPurgeIndex()
                 : known.statusMessage() == null ? 0 : known.statusMessage().purgedIndex();
         (purged >= finalPurgeIndex
                 ? done

@@ -30,7 +30,7 @@ public final class PurgeLogCompactor implements TableListener {
    * Returns the log index at which the most recent completed purge ended, or 0 if there is none. A
    * purge counts as completed once its records have been erased from this member's disk.
    */
-  public long indexOfLastPurgeErasedFromDisk() {
+  public long lastCompletedPurgeIndex() {
     return compactedIndex.get();
   }
 
@@ -43,11 +43,11 @@ public final class PurgeLogCompactor implements TableListener {
       } catch (RuntimeException e) {
         taken = CompletableFuture.failedFuture(e);
       }
-      var unused = taken.whenComplete((ok, error) -> onSnapshotAfterPurgeFinished(index, error));
+      var unused = taken.whenComplete((ok, error) -> onPostPurgeSnapshotFinished(index, error));
     }
   }
 
-  private void onSnapshotAfterPurgeFinished(long purgeIndex, @Nullable Throwable error) {
+  private void onPostPurgeSnapshotFinished(long purgeIndex, @Nullable Throwable error) {
     if (error == null) {
       compactedIndex.accumulateAndGet(purgeIndex, Math::max);
       log.info(

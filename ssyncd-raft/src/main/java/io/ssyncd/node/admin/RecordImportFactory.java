@@ -5,7 +5,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.RecordImport;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LeaderFeeds;
-import io.ssyncd.node.leader.Promotion;
+import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.table.TableView;
 import java.util.concurrent.CompletableFuture;
 
@@ -16,12 +16,16 @@ import java.util.concurrent.CompletableFuture;
 public final class RecordImportFactory {
   private final String member;
   private final NodeLoop loop;
-  private final Promotion promotion;
+  private final LeaderPromotion promotion;
   private final ReplicatedLog raft;
   private final TableView table;
 
   public RecordImportFactory(
-      String member, NodeLoop loop, Promotion promotion, ReplicatedLog raft, TableView table) {
+      String member,
+      NodeLoop loop,
+      LeaderPromotion promotion,
+      ReplicatedLog raft,
+      TableView table) {
     this.member = member;
     this.loop = loop;
     this.promotion = promotion;
@@ -41,7 +45,7 @@ public final class RecordImportFactory {
           if (leading == null) {
             opened.completeExceptionally(new LogUnavailableException(explainWhyImportIsRefused()));
           } else {
-            opened.complete(leading.openImportOfExternalRecords(name, table));
+            opened.complete(leading.beginRecordImport(name, table));
           }
         });
     return opened;

@@ -127,8 +127,8 @@ public final class WriteCommandExecutor {
     WriteOrder.Fence fence = leadershipFenceFor(reportBuilder.request());
     boolean wrote = false;
     for (LocalFeed target : targets) {
-      if (isUnforcedWriteToFarmBeingIngested(target, reportBuilder.request())) {
-        reportBuilder.addWriteRefusedWhileIngestingError(target.feed());
+      if (requiresForceFlag(target, reportBuilder.request())) {
+        reportBuilder.addForceFlagRequiredError(target.feed());
       } else {
         wrote |= tryWriteToProxyOrKernel(target, fence, reportBuilder);
       }
@@ -138,7 +138,7 @@ public final class WriteCommandExecutor {
         && coversAllRecordsNeededForFailover(reportBuilder.request(), targets)) {
       onLastKnownWritten.run();
     }
-    return reportBuilder.buildReportOfFinishedWrite(wrote);
+    return reportBuilder.buildFinalReport(wrote);
   }
 
   /**
@@ -175,7 +175,7 @@ public final class WriteCommandExecutor {
     return leaderTerm == null || request.lastKnown() ? WriteOrder.Fence.NONE : leaderTerm;
   }
 
-  private static boolean isUnforcedWriteToFarmBeingIngested(LocalFeed local, WriteRequest request) {
+  private static boolean requiresForceFlag(LocalFeed local, WriteRequest request) {
     return local.feed().kind().isProxy()
         && local.source().isIngesting()
         && !request.force()
@@ -201,7 +201,7 @@ public final class WriteCommandExecutor {
     }
     List<Kind> order = config.promotion().write();
     List<LocalFeed> targets =
-        feeds.feedsIncludingThoseThatFailedToOpen().stream()
+        feeds.allFeeds().stream()
             .filter(local -> request.kinds().contains(local.feed().kind()))
             .filter(local -> scope == null || local.feed().covers(scope))
             .sorted(

@@ -83,7 +83,7 @@ final class WriteCommandReportBuilder {
               + " and has had no quorum since it started");
       return false;
     }
-    if (isReplicaBehindPreRestartLogIndex()) {
+    if (isReplicaCatchingUpAfterRestart()) {
       addError(
           "the local replica is out of date: it is at log entry "
               + table.appliedIndex()
@@ -94,13 +94,13 @@ final class WriteCommandReportBuilder {
     return true;
   }
 
-  private boolean isReplicaBehindPreRestartLogIndex() {
+  private boolean isReplicaCatchingUpAfterRestart() {
     return table.appliedIndex() < freshness.lastUpToDateIndex();
   }
 
   private long millisSinceReplicaWasUpToDate() {
     long known = freshness.millisSinceLastUpToDate();
-    long snapshotAtMs = isReplicaBehindPreRestartLogIndex() ? raft.figures().snapshotAtMs() : 0;
+    long snapshotAtMs = isReplicaCatchingUpAfterRestart() ? raft.figures().snapshotAtMs() : 0;
     return snapshotAtMs == 0 ? known : Math.max(known, System.currentTimeMillis() - snapshotAtMs);
   }
 
@@ -126,7 +126,7 @@ final class WriteCommandReportBuilder {
    * Adds an error that says that the write was refused because this leader is currently replicating
    * new sessions from the farm's Pound.
    */
-  void addWriteRefusedWhileIngestingError(Feed feed) {
+  void addForceFlagRequiredError(Feed feed) {
     errors.add(
         feed
             + ": the write was refused, because this leader is replicating new sessions from the"
@@ -142,7 +142,7 @@ final class WriteCommandReportBuilder {
    * @param anySinkWritten whether the write, or the dry run, completed for at least one proxy or
    *     group of kernel tables
    */
-  WriteReport buildReportOfFinishedWrite(boolean anySinkWritten) {
+  WriteReport buildFinalReport(boolean anySinkWritten) {
     if (table.epoch() != epoch) {
       notes.add(
           "A leader took over during this write (new leader epoch "

@@ -41,7 +41,7 @@ public final class CancellableTask<T> implements Runnable {
    * Registers a callback that runs before the future from {@link #result} completes. Call before
    * submitting the task.
    */
-  public CancellableTask<T> withCallbackBeforeResultCompletes(
+  public CancellableTask<T> withCompletionCallback(
       BiConsumer<? super @Nullable T, ? super @Nullable Throwable> callback) {
     result = completion.whenComplete(callback);
     return this;
@@ -87,7 +87,7 @@ public final class CancellableTask<T> implements Runnable {
   @Override
   public void run() {
     try {
-      if (!attachToThreadUnlessCancelled()) {
+      if (!tryAttachToCurrentThread()) {
         throw new InterruptedException("the task was cancelled before it started");
       }
       long before = threadCpuNanos();
@@ -96,7 +96,7 @@ public final class CancellableTask<T> implements Runnable {
         value = work.call();
       } finally {
         cpuNanos = threadCpuNanos() - before;
-        detachFromThreadAndClearInterruptFlag();
+        detachFromCurrentThread();
       }
       completion.complete(value);
     } catch (Exception | Error e) {
@@ -104,7 +104,7 @@ public final class CancellableTask<T> implements Runnable {
     }
   }
 
-  private synchronized boolean attachToThreadUnlessCancelled() {
+  private synchronized boolean tryAttachToCurrentThread() {
     if (!stopped) {
       runner = Thread.currentThread();
     }
@@ -115,7 +115,7 @@ public final class CancellableTask<T> implements Runnable {
    * Clears the thread's interrupt flag, so that a late cancellation does not interrupt the next
    * task.
    */
-  private synchronized void detachFromThreadAndClearInterruptFlag() {
+  private synchronized void detachFromCurrentThread() {
     runner = null;
     boolean unused = Thread.interrupted();
   }

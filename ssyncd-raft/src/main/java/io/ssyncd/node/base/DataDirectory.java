@@ -74,7 +74,7 @@ public final class DataDirectory implements AutoCloseable {
     ensureWritableDirectory(directory);
     DataDirectory opened = lock(directory);
     try {
-      opened.verifyOrStoreClusterAndMemberName(cluster, member, allowClusterRename);
+      opened.verifyOrStoreMemberIdentity(cluster, member, allowClusterRename);
       OwnFiles.closeOne(directory.resolve("log"));
       OwnFiles.closeOne(directory.resolve("pound"));
       OwnFiles.close(directory);
@@ -158,7 +158,7 @@ public final class DataDirectory implements AutoCloseable {
     return text.matches("\\d+") ? text : null;
   }
 
-  private void verifyOrStoreClusterAndMemberName(
+  private void verifyOrStoreMemberIdentity(
       String cluster, String member, boolean allowClusterRename)
       throws IOException, LogRefusedException {
     Identity wanted = new Identity(cluster, member);
@@ -191,9 +191,9 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Returns a warning if the last {@link #saveLastUpToDateTimeAndLogIndex} found the directory
-   * removed or replaced, or null. The Raft log keeps writing to its open files in that case, but
-   * the data is lost at the next start.
+   * Returns a warning if the last {@link #saveReplicaFreshness} found the directory removed or
+   * replaced, or null. The Raft log keeps writing to its open files in that case, but the data is
+   * lost at the next start.
    */
   public @Nullable Warning removedOrReplacedWarning() {
     return missingDirectoryWarning;
@@ -220,7 +220,7 @@ public final class DataDirectory implements AutoCloseable {
    * @param upToDateAtMs the time in Unix milliseconds
    * @param appliedIndex the applied log index at that time
    */
-  void saveLastUpToDateTimeAndLogIndex(long upToDateAtMs, long appliedIndex) {
+  void saveReplicaFreshness(long upToDateAtMs, long appliedIndex) {
     warnIfDirectoryRemovedOrReplaced();
     Path file = directory.resolve("current");
     Path next = directory.resolve("current.next");

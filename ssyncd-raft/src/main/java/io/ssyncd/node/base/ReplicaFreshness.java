@@ -28,7 +28,7 @@ public final class ReplicaFreshness {
    *
    * @param lastAppliedIndex the last log index applied to the replicated state
    */
-  public void markUpToDateIfCaughtUpWithQuorum(LogStatus status, long lastAppliedIndex) {
+  public void markUpToDateIfCaughtUp(LogStatus status, long lastAppliedIndex) {
     if (status.quorum() && status.appliedIndex() >= status.commitIndex()) {
       upToDateAtMs = System.currentTimeMillis();
       index = lastAppliedIndex;
@@ -43,7 +43,7 @@ public final class ReplicaFreshness {
     long current = upToDateAtMs;
     if (Math.abs(current - savedAtMs) >= SAVE_INTERVAL.toMillis()) {
       savedAtMs = current;
-      directory.saveLastUpToDateTimeAndLogIndex(current, index);
+      directory.saveReplicaFreshness(current, index);
     }
   }
 

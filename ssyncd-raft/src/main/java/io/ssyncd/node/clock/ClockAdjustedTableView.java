@@ -64,7 +64,7 @@ public final class ClockAdjustedTableView implements TableView {
    */
   private long timestampOffsetFromClusterTimeMs(Kind kind) {
     long aheadOfMedianMs =
-        clock.aheadOfClusterTimeMillis()
+        clock.offsetFromClusterTimeMillis()
             + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);
     long aheadOfLeaderMs = -aheadMs.getAsLong();
     // HostClock rounds a small offset from the members' median clock to zero. The offset from the

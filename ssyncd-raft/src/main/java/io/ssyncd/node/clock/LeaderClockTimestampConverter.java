@@ -61,7 +61,7 @@ public final class LeaderClockTimestampConverter {
    *
    * @return true if the clocks agree, so that the timestamps need no conversion
    */
-  public boolean tryAdoptLocalClockWithoutConversion() {
+  public boolean switchToLocalClockIfClocksAgree() {
     boolean same = clock.leaderClockAheadOfLocalMs() == 0;
     if (same) {
       clock.switchToLocalClock();

@@ -41,7 +41,7 @@ final class ActiveReplicaComparisons implements TableListener {
    * whose request ID equals {@code comparisonId} is applied. Returns false if too many comparisons
    * are registered.
    */
-  synchronized boolean registerComparisonUnlessAtLimit(UUID comparisonId) {
+  synchronized boolean tryRegisterComparison(UUID comparisonId) {
     releaseExpiredComparisons();
     if (!comparisons.containsKey(comparisonId) && comparisons.size() == MAX_COMPARISONS) {
       return false;

@@ -58,7 +58,7 @@ final class DiffRequestHandler {
   byte[] handle(DiffRequest request) throws IOException {
     if (request instanceof DiffRequest.PrepareComparison) {
       return encodeStatusOnlyResponse(
-          tables.registerComparisonUnlessAtLimit(request.comparisonId()) ? OK : BUSY);
+          tables.tryRegisterComparison(request.comparisonId()) ? OK : BUSY);
     }
     if (request instanceof DiffRequest.EndComparison) {
       tables.releaseComparison(request.comparisonId());
@@ -91,7 +91,7 @@ final class DiffRequestHandler {
       StateCopyForComparison table, int scopeOffset, DataOutputStream to) throws IOException {
     List<Scope> scopes = table.scopes();
     to.writeLong(table.logIndex());
-    to.writeUTF(truncateAndAppendHash(table.leaderAndReplicationStateDescription()));
+    to.writeUTF(truncateAndAppendHash(table.replicationMetadata()));
     int end = Math.min(scopes.size(), Math.max(0, scopeOffset) + 500);
     to.writeBoolean(end < scopes.size());
     to.writeShort(Math.max(0, end - scopeOffset));

@@ -80,10 +80,10 @@ final class ReplicaComparison {
 
   /** One member's record count and digest for each farm, table and map at a log index. */
   private record MemberScopeDigests(
-      long index, String metadata, SortedMap<Scope, ScopeDigest> digestsByScope) {}
+      long index, String metadata, SortedMap<Scope, RecordSetDigest> digestsByScope) {}
 
-  private record ScopeDigest(long recordCount, long digest) {
-    private static final ScopeDigest NOTHING = new ScopeDigest(0, 0);
+  private record RecordSetDigest(long recordCount, long digest) {
+    private static final RecordSetDigest NOTHING = new RecordSetDigest(0, 0);
   }
 
   /**
@@ -97,8 +97,10 @@ final class ReplicaComparison {
       SortedSet<Scope> all = new TreeSet<>(one.digestsByScope().keySet());
       all.addAll(two.digestsByScope().keySet());
       for (Scope scope : all) {
-        ScopeDigest firstSide = one.digestsByScope().getOrDefault(scope, ScopeDigest.NOTHING);
-        ScopeDigest secondSide = two.digestsByScope().getOrDefault(scope, ScopeDigest.NOTHING);
+        RecordSetDigest firstSide =
+            one.digestsByScope().getOrDefault(scope, RecordSetDigest.NOTHING);
+        RecordSetDigest secondSide =
+            two.digestsByScope().getOrDefault(scope, RecordSetDigest.NOTHING);
         scopes.add(
             new TableDiff.ScopeDiff(
                 scope,
@@ -140,7 +142,7 @@ final class ReplicaComparison {
 
   private MemberScopeDigests fetchScopeDigests(String member)
       throws IOException, LogUnavailableException, InterruptedException {
-    SortedMap<Scope, ScopeDigest> scopes = new TreeMap<>();
+    SortedMap<Scope, RecordSetDigest> scopes = new TreeMap<>();
     while (true) {
       DataInputStream from =
           sendWithRetry(member, new DiffRequest.GetScopeDigests(request, scopes.size()));
@@ -150,7 +152,7 @@ final class ReplicaComparison {
       int count = from.readUnsignedShort();
       for (int i = 0; i < count; i++) {
         Scope scope = DiffRequest.readScope(from);
-        scopes.put(scope, new ScopeDigest(from.readInt(), from.readLong()));
+        scopes.put(scope, new RecordSetDigest(from.readInt(), from.readLong()));
       }
       if (!hasMore || count == 0) {
         return new MemberScopeDigests(index, metadata, scopes);

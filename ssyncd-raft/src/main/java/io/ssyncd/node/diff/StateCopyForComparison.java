@@ -27,7 +27,7 @@ final class StateCopyForComparison {
     return copy.index();
   }
 
-  String leaderAndReplicationStateDescription() {
+  String replicationMetadata() {
     return metadata;
   }
 

@@ -98,7 +98,7 @@ public final class FeedReadiness {
     if (!local.isOpen()) {
       String reason = "replication cannot be started on this host";
       Readiness refused = proxy ? Readiness.unavailable(reason) : Readiness.notReady(reason);
-      return roleAndSettings.configured() ? refused : refused.asDeliberateLimitation();
+      return roleAndSettings.configured() ? refused : refused.markedAsIntentional();
     }
     boolean connected = local.source().isConnectedToProxyOrKernel();
     updateTrafficAndConnectionHistory(roleAndSettings, connected, nowNanos);
@@ -114,19 +114,18 @@ public final class FeedReadiness {
             Optional.of(
                 Readiness.notReady("the readiness check failed; the daemon's log has the error")));
     Readiness host =
-        endpointReadiness.orElseGet(
-            () -> proxy ? computeFallbackProxyReadiness() : Readiness.READY);
+        endpointReadiness.orElseGet(() -> proxy ? computeDefaultProxyReadiness() : Readiness.READY);
     if (!roleAndSettings.writtenOnPromotion()) {
       Readiness omitted =
           replicatedRecordCount == 0
               ? Readiness.READY
-              : createDeliberateLimitation(
+              : intentionallyDegradedReadiness(
                   Impact.STATE_LOST,
                   "the promotion.write setting excludes this record kind, so a failover would not"
                       + " restore its records",
                   replicatedRecordCount);
       return omitted.worseOf(
-          host.impact() == Impact.STATE_LOST ? host.asDeliberateLimitation() : host);
+          host.impact() == Impact.STATE_LOST ? host.markedAsIntentional() : host);
     }
     if (endpointReadiness.isEmpty()) {
       return host;
@@ -135,7 +134,7 @@ public final class FeedReadiness {
       explainedFailures = local.health().status().failures();
     }
     Readiness lastWrite = computeReadinessFromLastWrite();
-    return host.worseOf(host.deliberate() ? lastWrite.asDeliberateLimitation() : lastWrite)
+    return host.worseOf(host.deliberate() ? lastWrite.markedAsIntentional() : lastWrite)
         .worseOf(computeReadinessFromBacklog(roleAndSettings, replicatedRecordCount, nowNanos));
   }
 
@@ -187,8 +186,7 @@ public final class FeedReadiness {
    */
   private @Nullable Readiness readinessIfProxyIsStoppedOnPurpose(RoleAndSettings roleAndSettings) {
     if (!roleAndSettings.configured() && !everConnected) {
-      return Readiness.unavailable("the farm is not configured on this host")
-          .asDeliberateLimitation();
+      return Readiness.unavailable("the farm is not configured on this host").markedAsIntentional();
     }
     boolean expected =
         roleAndSettings.isLeader()
@@ -196,13 +194,13 @@ public final class FeedReadiness {
             || ranOnStandby
             || (roleAndSettings.standbySyncEnabled()
                 && (roleAndSettings.vipFollowsLeader()
-                    || roleAndSettings.marker().areLocalProxiesKnownToRunOnStandby()));
+                    || roleAndSettings.marker().areProxiesExpectedOnStandby()));
     boolean startsOnPromotion = !expected;
     return startsOnPromotion && local.source().isProxyOrKernelKnownUnreachable()
         ? Readiness.unavailable(
                 "Pound is not running on this standby, so a failover must wait for Pound to start"
                     + " and receive its sessions")
-            .asDeliberateLimitation()
+            .markedAsIntentional()
         : null;
   }
 
@@ -210,7 +208,7 @@ public final class FeedReadiness {
    * Computes the failover readiness of a proxy whose plug-in has no readiness check of its own; see
    * {@link io.ssyncd.node.Endpoint#readiness}.
    */
-  private Readiness computeFallbackProxyReadiness() {
+  private Readiness computeDefaultProxyReadiness() {
     if (local.source().isProxyFailingToSendSessionEvents()) {
       return Readiness.notReplicating("Pound sends no session events");
     }
@@ -250,7 +248,7 @@ public final class FeedReadiness {
       backlog.markAllRecordsUnwritten();
       return replicatedRecordCount == 0
           ? Readiness.READY
-          : createDeliberateLimitation(
+          : intentionallyDegradedReadiness(
               Impact.DELAY,
               "standby sync is off, so records are restored only during a failover",
               replicatedRecordCount);
@@ -265,10 +263,10 @@ public final class FeedReadiness {
     Readiness readiness = backlog.readiness(replicatedRecordCount, left, nowNanos);
     boolean current =
         roleAndSettings.standbySyncEnabled() && !roleAndSettings.syncIntervalExceedsOneSecond();
-    return current || writtenAsLeader ? readiness : readiness.asDeliberateLimitation();
+    return current || writtenAsLeader ? readiness : readiness.markedAsIntentional();
   }
 
-  private Readiness createDeliberateLimitation(
+  private Readiness intentionallyDegradedReadiness(
       Impact impact, String reason, long unwrittenRecordCount) {
     Duration estimate =
         impact == Impact.DELAY

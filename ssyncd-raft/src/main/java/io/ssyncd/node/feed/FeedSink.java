@@ -45,15 +45,14 @@ public final class FeedSink {
     endpoint.runIfOpen(end -> end.sink().changed(mutations));
     long puts = 0;
     for (Mutation mutation : mutations) {
-      if (mutation instanceof Mutation.Put put
-          && belongsToThisFarmOrRecordKind(put.session().key())) {
+      if (mutation instanceof Mutation.Put put && isResponsibleForKey(put.session().key())) {
         puts++;
       }
     }
     backlog.addChangedRecordCount(puts);
   }
 
-  private boolean belongsToThisFarmOrRecordKind(SessionKey key) {
+  private boolean isResponsibleForKey(SessionKey key) {
     return key.kind() == feed.kind()
         && (!feed.kind().isProxy() || key.scopeName().equals(feed.name()));
   }
@@ -83,7 +82,7 @@ public final class FeedSink {
    *
    * <p>If there are any, this method also marks all records as unwritten.
    */
-  Set<Scope> pollScopesFlushedByOtherPrograms() {
+  Set<Scope> pollExternallyFlushedScopes() {
     Set<Scope> emptied = endpoint.queryOrFallback(end -> end.sink().emptied(), Set.of());
     if (!emptied.isEmpty()) {
       backlog.markAllRecordsUnwritten();
@@ -134,7 +133,7 @@ public final class FeedSink {
     if (isProxyEmptyAfterRestart()) {
       health.resetToIdleIfInState(SinkState.PARTIAL);
     }
-    health.markVerifiedIfWriteFailuresAreObsolete(
+    health.clearObsoleteWriteFailures(
         table, nowNanos, report -> endpoint.isOpenAndMatches(end -> end.sink().isOver(report)));
   }
 }

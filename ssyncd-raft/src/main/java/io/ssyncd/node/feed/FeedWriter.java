@@ -105,7 +105,7 @@ public final class FeedWriter {
       health.onPromotionWriteStarted(write);
     }
     return tasks.submit(
-        write.withCallbackBeforeResultCompletes(
+        write.withCompletionCallback(
             (reports, error) -> {
               deadline.cancel();
               if (reports == null) {
@@ -193,7 +193,7 @@ public final class FeedWriter {
   }
 
   /** Returns whether a write is in progress or finished within the given time. */
-  boolean isWritingOrWroteWithin(Duration window) {
+  boolean hasWriteActivityWithin(Duration window) {
     Instant last = health.status().lastWrite();
     return tasks.isBusy() || (last != null && last.plus(window).isAfter(Instant.now()));
   }

@@ -64,7 +64,7 @@ public final class FollowerTrafficDetector {
     for (LocalFeed local : feeds) {
       TrafficSample its = local.feed().kind().isProxy() ? takeSample(local) : null;
       if (its != null && its.consecutiveWindowsWithTraffic() >= WINDOWS) {
-        (local.standbyForwardingSwitch().isForwarding() ? merged : lost).add(local.feed().name());
+        (local.changeForwardingSwitch().isForwarding() ? merged : lost).add(local.feed().name());
       }
     }
     warning =
@@ -89,7 +89,7 @@ public final class FollowerTrafficDetector {
     // normally ignored. That does not work on a follower that forwards sessions to the leader,
     // because it keeps writing while clients use Pound. On such a follower, use the counter that
     // includes only the changes made by clients.
-    boolean standby = localFeed.standbyForwardingSwitch().canForwardToLeader();
+    boolean standby = localFeed.changeForwardingSwitch().canForwardToLeader();
     long events =
         standby
             ? localFeed.source().countChangesCausedByClients()
@@ -98,7 +98,7 @@ public final class FollowerTrafficDetector {
     TrafficSample now = new TrafficSample(events, 0);
     if (before != null
         && events > before.eventCount()
-        && (standby || !localFeed.writer().isWritingOrWroteWithin(window))) {
+        && (standby || !localFeed.writer().hasWriteActivityWithin(window))) {
       now = new TrafficSample(events, before.consecutiveWindowsWithTraffic() + 1);
     }
     samples.put(localFeed.feed(), now);

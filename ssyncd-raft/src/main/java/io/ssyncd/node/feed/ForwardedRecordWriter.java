@@ -73,7 +73,7 @@ final class ForwardedRecordWriter {
     this.loop = loop;
     this.retry = retry;
     this.initialWriteDone = initialWriteDone;
-    local.standbyForwardingSwitch().setForwardedWriteBacklogSupplier(this::countUnwrittenRecords);
+    local.changeForwardingSwitch().setForwardedWriteBacklogSupplier(this::countUnwrittenRecords);
   }
 
   /**
@@ -144,7 +144,7 @@ final class ForwardedRecordWriter {
    */
   private boolean isThrottled() {
     return local.feed().kind().isProxy()
-        && !local.standbyForwardingSwitch().isVipLocationKnown()
+        && !local.changeForwardingSwitch().isVipLocationKnown()
         && !isFull()
         && !throttle.mayWriteNow(local.source().countChangesCausedByClients(), System.nanoTime());
   }
@@ -170,7 +170,7 @@ final class ForwardedRecordWriter {
 
   private WriteOrder createWriteOrder(Set<SessionKey> keys) {
     Set<Scope> scopes = keys.stream().map(SessionKey::scope).collect(Collectors.toSet());
-    return WriteOrder.ofStandbySyncToPossiblyActiveProxy(table, scopes, leaderTerm);
+    return WriteOrder.ofStandbySyncAllowingClientTraffic(table, scopes, leaderTerm);
   }
 
   /**
@@ -180,7 +180,7 @@ final class ForwardedRecordWriter {
   private List<SessionRecord> lookUpReplicatedRecords(
       Set<SessionKey> keys, HostRecords keyAliasLookup) {
     return keys.stream()
-        .map(key -> findRecordInEitherKeyFormat(key, keyAliasLookup))
+        .map(key -> findRecordByKeyOrAlias(key, keyAliasLookup))
         .filter(Objects::nonNull)
         .toList();
   }
@@ -193,7 +193,7 @@ final class ForwardedRecordWriter {
    * therefore looked up. A conversion adds the new key before it deletes the old one, so one of the
    * two lookups finds the record.
    */
-  private @Nullable SessionRecord findRecordInEitherKeyFormat(
+  private @Nullable SessionRecord findRecordByKeyOrAlias(
       SessionKey key, HostRecords keyAliasLookup) {
     SessionRecord record = table.get(key);
     return record != null ? record : keyAliasLookup.other(key, table);

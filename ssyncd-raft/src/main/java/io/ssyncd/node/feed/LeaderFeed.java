@@ -117,7 +117,7 @@ public final class LeaderFeed {
             local.counters(),
             ingest::onChangesQueued,
             () -> loop.execute(this::onProxyRestarted),
-            ingest::doAllMembersSupportPoundServiceLabels);
+            ingest::clusterSupportsStablePoundServiceIds);
     this.rebase = rebase;
     this.merged =
         new ForwardedRecordWriter(
@@ -128,7 +128,7 @@ public final class LeaderFeed {
             new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax()),
             this::areRecordsRestored);
     intake.setUncommittedRecordHandler(
-        local.standbyForwardingSwitch()::requeueForForwardingToLeader);
+        local.changeForwardingSwitch()::requeueForForwardingToLeader);
     ingest.addQueue(intake);
   }
 
@@ -249,7 +249,7 @@ public final class LeaderFeed {
    * clock. Otherwise starts the conversion and returns false.
    */
   private boolean ensureTimestampsUseLocalClock() {
-    if (feed().kind().isProxy() || rebase.tryAdoptLocalClockWithoutConversion()) {
+    if (feed().kind().isProxy() || rebase.switchToLocalClockIfClocksAgree()) {
       return true;
     }
     rebasingTimestamps = true;

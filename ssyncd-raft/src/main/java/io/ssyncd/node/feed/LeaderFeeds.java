@@ -165,7 +165,7 @@ public final class LeaderFeeds {
   }
 
   /** Starts an import of external records. The import ends with this leader's term. */
-  public RecordImport openImportOfExternalRecords(String name, TableView table) {
+  public RecordImport beginRecordImport(String name, TableView table) {
     return new QueuedRecordImport(name, table, ingest);
   }
 

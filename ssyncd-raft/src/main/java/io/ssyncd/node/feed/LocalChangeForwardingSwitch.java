@@ -134,7 +134,7 @@ public final class LocalChangeForwardingSwitch {
    * <p>On a standby, a record is pending until the leader acknowledges it. On the leader, it is
    * pending until it is written to the proxy or kernel.
    */
-  public long overdueForwardingBacklogSize(long nowNanos) {
+  public long countOverdueForwardedRecords(long nowNanos) {
     ForwardingQueue to = queue;
     long records = unwrittenMerges.getAsLong() + (to == null ? 0 : to.unacknowledgedCount());
     if (records == 0) {

@@ -119,7 +119,7 @@ public final class LocalFeed {
     return backlog;
   }
 
-  public LocalChangeForwardingSwitch standbyForwardingSwitch() {
+  public LocalChangeForwardingSwitch changeForwardingSwitch() {
     return standby;
   }
 
@@ -146,7 +146,7 @@ public final class LocalFeed {
   }
 
   public Map<String, Boolean> optionalHostFeatures() {
-    return queryEndpoint(Endpoint::presenceOfOptionalHostFeatures, Map.of());
+    return queryEndpoint(Endpoint::optionalHostFeatures, Map.of());
   }
 
   /**

@@ -44,9 +44,9 @@ import org.slf4j.LoggerFactory;
  * <p>A farm or record kind is replicated if it is configured or an operator has started it, unless
  * an operator has stopped it.
  *
- * <p>Confined to the node thread, except for {@link #feedsIncludingThoseThatFailedToOpen}, {@link
- * #mayContainSecret}, {@link #describeRecordsThatFailedToRestore}, {@link
- * #tooManyFarmsAndRecordKindsWarning} and the {@link HostRecords} methods.
+ * <p>Confined to the node thread, except for {@link #allFeeds}, {@link #mayContainSecret}, {@link
+ * #describeRecordsThatFailedToRestore}, {@link #tooManyFeedsWarning} and the {@link HostRecords}
+ * methods.
  */
 public final class LocalFeedRegistry implements HostRecords {
   /**
@@ -66,7 +66,7 @@ public final class LocalFeedRegistry implements HostRecords {
   private final Duration writeTimeout;
   private final Set<Kind> promotionKinds;
   private final Map<Kind, EndpointFactory> factories = new EnumMap<>(Kind.class);
-  private final Listener listener;
+  private final FeedStartStopListener listener;
   private final SortedMap<Feed, LocalFeed> live = new TreeMap<>();
 
   /**
@@ -90,7 +90,7 @@ public final class LocalFeedRegistry implements HostRecords {
   /**
    * Is notified on the node thread when the replication of a farm or record kind starts or stops.
    */
-  public interface Listener {
+  public interface FeedStartStopListener {
     /**
      * Called after each attempt to open access to Pound or the kernel for a farm or record kind,
      * even if the attempt failed.
@@ -115,7 +115,7 @@ public final class LocalFeedRegistry implements HostRecords {
       Duration writeTimeout,
       Collection<Kind> promotionKinds,
       List<EndpointFactory> factories,
-      Listener listener) {
+      FeedStartStopListener listener) {
     this.configured = configured;
     this.table = table;
     this.loop = loop;
@@ -155,7 +155,7 @@ public final class LocalFeedRegistry implements HostRecords {
    * Returns all farms and record kinds that are being replicated, in sorted order. Includes those
    * whose access to Pound or the kernel could not be opened.
    */
-  public List<LocalFeed> feedsIncludingThoseThatFailedToOpen() {
+  public List<LocalFeed> allFeeds() {
     return publishedFeeds;
   }
 
@@ -258,7 +258,7 @@ public final class LocalFeedRegistry implements HostRecords {
     if (closed) {
       return;
     }
-    SortedSet<Feed> wanted = selectFarmsAndRecordKindsToReplicate();
+    SortedSet<Feed> wanted = selectFeedsToReplicate();
     for (LocalFeed local : List.copyOf(live.values())) {
       if (!wanted.contains(local.feed())) {
         close(local);
@@ -289,7 +289,7 @@ public final class LocalFeedRegistry implements HostRecords {
     reconcileEndpointsWithReplicationState();
   }
 
-  private SortedSet<Feed> selectFarmsAndRecordKindsToReplicate() {
+  private SortedSet<Feed> selectFeedsToReplicate() {
     SortedSet<Feed> wanted = new TreeSet<>(configured);
     wanted.removeAll(table.stoppedFeeds());
     SortedSet<Feed> started = new TreeSet<>(table.startedFeeds());
@@ -309,7 +309,7 @@ public final class LocalFeedRegistry implements HostRecords {
     } else {
       try {
         endpoint = factory.open(feed);
-        endpoint.takenInElsewhere(this::isRestoredAsAnotherRecordKind);
+        endpoint.takenInElsewhere(this::isConvertedBeforeLocalWrite);
         log.info("Replication of {} is enabled on this member.", feed);
       } catch (RuntimeException | LinkageError e) {
         refusal = String.valueOf(e.getMessage());
@@ -329,17 +329,17 @@ public final class LocalFeedRegistry implements HostRecords {
    * Returns whether this member, as a new leader, would restore the records of a farm, table or
    * map, either directly or converted to another record kind. Thread-safe.
    */
-  boolean isRestoredWhenMemberBecomesLeader(Scope scope) {
+  boolean isRestoredOnPromotion(Scope scope) {
     LocalFeed own = byFeed.get(Feed.of(scope));
     return own != null && own.isOpen() && promotionKinds.contains(scope.kind())
-        || isRestoredAsAnotherRecordKind(scope);
+        || isConvertedBeforeLocalWrite(scope);
   }
 
   /**
    * Returns whether a new leader restores the records of this table or map by converting them to
    * another record kind. Thread-safe.
    */
-  private boolean isRestoredAsAnotherRecordKind(Scope scope) {
+  private boolean isConvertedBeforeLocalWrite(Scope scope) {
     return publishedFeeds.stream()
         .filter(local -> promotionKinds.contains(local.feed().kind()))
         .anyMatch(
@@ -385,7 +385,7 @@ public final class LocalFeedRegistry implements HostRecords {
    * Returns a warning if replication was started for more than {@link #MAX_FEEDS} farms and record
    * kinds, or null.
    */
-  public @Nullable Warning tooManyFarmsAndRecordKindsWarning() {
+  public @Nullable Warning tooManyFeedsWarning() {
     int over = excessFeedCount;
     return over == 0
         ? null

@@ -32,7 +32,7 @@ public final class ProxiesRunOnStandbyFlag {
     this.set = Files.exists(file);
   }
 
-  boolean areLocalProxiesKnownToRunOnStandby() {
+  boolean areProxiesExpectedOnStandby() {
     return set;
   }
 

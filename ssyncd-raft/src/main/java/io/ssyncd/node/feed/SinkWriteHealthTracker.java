@@ -76,7 +76,7 @@ public final class SinkWriteHealthTracker {
     }
   }
 
-  private void transitionUnlessLeaderRestoreIsRunning(SinkState next, @Nullable Object writeToken) {
+  private void transitionUnlessPromotionIsWriting(SinkState next, @Nullable Object writeToken) {
     if (promotionWrite == null || promotionWrite == writeToken) {
       promotionWrite = null;
       transitionTo(next);
@@ -113,7 +113,7 @@ public final class SinkWriteHealthTracker {
     lastError = null;
     writes++;
     boolean complete = reports.stream().allMatch(ScopeReport::complete);
-    transitionUnlessLeaderRestoreIsRunning(
+    transitionUnlessPromotionIsWriting(
         complete ? SinkState.VERIFIED : SinkState.PARTIAL, writeToken);
     logUnrestoredRecordsIfReasonsChanged();
   }
@@ -176,7 +176,7 @@ public final class SinkWriteHealthTracker {
    */
   synchronized void onWriteFailed(Object writeToken, String error) {
     onWriteAborted(writeToken, error);
-    transitionUnlessLeaderRestoreIsRunning(SinkState.FAILED, writeToken);
+    transitionUnlessPromotionIsWriting(SinkState.FAILED, writeToken);
   }
 
   /**
@@ -211,7 +211,7 @@ public final class SinkWriteHealthTracker {
    *
    * @param isResolved tests whether the failures in a report are obsolete
    */
-  void markVerifiedIfWriteFailuresAreObsolete(
+  void clearObsoleteWriteFailures(
       TableView table, long nowNanos, Predicate<ScopeReport> isResolved) {
     NodeStatus.SinkStatus now = status();
     Instant written = now.lastWrite();

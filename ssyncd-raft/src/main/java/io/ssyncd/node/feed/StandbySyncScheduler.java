@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>During a write, a proxy may fail to report the sessions that its clients create. A proxy with
  * client traffic is therefore written only if ssyncd can recover those sessions afterwards; see
- * {@link WriteOrder#ofStandbySyncToPossiblyActiveProxy}.
+ * {@link WriteOrder#ofStandbySyncAllowingClientTraffic}.
  *
  * <p>Confined to the node thread, except for {@link #cancelStandbySyncUnlessFollower}, the status
  * getters and the {@link TableListener} methods. The listener methods must receive every log entry.
@@ -145,18 +145,18 @@ public final class StandbySyncScheduler implements TableListener {
       }
       return;
     }
-    addAndRemoveStandbySyncTrackers();
+    reconcileSyncTrackers();
     for (StandbySyncTracker feed : feedSyncs.values()) {
       LocalFeed local = feed.localFeed();
       String serving = explainWhyProxyMayBeServingClients(feed, now);
-      String why = local.standbyForwardingSwitch().canForwardToLeader() ? null : serving;
+      String why = local.changeForwardingSwitch().canForwardToLeader() ? null : serving;
       feed.setPauseReason(why);
       if (why != null) {
         // Writes are paused, so clear the warning about an earlier failed write. A separate warning
         // (not-kept-current) already reports the pause.
         local.health().resetToIdleIfInState(SinkState.FAILED);
       }
-      feed.onProxyOrKernelLostRecords(local.sink().pollScopesFlushedByOtherPrograms(), now);
+      feed.onProxyOrKernelLostRecords(local.sink().pollExternallyFlushedScopes(), now);
       if (why == null && feed.isWriteDue(now) && budget.mayStartNextTask(now)) {
         startStandbySyncWrite(feed, serving != null);
       }
@@ -167,9 +167,9 @@ public final class StandbySyncScheduler implements TableListener {
    * Updates the set of farms and record kinds that this follower writes to Pound or the kernel.
    * After a farm or record kind is added, its first write covers all its records.
    */
-  private void addAndRemoveStandbySyncTrackers() {
+  private void reconcileSyncTrackers() {
     List<LocalFeed> open =
-        feeds.feedsIncludingThoseThatFailedToOpen().stream()
+        feeds.allFeeds().stream()
             .filter(local -> local.isOpen() && config.keeps(local.feed()))
             .toList();
     feedSyncs.values().removeIf(each -> !open.contains(each.localFeed()));
@@ -277,9 +277,7 @@ public final class StandbySyncScheduler implements TableListener {
       // Report the changed records to the code that writes Pound and the kernel, even if this
       // member is not a follower. After winning an election, the member must know which records
       // still need writing.
-      feeds
-          .feedsIncludingThoseThatFailedToOpen()
-          .forEach(local -> local.sink().onRecordsChanged(mutations));
+      feeds.allFeeds().forEach(local -> local.sink().onRecordsChanged(mutations));
     }
     if (!mutations.isEmpty() && !feedSyncs.isEmpty()) {
       Set<Scope> touched = changedScopes(mutations);
@@ -306,16 +304,12 @@ public final class StandbySyncScheduler implements TableListener {
 
   @Override
   public void restored(long index) {
-    feeds
-        .feedsIncludingThoseThatFailedToOpen()
-        .forEach(local -> local.backlog().onReplicatedStateReplacedBySnapshot());
+    feeds.allFeeds().forEach(local -> local.backlog().onReplicatedStateReplacedBySnapshot());
     requestFullSync();
   }
 
   private void requestFullSync() {
-    feeds
-        .feedsIncludingThoseThatFailedToOpen()
-        .forEach(local -> local.sink().onRecordsChanged(List.of()));
+    feeds.allFeeds().forEach(local -> local.sink().onRecordsChanged(List.of()));
     feedSyncs.values().forEach(each -> each.onReplicatedRecordsChanged(Set.of()));
   }
 

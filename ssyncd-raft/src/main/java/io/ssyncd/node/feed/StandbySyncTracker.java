@@ -130,7 +130,7 @@ final class StandbySyncTracker {
   }
 
   /** Returns the number of log entries whose changes have not been written to the sink. */
-  synchronized long countLogEntriesNotYetWrittenToSink() {
+  synchronized long unwrittenLogEntryCount() {
     return changeCount - writtenChangeCount;
   }
 
@@ -141,8 +141,7 @@ final class StandbySyncTracker {
     fullSyncNeeded |=
         nowNanos - lastFullSyncNanos >= FULL_SYNC_INTERVAL.toNanos() && !feed().kind().isProxy();
     boolean due =
-        nowNanos - dueNanos >= 0
-            || (mayWriteEarly && local.backlog().isBacklogAtRiskOfDelayingFailover());
+        nowNanos - dueNanos >= 0 || (mayWriteEarly && local.backlog().shouldWriteBacklogEarly());
     return write == null && due && (fullSyncNeeded || !dirtyScopes.isEmpty());
   }
 
@@ -159,7 +158,7 @@ final class StandbySyncTracker {
     lastFullSyncNanos = scopes.isEmpty() ? System.nanoTime() : lastFullSyncNanos;
     WriteOrder order =
         proxyMayHaveClients
-            ? WriteOrder.ofStandbySyncToPossiblyActiveProxy(table, scopes, abortCheck)
+            ? WriteOrder.ofStandbySyncAllowingClientTraffic(table, scopes, abortCheck)
             : WriteOrder.ofStandbySync(table, scopes, abortCheck);
     CancellableTask<List<ScopeReport>> now =
         local.writer().enqueueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.STANDBY_SYNC);
@@ -237,6 +236,6 @@ final class StandbySyncTracker {
   /** Returns the standby sync status for display. Thread-safe. */
   synchronized FollowedSinks.Sink standbySyncStatus() {
     return new FollowedSinks.Sink(
-        local.feed(), countLogEntriesNotYetWrittenToSink(), writes, records, pauseReason);
+        local.feed(), unwrittenLogEntryCount(), writes, records, pauseReason);
   }
 }

@@ -64,7 +64,7 @@ public final class UnrestorableRecordsCheck {
         .counts()
         .forEach(
             (scope, count) -> {
-              if (!feeds.isRestoredWhenMemberBecomesLeader(scope)) {
+              if (!feeds.isRestoredOnPromotion(scope)) {
                 left.merge(Feed.of(scope), count, Integer::sum);
               }
             });

@@ -175,7 +175,7 @@ final class UnwrittenRecordEstimator {
    * Returns whether enough changes are pending that a write should start early, before they would
    * delay a failover too long.
    */
-  synchronized boolean isBacklogAtRiskOfDelayingFailover() {
+  synchronized boolean shouldWriteBacklogEarly() {
     return changes - written > Readiness.MAX_DELAY.toNanos() / 5 / Math.max(1, recordNanos);
   }
 

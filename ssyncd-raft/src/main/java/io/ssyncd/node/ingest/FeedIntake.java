@@ -93,7 +93,7 @@ public final class FeedIntake implements Intake {
    * Sets a filter that each queued record must pass when it is moved into a batch. Records that
    * fail the filter are dropped.
    */
-  void setFilterForRecordsEnteringBatch(Predicate<SessionRecord> filter) {
+  void setRecordFilter(Predicate<SessionRecord> filter) {
     synchronized (pending) {
       admissionFilter = filter;
     }

@@ -38,8 +38,8 @@ public final class ForwardedRecordMerger {
             new IngestQueueCounters(),
             ingest::onChangesQueued,
             () -> {},
-            ingest::doAllMembersSupportPoundServiceLabels);
-    intake.setFilterForRecordsEnteringBatch(record -> shouldMerge(record, localTimeTable, aliases));
+            ingest::clusterSupportsStablePoundServiceIds);
+    intake.setRecordFilter(record -> shouldMerge(record, localTimeTable, aliases));
     ingest.addPriorityQueue(intake);
   }
 
@@ -54,7 +54,7 @@ public final class ForwardedRecordMerger {
       held = keyAliasLookup.other(record.key(), table);
     }
     return held == null
-        ? !table.wasLastUsedBeforeClearOrPurge(record)
+        ? !table.isStaleCopyOfDeletedRecord(record)
         : record.usedMs() > held.usedMs();
   }
 
@@ -77,6 +77,6 @@ public final class ForwardedRecordMerger {
 
   private boolean isSupportedByAllMembers(SessionRecord record) {
     return ingest.isSupportedByAllMembers(record.key().kind())
-        && (!record.key().isLabelled() || ingest.doAllMembersSupportPoundServiceLabels());
+        && (!record.key().isLabelled() || ingest.clusterSupportsStablePoundServiceIds());
   }
 }

@@ -136,7 +136,7 @@ public final class IngestBatcher {
    * Returns whether all members can read session keys that name a Pound service by a stable ID
    * (label) instead of by its position in pound.cfg. Thread-safe.
    */
-  public boolean doAllMembersSupportPoundServiceLabels() {
+  public boolean clusterSupportsStablePoundServiceIds() {
     return gate.mayProposeEntriesOfFormat(UpgradeGate.LABELS);
   }
 
@@ -211,7 +211,7 @@ public final class IngestBatcher {
       return;
     }
     builder.clear();
-    limits.startCountingRecordsAddedByNewBatch();
+    limits.resetForNewBatch();
     Set<FeedIntake> from = drainQueuesIntoBatch();
     if (builder.mutations() > 0) {
       byte[] bytes = builder.encode(member, leaderTerm.firstEntryIndex(), sequence + 1);

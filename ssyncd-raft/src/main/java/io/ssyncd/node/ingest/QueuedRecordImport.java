@@ -32,7 +32,7 @@ public final class QueuedRecordImport extends RecordImport {
             counters,
             ingest::onChangesQueued,
             () -> {},
-            ingest::doAllMembersSupportPoundServiceLabels);
+            ingest::clusterSupportsStablePoundServiceIds);
     ingest.addQueue(intake);
   }
 

@@ -14,7 +14,7 @@ import java.util.concurrent.atomic.AtomicLongArray;
  * rejected; existing ones may change.
  *
  * <p>Only the ingest thread may call {@link #admitIfWithinRecordLimit} and {@link
- * #startCountingRecordsAddedByNewBatch}; the other methods are thread-safe.
+ * #resetForNewBatch}; the other methods are thread-safe.
  */
 public final class RecordCountLimiter {
   /**
@@ -68,7 +68,7 @@ public final class RecordCountLimiter {
    * Starts counting the records that a new batch adds. All earlier batches must already be applied,
    * so that the replicated state's record count includes them.
    */
-  void startCountingRecordsAddedByNewBatch() {
+  void resetForNewBatch() {
     for (Kind kind : Kind.values()) {
       addedInBatch[kind.ordinal()] = 0;
       nearLimit[kind.ordinal()] = table.count(kind) + EntryCodec.MAX_MUTATIONS > maxRecords(kind);

@@ -80,7 +80,7 @@ public record HandoverPrecheck(
         targetHasClients
             || MemberReadinessRanking.hasFewerOutages(targetReadiness, leaderReadiness);
     boolean catchingUp =
-        targetReadiness.resourcesUnreadyDueToFault().values().stream()
+        targetReadiness.resourcesWithProblems().values().stream()
             .anyMatch(problem -> problem.state() == Readiness.State.CATCHING_UP);
     return catchingUp && !urgent
         ? new TransferCheck(
@@ -114,9 +114,7 @@ public record HandoverPrecheck(
           if (vipFollowsLeader) {
             return Readiness.unavailable(subjectReadiness.reason());
           }
-          return readiness.reported()
-              ? subjectReadiness
-              : subjectReadiness.asDeliberateLimitation();
+          return readiness.reported() ? subjectReadiness : subjectReadiness.markedAsIntentional();
         });
     return MemberReadiness.of(subjects);
   }

@@ -80,7 +80,7 @@ public final class LeaderTermFactory implements PromotionActions {
   }
 
   @Override
-  public LeaderFeeds createLeaderFeeds(LeaderTerm leaderTerm, Promotion promotion) {
+  public LeaderFeeds createLeaderFeeds(LeaderTerm leaderTerm, LeaderPromotion promotion) {
     feeds.reconcileEndpointsWithReplicationState();
     IngestBatcher ingest =
         new IngestBatcher(
@@ -102,7 +102,7 @@ public final class LeaderTermFactory implements PromotionActions {
             new IngestQueueCounters(),
             ingest::onChangesQueued,
             () -> {},
-            ingest::doAllMembersSupportPoundServiceLabels);
+            ingest::clusterSupportsStablePoundServiceIds);
     ingest.addQueue(rebaseIntake);
     LeaderClockTimestampConverter rebase =
         new LeaderClockTimestampConverter(
@@ -124,7 +124,7 @@ public final class LeaderTermFactory implements PromotionActions {
                 table,
                 rebase,
                 promotion::restoreRecordsAndAdvancePromotion),
-        feeds.feedsIncludingThoseThatFailedToOpen());
+        feeds.allFeeds());
   }
 
   @Override
@@ -132,7 +132,8 @@ public final class LeaderTermFactory implements PromotionActions {
     return services.notifyAllServicesOfPromotion(leaderTerm);
   }
 
-  private static void resyncAfterQueueOverflowIfLeader(Promotion promotion, FeedIntake intake) {
+  private static void resyncAfterQueueOverflowIfLeader(
+      LeaderPromotion promotion, FeedIntake intake) {
     LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
     if (leading != null) {
       leading.resyncAfterQueueOverflow(intake);
@@ -141,6 +142,6 @@ public final class LeaderTermFactory implements PromotionActions {
 
   @Override
   public void transferLeadership() {
-    transfers.transferToBestSuccessorOrWarnIfNone();
+    transfers.transferToBestSuccessor();
   }
 }

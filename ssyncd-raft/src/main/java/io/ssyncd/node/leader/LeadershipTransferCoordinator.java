@@ -104,7 +104,7 @@ public final class LeadershipTransferCoordinator {
     return warning;
   }
 
-  public @Nullable Warning poundSendsNoEventsWarning() {
+  public @Nullable Warning missingPoundEventsWarning() {
     return noEventsWarning;
   }
 
@@ -180,11 +180,11 @@ public final class LeadershipTransferCoordinator {
    *
    * @param isLeader whether this member is currently the leader
    */
-  public void handOverBecauseIneligibleToLead(boolean isLeader) {
+  public void handOverIfLeader(boolean isLeader) {
     if (!isLeader) {
       warning = null;
     } else {
-      transferToBestSuccessorOrWarnIfNone();
+      transferToBestSuccessor();
     }
   }
 
@@ -192,7 +192,7 @@ public final class LeadershipTransferCoordinator {
    * Transfers leadership to the best successor, or warns if there is none. Does nothing during a
    * transfer and the pause that follows it.
    */
-  void transferToBestSuccessorOrWarnIfNone() {
+  void transferToBestSuccessor() {
     if (!transferInProgress && System.nanoTime() - notBefore >= 0) {
       Optional<String> successor = successors.findBestSuccessor();
       if (successor.isPresent()) {
@@ -253,7 +253,7 @@ public final class LeadershipTransferCoordinator {
     long now = System.nanoTime();
     own = readiness;
     policy.recordOwnReadinessAndRole(readiness, isLeader, now);
-    if (readiness.resourcesUnreadyDueToFault().isEmpty()) {
+    if (readiness.resourcesWithProblems().isEmpty()) {
       otherMemberServesMore = false;
       betterLeader = null;
       noEventsWarning = null;
@@ -272,7 +272,7 @@ public final class LeadershipTransferCoordinator {
         isLeader
             ? successors.findBestSuccessorMatching(policy::shouldHandOverNowTo, status).orElse(null)
             : null;
-    updatePoundSendsNoEventsWarning(
+    updateMissingPoundEventsWarning(
         isLeader
             ? FarmHealth.of(readiness).farmsWithProblem(FarmHealth.FarmProblemType.DEAF)
             : List.of());
@@ -289,11 +289,11 @@ public final class LeadershipTransferCoordinator {
    * Records this member's readiness without starting a leadership transfer, even if this member is
    * the leader.
    */
-  public void updateLocalReadinessWithoutHandover(MemberReadiness readiness) {
+  public void recordLocalReadiness(MemberReadiness readiness) {
     handOverIfNotReady(/* isLeader= */ false, readiness);
   }
 
-  private void updatePoundSendsNoEventsWarning(List<String> farms) {
+  private void updateMissingPoundEventsWarning(List<String> farms) {
     if (farms.isEmpty()) {
       noEventsWarning = null;
       return;

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Delays an operator's leadership transfer until a member that served without a quorum has
  * committed its sessions. That member would otherwise take leadership back to commit them; see
- * {@link QuorumLossSessionRecovery}. Thread-safe.
+ * {@link QuorumLossRecovery}. Thread-safe.
  */
 public final class LeadershipTransferDelayer {
   /**

@@ -5,8 +5,8 @@ import io.ssyncd.node.feed.LeaderFeeds;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Creates the components that a new leader needs for its term, on behalf of {@link Promotion}. Also
- * transfers leadership if this member must not lead.
+ * Creates the components that a new leader needs for its term, on behalf of {@link
+ * LeaderPromotion}. Also transfers leadership if this member must not lead.
  */
 public interface PromotionActions {
   /**
@@ -16,7 +16,7 @@ public interface PromotionActions {
    *
    * @param promotion the promotion that the sources and sinks notify of their progress
    */
-  LeaderFeeds createLeaderFeeds(LeaderTerm leaderTerm, Promotion promotion);
+  LeaderFeeds createLeaderFeeds(LeaderTerm leaderTerm, LeaderPromotion promotion);
 
   /**
    * Notifies the cluster services, such as file sets and datasets, of the promotion. The future

@@ -54,8 +54,7 @@ final class VipHoldDown {
    * @param causedByLeaderChange whether a change of leader explains the VIP's move; such a move
    *     does not count as flapping
    */
-  void updateHoldDownFromVipLocation(
-      boolean vipIsOnThisHost, boolean causedByLeaderChange, long nowNanos) {
+  void recordVipLocation(boolean vipIsOnThisHost, boolean causedByLeaderChange, long nowNanos) {
     while (!recentMoveTimes.isEmpty() && nowNanos - recentMoveTimes.getFirst() > window) {
       recentMoveTimes.removeFirst();
     }

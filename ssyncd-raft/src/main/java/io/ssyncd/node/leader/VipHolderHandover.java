@@ -65,22 +65,22 @@ public final class VipHolderHandover {
   }
 
   /** Returns whether this member leads but must not take the VIP from its holder yet. */
-  public boolean mustDelayTakingVipFromPeer(PromotionState.PromotionSnapshot view, VipWatch vip) {
+  public boolean mustDelayVipTakeover(PromotionState.PromotionSnapshot view, VipWatch vip) {
     Duration window = holderReachable ? WINDOW.multipliedBy(2) : WINDOW;
     Duration wait = transfer.isDone() ? window : config.promotion().deadline();
     return view.leads()
         && config.promotion().drawsAddress()
         && !vip.mayHoldVip()
         && System.nanoTime() - view.electedNanos() < wait.toNanos()
-        && raft.wasElectedAfterElectionTimeout()
-        && members.listMembers().stream().anyMatch(this::isPeerThatClaimsToHoldVip);
+        && raft.wasElectedByFailover()
+        && members.listMembers().stream().anyMatch(this::isPeerHoldingVip);
   }
 
   /** Starts a handover to the VIP holder if that member is healthy, at most once per term. */
   public void handOverIfVipHolderIsHealthy(
       PromotionState.PromotionSnapshot view, VipWatch vip, MemberReadiness own) {
     long term = raft.status().term();
-    if (term == transferTerm || !mustDelayTakingVipFromPeer(view, vip)) {
+    if (term == transferTerm || !mustDelayVipTakeover(view, vip)) {
       holderReachable = false;
       return;
     }
@@ -109,7 +109,7 @@ public final class VipHolderHandover {
     }
   }
 
-  private boolean isPeerThatClaimsToHoldVip(ClusterMemberView.MemberInfo member) {
+  private boolean isPeerHoldingVip(ClusterMemberView.MemberInfo member) {
     return member.holdsVip() && !member.name().equals(config.name());
   }
 }

@@ -53,7 +53,7 @@ public final class VipHolderLeadershipRequester {
     boolean expected =
         !enabled
             && (holdsVip ? self.equals(status.leader()) : isAnotherMemberLeaderWithQuorum(status));
-    holdDown.updateHoldDownFromVipLocation(holdsVip, expected, now);
+    holdDown.recordVipLocation(holdsVip, expected, now);
     moves = holdDown.vipMoveCount();
     warning =
         holdDown.isFlapping()

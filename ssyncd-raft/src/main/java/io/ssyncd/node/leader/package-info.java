@@ -1,6 +1,6 @@
 /**
  * Handles leadership: the promotion of a new leader, its lease, and leadership transfers. Internal
- * API. Start with {@link Promotion}.
+ * API. Start with {@link LeaderPromotion}.
  *
  * <h2>Start and end of leadership</h2>
  *

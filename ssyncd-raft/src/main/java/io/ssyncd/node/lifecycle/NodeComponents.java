@@ -40,11 +40,11 @@ import io.ssyncd.node.ingest.RecordCountLimiter;
 import io.ssyncd.node.leader.EmptyClusterCheck;
 import io.ssyncd.node.leader.HandoverPrecheck;
 import io.ssyncd.node.leader.LeaderLeaseRenewer;
+import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.leader.LeaderTermFactory;
 import io.ssyncd.node.leader.LeadershipTransferCoordinator;
 import io.ssyncd.node.leader.LeadershipTransferDelayer;
-import io.ssyncd.node.leader.Promotion;
-import io.ssyncd.node.leader.QuorumLossSessionRecovery;
+import io.ssyncd.node.leader.QuorumLossRecovery;
 import io.ssyncd.node.leader.VipHolderHandover;
 import io.ssyncd.node.leader.VipHolderLeadershipRequester;
 import io.ssyncd.node.members.ClusterMemberView;
@@ -52,7 +52,7 @@ import io.ssyncd.node.members.MembershipMismatchCheck;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.SuccessorSelector;
 import io.ssyncd.node.members.UpgradeGate;
-import io.ssyncd.node.merge.SessionMerge;
+import io.ssyncd.node.merge.RecordMergeCoordinator;
 import io.ssyncd.node.readiness.ReadinessChangeLogger;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.status.LeaderChangeHistory;
@@ -94,7 +94,7 @@ public final class NodeComponents {
   final NodeThreads threads;
   final RecordCountLimiter limits;
   public final LocalFeedRegistry feeds;
-  final Promotion promotion;
+  final LeaderPromotion promotion;
   final LeaderLeaseRenewer lease;
   final LocalVipMonitor vipMonitor;
   final UnrestorableRecordsCheck unrestorableRecords;
@@ -114,7 +114,7 @@ public final class NodeComponents {
   final VipHolderLeadershipRequester vipFollower;
   final VipHolderHandover vipHolderHandover;
   final NodeThreadWatchdog stallWatch;
-  final QuorumLossSessionRecovery recovery;
+  final QuorumLossRecovery recovery;
   public final LeaderTermFactory leaderTerms;
   public final RecordImportFactory imports;
   final Proposer proposer;
@@ -128,7 +128,7 @@ public final class NodeComponents {
   public final NodeStatusAssembler status;
   final NodeChangeNotifier changes;
   public final StandbySyncScheduler standbySync;
-  final SessionMerge merge;
+  final RecordMergeCoordinator merge;
   public final TableDiffs diffs;
   final LeaderClockOffset leaderClockOffset;
   public final LeaderChangeHistory leaders;
@@ -141,8 +141,7 @@ public final class NodeComponents {
    * @param listeners notified of state changes
    * @param statusParts components that add warnings and queues to the status
    */
-  public record ListenersAndStatusContributors(
-      List<NodeChange.Listener> listeners, List<StatusPart> statusParts) {}
+  public record NodeExtensions(List<NodeChange.Listener> listeners, List<StatusPart> statusParts) {}
 
   public NodeComponents(
       NodeConfig config,
@@ -153,7 +152,7 @@ public final class NodeComponents {
       List<EndpointFactory> endpoints,
       VipWatch.HostNetworkState host,
       DataDirectory directory,
-      ListenersAndStatusContributors observers) {
+      NodeExtensions observers) {
     this.config = config;
     this.configuredMembership = config.log();
     this.tuning = tuning;
@@ -216,7 +215,7 @@ public final class NodeComponents {
             transfers,
             leaderClockOffset);
     this.promotion =
-        new Promotion(
+        new LeaderPromotion(
             config,
             tuning,
             loop,
@@ -239,7 +238,7 @@ public final class NodeComponents {
             () -> loop.execute(this::onRecordsRestoredWithoutQuorum));
     this.clears = new LocalClearCommandExecutor(raft, feeds, loop);
     this.recovery =
-        new QuorumLossSessionRecovery(
+        new QuorumLossRecovery(
             config,
             tuning,
             loop,
@@ -338,7 +337,7 @@ public final class NodeComponents {
             clears::canDetectReplayedClearCommands,
             vipMonitor::vipWatch);
     this.merge =
-        new SessionMerge(
+        new RecordMergeCoordinator(
             config.name(),
             raft,
             table,
@@ -346,7 +345,8 @@ public final class NodeComponents {
             () -> gate.mayProposeEntriesOfFormat(UpgradeGate.LABELS),
             vipMonitor,
             promotion::leaderFeedsOfCurrentTerm,
-            new SessionMerge.ForwardingThreads(loop, threads.ingest(), threads.vipPoller()));
+            new RecordMergeCoordinator.ForwardingThreads(
+                loop, threads.ingest(), threads.vipPoller()));
     this.status =
         new NodeStatusAssembler(
             config,
@@ -366,7 +366,7 @@ public final class NodeComponents {
                 vipFollower::warning,
                 recovery::warning,
                 transfers::warning,
-                transfers::poundSendsNoEventsWarning,
+                transfers::missingPoundEventsWarning,
                 followerTraffic::warning,
                 standbySync::pausedOrIncompleteSyncWarning,
                 track::warning,
@@ -465,7 +465,7 @@ public final class NodeComponents {
    * Updates the forwarding queues and the leader's state when the replication of a farm or record
    * kind starts or stops.
    */
-  private final class FeedLifecycleListener implements LocalFeedRegistry.Listener {
+  private final class FeedLifecycleListener implements LocalFeedRegistry.FeedStartStopListener {
     @Override
     public void onOpened(LocalFeed feed) {
       merge.addForwarderIfSupported(feed);

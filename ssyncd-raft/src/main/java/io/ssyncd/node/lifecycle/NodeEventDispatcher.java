@@ -8,7 +8,7 @@ import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.SinkState;
-import io.ssyncd.node.leader.Promotion;
+import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MemberStatusMessage;
@@ -195,16 +195,16 @@ public final class NodeEventDispatcher {
     tickedNanos = System.nanoTime();
     LogStatus now = components.raft.status();
     VipWatch vip = components.vipMonitor.vipWatch();
-    Promotion promotion = components.promotion;
+    LeaderPromotion promotion = components.promotion;
     components.lease.tick(now, promotion.leaderTerm());
     promotion.tick(now, vip.mayHoldVip());
     components.readiness.recompute();
     MemberReadiness readiness = components.readiness.localReadiness();
     if (components.config.witness()) {
-      components.transfers.handOverBecauseIneligibleToLead(promotion.isLeader());
+      components.transfers.handOverIfLeader(promotion.isLeader());
     } else if (components.maintenanceMode.isEnabled()) {
-      components.transfers.updateLocalReadinessWithoutHandover(readiness);
-      components.transfers.handOverBecauseIneligibleToLead(promotion.isLeader());
+      components.transfers.recordLocalReadiness(readiness);
+      components.transfers.handOverIfLeader(promotion.isLeader());
     } else {
       components.transfers.handOverToVipHolderAfterHoldDown(isLeadingWithoutVip(), readiness);
       components.transfers.handOverIfNotReady(promotion.isLeader(), readiness);
@@ -218,7 +218,7 @@ public final class NodeEventDispatcher {
         components.recovery.tick(
             now,
             promotion.stateSnapshot(),
-            components.successors.isPeerSaferFailoverTargetThanThisMember(now.leader(), readiness),
+            components.successors.isSaferFailoverTarget(now.leader(), readiness),
             components.track.hasRestoredRecordsWithoutQuorum(),
             this::whenLocalChangesCommitted);
       }
@@ -227,8 +227,8 @@ public final class NodeEventDispatcher {
     if (leading != null) {
       leading.resyncIfRecordCountFellBelowLimit(components.limits);
     }
-    components.freshness.markUpToDateIfCaughtUpWithQuorum(now, components.table.appliedIndex());
-    components.merge.tick(components.feeds.feedsIncludingThoseThatFailedToOpen());
+    components.freshness.markUpToDateIfCaughtUp(now, components.table.appliedIndex());
+    components.merge.tick(components.feeds.allFeeds());
     components.standbySync.tick(now, promotion.stateSnapshot().state());
     components.changes.tick(now);
     updateLeaderChangeHistory(now);
@@ -268,13 +268,12 @@ public final class NodeEventDispatcher {
         components.members.listMembers(), components.config.name());
     logMembershipChanges();
     boolean leads = components.promotion.isLeader();
-    components.followerTraffic.sampleTrafficAndUpdateWarning(
-        leads, components.feeds.feedsIncludingThoseThatFailedToOpen());
+    components.followerTraffic.sampleTrafficAndUpdateWarning(leads, components.feeds.allFeeds());
     clearObsoleteWriteFailureWarnings(components.raft.status().leader());
     if (!leads) {
       copyBackendStatesFromLeader();
     }
-    passLeaderConfigDigestsToLocalEndpoints();
+    propagateLeaderConfigDigests();
     // Publish an up-to-date readiness, because a leader with a fault soon hands over to a member
     // that reports none. If this member has just developed the same fault, an outdated report would
     // cause a useless handover.
@@ -294,7 +293,7 @@ public final class NodeEventDispatcher {
   private void copyBackendStatesFromLeader() {
     SortedMap<String, Bytes> leaders =
         components.members.backendStatesByFarm(components.raft.status().leader());
-    for (LocalFeed local : components.feeds.feedsIncludingThoseThatFailedToOpen()) {
+    for (LocalFeed local : components.feeds.allFeeds()) {
       Bytes backendStates = leaders.get(local.feed().name());
       if (backendStates != null) {
         local.invokeEndpoint(endpoint -> endpoint.learnMaintenance(backendStates));
@@ -307,14 +306,14 @@ public final class NodeEventDispatcher {
    * same farm. The checksum matters when a session names a backend that this host lacks: if both
    * configurations are equal, the leader lacks that backend too.
    */
-  private void passLeaderConfigDigestsToLocalEndpoints() {
+  private void propagateLeaderConfigDigests() {
     String leader = components.raft.status().leader();
     for (ClusterMemberView.MemberInfo known : components.members.listMembers()) {
       MemberStatusMessage statusMessage = known.statusMessage();
       if (statusMessage != null && known.member().name().equals(leader)) {
         Map<String, String> digests =
             components.config.name().equals(leader) ? Map.of() : statusMessage.configurations();
-        for (LocalFeed local : components.feeds.feedsIncludingThoseThatFailedToOpen()) {
+        for (LocalFeed local : components.feeds.allFeeds()) {
           Optional<String> digest = Optional.ofNullable(digests.get(local.feed().name()));
           local.invokeEndpoint(endpoint -> endpoint.setLeaderProxyConfigDigest(digest));
         }
@@ -330,7 +329,7 @@ public final class NodeEventDispatcher {
     boolean left =
         leader != null && !leader.equals(lastLeader) && !leader.equals(components.config.name());
     lastLeader = leader == null ? lastLeader : leader;
-    for (LocalFeed local : components.feeds.feedsIncludingThoseThatFailedToOpen()) {
+    for (LocalFeed local : components.feeds.allFeeds()) {
       if (left) {
         local.health().resetToIdleIfInState(SinkState.FAILED);
         local.health().resetToIdleIfInState(SinkState.PARTIAL);

@@ -98,9 +98,8 @@ public final class NodeShutdown {
         Collections.min(
             List.of(MAX_HANDOVER_WAIT, components.track.maxTimeToKeepVipAfterStepDown()));
     boolean ended =
-        awaitCondition(
-            () -> !components.track.mightStillBeKeepingVip() || failed.getAsBoolean(), timeout);
-    if (!ended || components.track.mightStillBeKeepingVip()) {
+        awaitCondition(() -> !components.track.mayRetainVip() || failed.getAsBoolean(), timeout);
+    if (!ended || components.track.mayRetainVip()) {
       log.warn("No other member has taken the VIP yet. This member stops anyway.");
     } else if (!awaitCondition(
         () -> components.merge.queues().stream().allMatch(q -> q.depth() == 0), STEP_TIMEOUT)) {

@@ -104,7 +104,7 @@ final class NodeThreadWatchdog {
       log.info("The daemon's main loop is running again.");
     }
     if (stalled) {
-      components.statusPublisher.publishThatNodeThreadIsStalled();
+      components.statusPublisher.publishStalledStatus();
     }
     if (components.config.promotion().drawsAddress()) {
       moveVipAwayIfStalled();

@@ -241,7 +241,7 @@ public final class ClusterMemberView {
    * Returns whether another member reports itself as ready or catching up for the named farm or
    * record kind.
    */
-  public boolean isReadyOrCatchingUpOnAnyPeer(String farmOrRecordKind) {
+  public boolean isReplicatedByAnyPeer(String farmOrRecordKind) {
     return listMembers().stream()
         .filter(known -> !known.name().equals(self))
         .map(known -> known.readiness().subjects().get(farmOrRecordKind))
@@ -250,9 +250,9 @@ public final class ClusterMemberView {
 
   /**
    * Checks whether this host is expected to have an {@linkplain
-   * io.ssyncd.node.Endpoint#presenceOfOptionalHostFeatures optional feature}, such as a source NAT
-   * rule, because its peers have it. The feature is expected if a peer that leads has it, or if all
-   * other reachable balancers have it.
+   * io.ssyncd.node.Endpoint#optionalHostFeatures optional feature}, such as a source NAT rule,
+   * because its peers have it. The feature is expected if a peer that leads has it, or if all other
+   * reachable balancers have it.
    *
    * @return a member that has the feature, or empty if this host need not have it
    */

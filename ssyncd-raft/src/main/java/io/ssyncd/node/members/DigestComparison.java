@@ -54,7 +54,7 @@ final class DigestComparison {
     long index = chooseLogIndexToCompare(reports, minIndex);
     List<ReportedDigest> compared =
         reports.stream().filter(each -> hasDigestAtLogIndex(each, index)).toList();
-    String majorityDigest = mostCommonDigest(compared, each -> nonNullStateDigestOf(each).digest());
+    String majorityDigest = mostCommonDigest(compared, each -> requireStateDigest(each).digest());
     List<Member> members = new ArrayList<>();
     for (ReportedDigest each : reports) {
       MemberStatusMessage.StateDigest mark = each.stateDigest();
@@ -63,7 +63,7 @@ final class DigestComparison {
               ? Result.UNREACHABLE
               : !hasDigestAtLogIndex(each, index)
                   ? Result.BEHIND
-                  : nonNullStateDigestOf(each).digest().equals(majorityDigest)
+                  : requireStateDigest(each).digest().equals(majorityDigest)
                       ? Result.EQUAL
                       : Result.DIFFERS;
       members.add(
@@ -98,7 +98,7 @@ final class DigestComparison {
     return reported.reachable() && mark != null && mark.index() == index;
   }
 
-  private static MemberStatusMessage.StateDigest nonNullStateDigestOf(ReportedDigest reported) {
+  private static MemberStatusMessage.StateDigest requireStateDigest(ReportedDigest reported) {
     return java.util.Objects.requireNonNull(reported.stateDigest(), "compared");
   }
 
@@ -118,7 +118,7 @@ final class DigestComparison {
 
   private static List<ScopeDigests> compareDigestsPerScope(List<ReportedDigest> compared) {
     SortedSet<Scope> all = new TreeSet<>();
-    compared.forEach(each -> all.addAll(nonNullStateDigestOf(each).scopes().keySet()));
+    compared.forEach(each -> all.addAll(requireStateDigest(each).scopes().keySet()));
     List<ScopeDigests> scopes = new ArrayList<>();
     for (Scope scope : all) {
       List<ReportedDigest> membersWithDigest =
@@ -151,7 +151,7 @@ final class DigestComparison {
    */
   private static MarkedScopes.@Nullable Marked findReportedDigest(
       ReportedDigest reported, Scope scope) {
-    MemberStatusMessage.StateDigest mark = nonNullStateDigestOf(reported);
+    MemberStatusMessage.StateDigest mark = requireStateDigest(reported);
     return mark.scopes().getOrDefault(scope, mark.listsAllScopes() ? EMPTY_SCOPE_DIGEST : null);
   }
 

@@ -60,18 +60,18 @@ public record FarmHealth(SortedMap<String, FarmProblemType> problems) {
             (subject, its) -> {
               boolean farm = subject.startsWith(FARM_PREFIX);
               if (its.impact() == Readiness.Impact.OUTAGE && (farm || its.isProblem())) {
-                problems.put(toProblemKeyForOlderMembers(subject), FarmProblemType.AWAY);
+                problems.put(toLegacyProblemKey(subject), FarmProblemType.AWAY);
               } else if (farm && its.isProblem() && its.state() == Readiness.State.NOT_READY) {
                 boolean sendsNoEvents = its.impact() == Readiness.Impact.NOT_REPLICATED;
                 problems.put(
-                    toProblemKeyForOlderMembers(subject),
+                    toLegacyProblemKey(subject),
                     sendsNoEvents ? FarmProblemType.DEAF : FarmProblemType.UNPREPARED);
               }
             });
     return new FarmHealth(problems);
   }
 
-  private static String toProblemKeyForOlderMembers(String resource) {
+  private static String toLegacyProblemKey(String resource) {
     return switch (resource) {
       case MemberReadiness.VIP -> VIP;
       case MemberReadiness.MAINTENANCE -> MAINTENANCE;
@@ -105,7 +105,7 @@ public record FarmHealth(SortedMap<String, FarmProblemType> problems) {
             subjects.put(FARM_PREFIX + name, toFarmReadiness(problem));
           }
         });
-    return MemberReadiness.inferredForMemberThatSendsNoReport(subjects);
+    return MemberReadiness.inferredForLegacyMember(subjects);
   }
 
   private static Readiness toFarmReadiness(FarmProblemType problem) {

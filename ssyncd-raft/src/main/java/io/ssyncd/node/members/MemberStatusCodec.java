@@ -109,13 +109,12 @@ public final class MemberStatusCodec {
       }
     }
     if (message.release() != null) {
-      putNamedFieldIfBufferHasSpace(to, RELEASE, message.release(), new byte[0]);
+      putNamedFieldIfItFits(to, RELEASE, message.release(), new byte[0]);
     }
     message
         .maintenance()
         .forEach(
-            (farm, payload) ->
-                putNamedFieldIfBufferHasSpace(to, MAINTENANCE, farm, payload.toArray()));
+            (farm, payload) -> putNamedFieldIfItFits(to, MAINTENANCE, farm, payload.toArray()));
     if (message.stateDigest() != null) {
       putStateDigest(to, message.stateDigest());
     }
@@ -123,15 +122,15 @@ public final class MemberStatusCodec {
         .configurations()
         .forEach(
             (farm, digest) ->
-                putNamedFieldIfBufferHasSpace(to, CONFIGURATION, farm, truncateDigest(digest)));
-    message.parts().forEach(part -> putNamedFieldIfBufferHasSpace(to, PART, part, new byte[0]));
+                putNamedFieldIfItFits(to, CONFIGURATION, farm, truncateDigest(digest)));
+    message.parts().forEach(part -> putNamedFieldIfItFits(to, PART, part, new byte[0]));
     byte[] bytes = new byte[to.position()];
     to.flip().get(bytes);
     return bytes;
   }
 
   /** Writes a field with a name and a payload, or nothing if it does not fit. */
-  private static void putNamedFieldIfBufferHasSpace(
+  private static void putNamedFieldIfItFits(
       ByteBuffer to, int tag, String fieldName, byte[] payload) {
     byte[] name = fieldName.getBytes(StandardCharsets.UTF_8);
     int length = 1 + name.length + payload.length;

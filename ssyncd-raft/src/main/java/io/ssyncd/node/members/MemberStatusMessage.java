@@ -34,8 +34,8 @@ import org.jspecify.annotations.Nullable;
  *     Endpoint#maintenance}
  * @param services the status messages of the cluster services, by service code
  * @param readiness how a failover to the member would affect clients
- * @param parts the {@linkplain Endpoint#presenceOfOptionalHostFeatures optional features} that the
- *     host has, such as a source NAT rule
+ * @param parts the {@linkplain Endpoint#optionalHostFeatures optional features} that the host has,
+ *     such as a source NAT rule
  * @param release the software version, such as {@code 1.1.0}; null if not reported
  */
 public record MemberStatusMessage(

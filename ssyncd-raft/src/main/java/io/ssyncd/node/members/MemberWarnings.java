@@ -75,8 +75,8 @@ record MemberWarnings(
       }
     }
     maintenanceWarnings(members).forEach(all::add);
-    warningsForPeersWhosePoundWouldRefuseSessions().forEach(all::add);
-    buildWarningsForPeersUnableToTakeVip().forEach(all::add);
+    unrestorablePoundSessionWarnings().forEach(all::add);
+    vipIneligibilityWarnings().forEach(all::add);
     duplicateVipWarning().ifPresent(all::add);
     all.addAll(configMismatchWarnings());
     members.forEach(member -> addNotReadyWarnings(member, all));
@@ -94,7 +94,7 @@ record MemberWarnings(
     }
     readiness
         .without(MemberReadiness.MAINTENANCE)
-        .resourcesUnreadyDueToFault()
+        .resourcesWithProblems()
         .forEach(
             (subject, its) ->
                 to.add(
@@ -133,7 +133,7 @@ record MemberWarnings(
    * Warns about other members whose Pound would refuse replicated sessions after a failover. This
    * member is left out, because its own Pound checks produce more detailed warnings.
    */
-  private Stream<Warning> warningsForPeersWhosePoundWouldRefuseSessions() {
+  private Stream<Warning> unrestorablePoundSessionWarnings() {
     return peers.stream()
         .filter(known -> known.member().reachable() && !known.member().name().equals(self))
         .filter(
@@ -158,7 +158,7 @@ record MemberWarnings(
                     WarningField.MEMBER.withValue(known.member().name())));
   }
 
-  private Stream<Warning> buildWarningsForPeersUnableToTakeVip() {
+  private Stream<Warning> vipIneligibilityWarnings() {
     return peers.stream()
         .filter(known -> known.member().reachable() && !known.member().name().equals(self))
         .filter(known -> known.reportedFarmHealth().problems().containsKey(FarmHealth.VIP))

@@ -96,8 +96,7 @@ public final class SuccessorSelector {
    *
    * @param ownReadiness this member's readiness for a failover
    */
-  public boolean isPeerSaferFailoverTargetThanThisMember(
-      @Nullable String member, MemberReadiness ownReadiness) {
+  public boolean isSaferFailoverTarget(@Nullable String member, MemberReadiness ownReadiness) {
     return !self.equals(member)
         && members
             .find(member)

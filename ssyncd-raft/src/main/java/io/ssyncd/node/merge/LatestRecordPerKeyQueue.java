@@ -60,7 +60,7 @@ final class LatestRecordPerKeyQueue {
   /**
    * Removes the record from the queue, unless a different record with the same key has replaced it.
    */
-  synchronized void removeUnlessKeyHasDifferentRecord(SessionRecord record) {
+  synchronized void removeIfUnchanged(SessionRecord record) {
     if (records.remove(record.key(), record)) {
       bytes -= estimateBytes(record);
     }
@@ -89,7 +89,7 @@ final class LatestRecordPerKeyQueue {
   synchronized void removeIfNotNewerThan(SessionKey key, long cutoffMs) {
     SessionRecord queued = records.get(key);
     if (queued != null && queued.usedMs() <= cutoffMs) {
-      removeUnlessKeyHasDifferentRecord(queued);
+      removeIfUnchanged(queued);
     }
   }
 

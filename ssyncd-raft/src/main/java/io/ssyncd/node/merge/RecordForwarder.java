@@ -121,7 +121,7 @@ final class RecordForwarder {
         }
         taken.add(record);
       } catch (IllegalArgumentException e) {
-        queue.recordsAwaitingAcknowledgement().removeUnlessKeyHasDifferentRecord(record);
+        queue.recordsAwaitingAcknowledgement().removeIfUnchanged(record);
         log.error("{}: A session cannot be encoded and is not forwarded: {}", name, e.getMessage());
       }
     }
@@ -139,7 +139,7 @@ final class RecordForwarder {
     if (response != null && RecordForwardingCodec.isSuccessResponse(response)) {
       queue.onAcknowledged(records);
       retry.reset();
-      resumeForwardingIfRequestIsLatest(respondedRequestNumber);
+      onRequestFinished(respondedRequestNumber);
       return;
     }
     queue.onForwardingFailed();
@@ -154,11 +154,10 @@ final class RecordForwarder {
           FailureCause.messageOf(FailureCause.unwrap(error)));
     }
     NodeLoop.Timer unused =
-        thread.schedule(
-            retry.nextDelay(), () -> resumeForwardingIfRequestIsLatest(respondedRequestNumber));
+        thread.schedule(retry.nextDelay(), () -> onRequestFinished(respondedRequestNumber));
   }
 
-  private void resumeForwardingIfRequestIsLatest(long finishedRequestNumber) {
+  private void onRequestFinished(long finishedRequestNumber) {
     if (finishedRequestNumber == requestNumber) {
       busy = false;
       wake.run();

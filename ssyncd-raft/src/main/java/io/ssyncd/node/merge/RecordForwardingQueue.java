@@ -107,7 +107,7 @@ final class RecordForwardingQueue implements LocalChangeForwardingSwitch.Forward
    *     the VIP or the VIP's location is unknown
    * @return whether some records are still waiting for the VIP to be detected on this host
    */
-  boolean enqueueRecordsNotAwaitingVip(Duration timeSinceVipLeft) {
+  boolean enqueueEligibleRecords(Duration timeSinceVipLeft) {
     long nowMs = nowMs();
     // Forward xt_recent and nftables records even after the VIP has left this host. Clients with a
     // stale ARP entry still reach this host's NAT rules, so these records belong to real clients.
@@ -161,7 +161,7 @@ final class RecordForwardingQueue implements LocalChangeForwardingSwitch.Forward
 
   void onAcknowledged(List<SessionRecord> records) {
     forwarding = true;
-    records.forEach(pending::removeUnlessKeyHasDifferentRecord);
+    records.forEach(pending::removeIfUnchanged);
     forwarded.addAndGet(records.size());
     if (pending.size() == 0) {
       overflowing.set(false);

@@ -1,7 +1,7 @@
 /**
  * Forwards a member's local sessions to the leader while the member cannot replicate them itself.
  * The leader merges them into the replicated state. See docs/internals/design/leadership.md.
- * Internal API. Start with {@link SessionMerge}.
+ * Internal API. Start with {@link RecordMergeCoordinator}.
  *
  * <h2>Which records are forwarded</h2>
  *

@@ -57,7 +57,7 @@ public final class HandoverPolicy {
    * leadership over is futile for such a problem, because the next leader would probably get it
    * too.
    */
-  private final Map<String, SuspectedLeadershipSideEffect> futile = new HashMap<>();
+  private final Map<String, LeadershipInducedProblem> futile = new HashMap<>();
 
   /**
    * The readiness problems that this member had when it last handed leadership over. They are kept
@@ -88,7 +88,7 @@ public final class HandoverPolicy {
    *     severe
    * @param readinessAsFollower the affected resource's readiness after the handover
    */
-  private record SuspectedLeadershipSideEffect(
+  private record LeadershipInducedProblem(
       int severityAsLeader, int handoverCount, Readiness readinessAsFollower) {}
 
   /**
@@ -120,7 +120,7 @@ public final class HandoverPolicy {
       leads = isLeader;
       roleNanos = now;
     }
-    Map<String, Readiness> current = own.resourcesUnreadyDueToFault();
+    Map<String, Readiness> current = own.resourcesWithProblems();
     problems.keySet().retainAll(current.keySet());
     current.forEach(
         (subject, its) ->
@@ -139,7 +139,7 @@ public final class HandoverPolicy {
       futile.keySet().retainAll(problems.keySet());
     }
     if (!leads && now - roleNanos >= holdDownNanos) {
-      detectSuspectedLeadershipSideEffects();
+      detectLeadershipInducedProblems();
     }
     futile.forEach(
         (subject, its) -> {
@@ -154,11 +154,11 @@ public final class HandoverPolicy {
         });
   }
 
-  private void detectSuspectedLeadershipSideEffects() {
+  private void detectLeadershipInducedProblems() {
     atHandover.forEach(
         (subject, before) -> {
           ReadinessProblem now = problems.get(subject);
-          SuspectedLeadershipSideEffect earlier = futile.remove(subject);
+          LeadershipInducedProblem earlier = futile.remove(subject);
           if (now == null || now.severityLevel() < before.severityLevel()) {
             int times =
                 earlier == null || earlier.severityAsLeader() != before.severityLevel()
@@ -166,7 +166,7 @@ public final class HandoverPolicy {
                     : earlier.handoverCount();
             futile.put(
                 subject,
-                new SuspectedLeadershipSideEffect(
+                new LeadershipInducedProblem(
                     before.severityLevel(), times + 1, own.readinessFor(subject)));
           }
         });
@@ -187,7 +187,7 @@ public final class HandoverPolicy {
    * #holdDownNanos}.
    */
   public boolean shouldHandOverNowTo(MemberReadiness candidate) {
-    return isHandoverJustified(candidate, this::hasResourceProblemLastedForHoldDownTime);
+    return isHandoverJustified(candidate, this::isProblemPersistent);
   }
 
   /**
@@ -199,7 +199,7 @@ public final class HandoverPolicy {
         && isHandoverJustified(
             candidate,
             subject ->
-                hasResourceProblemLastedForHoldDownTime(subject)
+                isProblemPersistent(subject)
                     && own.readinessFor(subject).impact() == Impact.OUTAGE);
   }
 
@@ -216,7 +216,7 @@ public final class HandoverPolicy {
    */
   private boolean isHandoverJustified(MemberReadiness candidate, Predicate<String> problemFilter) {
     return MemberReadinessRanking.isBetter(candidate, own)
-        && own.resourcesUnreadyDueToFault().keySet().stream()
+        && own.resourcesWithProblems().keySet().stream()
             .filter(
                 subject -> isImpactSevereEnoughForHandover(subject) && problemFilter.test(subject))
             .anyMatch(
@@ -235,7 +235,7 @@ public final class HandoverPolicy {
     return its.impact() != Impact.DELAY || its.estimate().compareTo(Readiness.MAX_DELAY) > 0;
   }
 
-  private boolean hasResourceProblemLastedForHoldDownTime(String resource) {
+  private boolean isProblemPersistent(String resource) {
     ReadinessProblem problem = problems.get(resource);
     return problem != null && nowNanos - problem.sinceNanos() >= holdDownNanos;
   }

@@ -47,15 +47,10 @@ public final class MemberReadinessRanking {
           // new sessions from being replicated.
           .thenComparingInt(
               member ->
-                  resourcesWhoseReadinessPassesFilter(
-                          member, its -> its.impact() == Impact.NOT_REPLICATED)
-                      .size())
+                  resourcesMatching(member, its -> its.impact() == Impact.NOT_REPLICATED).size())
           .thenComparingInt(
-              member ->
-                  resourcesWhoseReadinessPassesFilter(member, its -> severity(its) == OUTAGE)
-                      .size())
-          .thenComparingInt(
-              member -> resourcesWhoseReadinessPassesFilter(member, Readiness::deliberate).size())
+              member -> resourcesMatching(member, its -> severity(its) == OUTAGE).size())
+          .thenComparingInt(member -> resourcesMatching(member, Readiness::deliberate).size())
           .thenComparingLong(MemberReadinessRanking::estimatedCatchUpMs)
           .reversed();
 
@@ -139,7 +134,7 @@ public final class MemberReadinessRanking {
 
   private static Set<String> resourcesWithSeverityAtLeast(MemberReadiness member, int minSeverity) {
     Set<String> subjects =
-        resourcesWhoseReadinessPassesFilter(
+        resourcesMatching(
             member, its -> its.isProblem() && severity(its) >= Math.min(minSeverity, OUTAGE));
     if (minSeverity == TOTAL_OUTAGE) {
       subjects.retainAll(WHOLE_HOST);
@@ -147,7 +142,7 @@ public final class MemberReadinessRanking {
     return subjects;
   }
 
-  private static Set<String> resourcesWhoseReadinessPassesFilter(
+  private static Set<String> resourcesMatching(
       MemberReadiness member, Predicate<Readiness> readinessFilter) {
     Set<String> subjects = new TreeSet<>(member.subjects().keySet());
     subjects.remove(MemberReadiness.CLUSTER);

@@ -28,7 +28,7 @@ public final class ReadinessChangeLogger {
   private void logChanges(String member, MemberReadiness currentReadiness) {
     MemberReadiness before = logged.put(member, currentReadiness);
     currentReadiness
-        .resourcesUnreadyDueToFault()
+        .resourcesWithProblems()
         .forEach(
             (subject, its) -> {
               if (before != null && isSameProblem(before.readinessFor(subject), its)) {
@@ -44,8 +44,8 @@ public final class ReadinessChangeLogger {
                 log.warn("{}", describeProblem(member, subject, its));
               }
             });
-    if (currentReadiness.resourcesUnreadyDueToFault().isEmpty()
-        && (before == null || !before.resourcesUnreadyDueToFault().isEmpty())) {
+    if (currentReadiness.resourcesWithProblems().isEmpty()
+        && (before == null || !before.resourcesWithProblems().isEmpty())) {
       log.info("{} is ready.", member);
     }
   }

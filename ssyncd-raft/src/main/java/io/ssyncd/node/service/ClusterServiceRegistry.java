@@ -109,8 +109,7 @@ public final class ClusterServiceRegistry {
    * {@link ClusterService#promoted}.
    */
   public CompletableFuture<Void> notifyAllServicesOfPromotion(LeaderTerm leaderTerm) {
-    return callEachServiceAndCombineFutures(
-        service -> notifyServiceOfPromotion(service, leaderTerm));
+    return invokeOnAllServices(service -> notifyServiceOfPromotion(service, leaderTerm));
   }
 
   /**
@@ -136,14 +135,12 @@ public final class ClusterServiceRegistry {
       ReplicatedLog raft, String successor) {
     return services.isEmpty()
         ? raft.transfer(successor)
-        : callEachServiceAndCombineFutures(service -> service.beforeTransfer(successor))
+        : invokeOnAllServices(service -> service.beforeTransfer(successor))
             .thenCompose(ready -> raft.transfer(successor))
-            .thenCompose(
-                led ->
-                    callEachServiceAndCombineFutures(service -> service.afterTransfer(successor)));
+            .thenCompose(led -> invokeOnAllServices(service -> service.afterTransfer(successor)));
   }
 
-  private CompletableFuture<Void> callEachServiceAndCombineFutures(
+  private CompletableFuture<Void> invokeOnAllServices(
       Function<ClusterService, CompletionStage<Void>> step) {
     return CompletableFuture.allOf(
         services.values().stream()

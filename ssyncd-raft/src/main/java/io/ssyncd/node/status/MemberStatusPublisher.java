@@ -85,7 +85,7 @@ public final class MemberStatusPublisher {
             startedMs,
             FarmHealth.of(readiness),
             configurationDigests(),
-            purged.indexOfLastPurgeErasedFromDisk(),
+            purged.lastCompletedPurgeIndex(),
             digests.ownDigest(),
             gate.supportedFormats(),
             backendStatesByFarm(),
@@ -99,7 +99,7 @@ public final class MemberStatusPublisher {
    * Republishes the last status message, marked as unavailable, while the node thread is stalled.
    * Thread-safe. The next {@link #publish()} replaces that message.
    */
-  public synchronized void publishThatNodeThreadIsStalled() {
+  public synchronized void publishStalledStatus() {
     MemberStatusMessage message = last;
     if (message == null) {
       return;
@@ -138,7 +138,7 @@ public final class MemberStatusPublisher {
   }
 
   private Set<String> listOptionalFeaturesAvailableOnThisHost() {
-    return feeds.feedsIncludingThoseThatFailedToOpen().stream()
+    return feeds.allFeeds().stream()
         .flatMap(local -> local.optionalHostFeatures().entrySet().stream())
         .filter(Map.Entry::getValue)
         .map(Map.Entry::getKey)
@@ -147,7 +147,7 @@ public final class MemberStatusPublisher {
 
   private SortedMap<String, String> configurationDigests() {
     SortedMap<String, String> configurations = new TreeMap<>();
-    for (LocalFeed local : feeds.feedsIncludingThoseThatFailedToOpen()) {
+    for (LocalFeed local : feeds.allFeeds()) {
       if (local.feed().kind().isProxy()) {
         local
             .queryEndpoint(Endpoint::configurationDigest, Optional.<String>empty())
@@ -159,7 +159,7 @@ public final class MemberStatusPublisher {
 
   private SortedMap<String, Bytes> backendStatesByFarm() {
     SortedMap<String, Bytes> maintenance = new TreeMap<>();
-    for (LocalFeed local : feeds.feedsIncludingThoseThatFailedToOpen()) {
+    for (LocalFeed local : feeds.allFeeds()) {
       if (local.source().isIngesting()) {
         local
             .queryEndpoint(Endpoint::maintenance, Optional.<Bytes>empty())

@@ -16,7 +16,7 @@ import io.ssyncd.node.feed.SinkState;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.ingest.RecordCountLimiter;
-import io.ssyncd.node.leader.Promotion;
+import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
@@ -45,7 +45,7 @@ public final class NodeStatusAssembler {
   private final NodeConfig config;
   private final ReplicatedLog raft;
   private final SessionTable table;
-  private final Promotion promotion;
+  private final LeaderPromotion promotion;
   private final LocalFeedRegistry feeds;
   private final ClusterMemberView members;
   private final ReadinessMonitor readiness;
@@ -69,7 +69,7 @@ public final class NodeStatusAssembler {
       NodeConfig config,
       ReplicatedLog raft,
       SessionTable table,
-      Promotion promotion,
+      LeaderPromotion promotion,
       LocalFeedRegistry feeds,
       ClusterMemberView members,
       ReadinessMonitor readiness,
@@ -137,7 +137,7 @@ public final class NodeStatusAssembler {
   private List<NodeStatus.FeedStatus> buildFeedStatuses() {
     List<NodeStatus.FeedStatus> all = new ArrayList<>();
     SortedSet<Feed> stopped = new TreeSet<>(feeds.configuredFeeds());
-    for (LocalFeed local : feeds.feedsIncludingThoseThatFailedToOpen()) {
+    for (LocalFeed local : feeds.allFeeds()) {
       all.add(local.status());
       stopped.remove(local.feed());
     }
@@ -154,7 +154,7 @@ public final class NodeStatusAssembler {
 
   private List<NodeStatus.QueueStatus> buildQueueStatuses() {
     List<NodeStatus.QueueStatus> all = new ArrayList<>();
-    for (LocalFeed local : feeds.feedsIncludingThoseThatFailedToOpen()) {
+    for (LocalFeed local : feeds.allFeeds()) {
       IngestQueueCounters counters = local.counters();
       all.add(
           new NodeStatus.QueueStatus(
@@ -182,9 +182,7 @@ public final class NodeStatusAssembler {
    */
   private List<Kind> recordKindsToListInStatus() {
     Set<Kind> live =
-        feeds.feedsIncludingThoseThatFailedToOpen().stream()
-            .map(local -> local.feed().kind())
-            .collect(Collectors.toSet());
+        feeds.allFeeds().stream().map(local -> local.feed().kind()).collect(Collectors.toSet());
     return Arrays.stream(Kind.values())
         .filter(kind -> kind.isReadByAll() || live.contains(kind) || table.count(kind) > 0)
         .toList();
@@ -228,20 +226,20 @@ public final class NodeStatusAssembler {
                     + " new records were not replicated."));
       }
     }
-    for (LocalFeed local : feeds.feedsIncludingThoseThatFailedToOpen()) {
+    for (LocalFeed local : feeds.allFeeds()) {
       String subject = WarningSubjectNames.subjectForFeed(local.feed());
       local
           .warnings()
           .forEach(each -> warnings.add(WarningField.SUBJECT.addToWarningIfAbsent(each, subject)));
     }
     vipMonitor.warnings().forEach(warnings::add);
-    Stream.concat(Stream.of(feeds::tooManyFarmsAndRecordKindsWarning), warningSources.stream())
+    Stream.concat(Stream.of(feeds::tooManyFeedsWarning), warningSources.stream())
         .map(Supplier::get)
         .filter(java.util.Objects::nonNull)
         .forEach(warnings::add);
     statusParts.get().forEach(part -> warnings.addAll(part.warnings()));
     return warnings.stream()
-        .map(each -> WarningSubjectNames.fillInMissingMemberAndSubjectFields(each, config.name()))
+        .map(each -> WarningSubjectNames.withDefaultMemberAndSubject(each, config.name()))
         .toList();
   }
 

@@ -117,7 +117,7 @@ public final class ReadinessMonitor {
       addReadinessOfFarmsAndKernelTables(subjects, leads, now);
       inputs
           .unrestorableRecords()
-          .readinessByFarmOrRecordKind(inputs.members()::isReadyOrCatchingUpOnAnyPeer)
+          .readinessByFarmOrRecordKind(inputs.members()::isReplicatedByAnyPeer)
           .forEach(subjects::putIfAbsent);
       subjects.putAll(inputs.services().readiness());
       addResourceIfNotReady(subjects, MemberReadiness.VIP, inputs.vipReadiness().get());
@@ -149,7 +149,7 @@ public final class ReadinessMonitor {
       Map<String, Readiness> readinessByResource, boolean isLeader, long nowNanos) {
     Map<Scope, Integer> counts = inputs.table().counts();
     List<Feed> configured = inputs.feeds().configuredFeeds();
-    for (LocalFeed local : inputs.feeds().feedsIncludingThoseThatFailedToOpen()) {
+    for (LocalFeed local : inputs.feeds().allFeeds()) {
       Feed feed = local.feed();
       FeedReadiness.RoleAndSettings setup =
           new FeedReadiness.RoleAndSettings(
@@ -226,8 +226,8 @@ public final class ReadinessMonitor {
             .filter(leader -> leader.readiness().reported())
             .isPresent();
     long records = 0;
-    for (LocalFeed local : inputs.feeds().feedsIncludingThoseThatFailedToOpen()) {
-      records += local.standbyForwardingSwitch().overdueForwardingBacklogSize(nowNanos);
+    for (LocalFeed local : inputs.feeds().allFeeds()) {
+      records += local.changeForwardingSwitch().countOverdueForwardedRecords(nowNanos);
     }
     return records == 0 || !leaderMerges
         ? Readiness.READY

@@ -195,8 +195,7 @@ public final class TrackFileUpdater {
     }
     if (vipFollowsLeader && !maintenanceMode.isEnabled()) {
       now = adjustForHandover(now, view, nanos);
-      if (now.value() == TrackFile.FORCE_FAULT
-          && vipMonitor.isKeepalivedInFaultNotCausedBySsyncd()) {
+      if (now.value() == TrackFile.FORCE_FAULT && vipMonitor.hasExternalKeepalivedFault()) {
         now =
             new TrackFileValuePolicy.TrackFileValue(
                 TrackFile.CANNOT_SERVE_ALL,
@@ -214,7 +213,7 @@ public final class TrackFileUpdater {
   }
 
   private TrackFileValuePolicy.ReadinessRank rankAmongMembers(MemberReadiness own) {
-    if (!vipFollowsLeader || own.resourcesUnreadyDueToFault().isEmpty()) {
+    if (!vipFollowsLeader || own.resourcesWithProblems().isEmpty()) {
       return TrackFileValuePolicy.ReadinessRank.BEST;
     }
     if (transfers.canAnotherMemberServeMoreClients()) {
@@ -238,7 +237,7 @@ public final class TrackFileUpdater {
     VipWatch vip = vipMonitor.vipWatch();
     if (baseValue.value() >= TrackFile.DEGRADED) {
       holding = false;
-      if (vipHolderHandover.mustDelayTakingVipFromPeer(promotionSnapshot, vip)) {
+      if (vipHolderHandover.mustDelayVipTakeover(promotionSnapshot, vip)) {
         return new TrackFileValuePolicy.TrackFileValue(
             TrackFile.STANDING_BY,
             "this member was just elected, but does not take the VIP yet because the current VIP"
@@ -285,7 +284,7 @@ public final class TrackFileUpdater {
    * election, whereas {@link #isKeepingVipUntilNextLeaderIsReady} applies only to a former leader
    * that waits for its successor.
    */
-  public boolean mightStillBeKeepingVip() {
+  public boolean mayRetainVip() {
     return currentValue.value() >= TrackFile.DEGRADED && vipMonitor.vipWatch().mayHoldVip();
   }
 

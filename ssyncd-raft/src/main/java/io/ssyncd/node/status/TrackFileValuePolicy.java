@@ -135,7 +135,7 @@ public final class TrackFileValuePolicy {
       boolean aboutToHandOver,
       PromotionState.PromotionSnapshot view,
       long nowNanos) {
-    if (own.resourcesUnreadyDueToFault().isEmpty()) {
+    if (own.resourcesWithProblems().isEmpty()) {
       return baseValue;
     }
     String problems = own.describe();

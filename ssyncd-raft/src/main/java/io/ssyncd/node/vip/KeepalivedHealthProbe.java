@@ -45,19 +45,19 @@ final class KeepalivedHealthProbe {
   }
 
   /** Returns why this host cannot take the VIP according to the last poll, or null. */
-  @Nullable String lastReasonHostCannotGetVip() {
+  @Nullable String lastVipIneligibilityReason() {
     return obstacle;
   }
 
   void poll() {
     try {
-      obstacle = findReasonHostCannotGetVip();
+      obstacle = findVipIneligibilityReason();
     } catch (IOException e) {
       obstacle = "the state of the network interfaces cannot be read: " + e.getMessage();
     }
   }
 
-  private @Nullable String findReasonHostCannotGetVip() throws IOException {
+  private @Nullable String findVipIneligibilityReason() throws IOException {
     OptionalLong unread = host.unreadVrrpBytes();
     boolean running = unread.isPresent();
     detectHangFromVrrpReceiveQueue(unread.orElse(0));

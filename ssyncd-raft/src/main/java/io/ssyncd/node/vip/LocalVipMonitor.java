@@ -85,8 +85,8 @@ public final class LocalVipMonitor implements AutoCloseable {
    * @param trackFileValue the value in keepalived's track file
    */
   public Readiness readinessToTakeVip(int trackFileValue) {
-    String obstacle = keepalivedProbe == null ? null : keepalivedProbe.lastReasonHostCannotGetVip();
-    String reason = refusal.findReasonHostCannotGetVip(trackFileValue, obstacle, System.nanoTime());
+    String obstacle = keepalivedProbe == null ? null : keepalivedProbe.lastVipIneligibilityReason();
+    String reason = refusal.findVipIneligibilityReason(trackFileValue, obstacle, System.nanoTime());
     refusalReason = reason;
     return reason == null ? Readiness.READY : Readiness.unavailable(reason);
   }
@@ -100,8 +100,8 @@ public final class LocalVipMonitor implements AutoCloseable {
    * Returns whether keepalived is in the VRRP state FAULT for a reason other than the value in
    * ssyncd's track file. Call only on the node's event loop thread.
    */
-  public boolean isKeepalivedInFaultNotCausedBySsyncd() {
-    return refusal.isKeepalivedInFaultNotCausedBySsyncd();
+  public boolean hasExternalKeepalivedFault() {
+    return refusal.hasExternalKeepalivedFault();
   }
 
   /**

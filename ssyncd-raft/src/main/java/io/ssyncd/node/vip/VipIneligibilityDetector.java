@@ -68,7 +68,7 @@ final class VipIneligibilityDetector {
    * @param healthProbeProblem the problem that {@link KeepalivedHealthProbe} found, such as a hung
    *     keepalived, or null
    */
-  @Nullable String findReasonHostCannotGetVip(
+  @Nullable String findVipIneligibilityReason(
       int trackValue, @Nullable String healthProbeProblem, long nowNanos) {
     String stopped = states.areAllInstancesInStates(VrrpState.STOP) ? NOT_RUNNING : null;
     String known = healthProbeProblem != null ? healthProbeProblem : stopped;
@@ -97,7 +97,7 @@ final class VipIneligibilityDetector {
    * file. While this is true, ssyncd must not force FAULT through the track file. The forced FAULT
    * would outlast the original fault, so ssyncd would never notice the recovery.
    */
-  boolean isKeepalivedInFaultNotCausedBySsyncd() {
+  boolean hasExternalKeepalivedFault() {
     return faulted;
   }
 

@@ -33,7 +33,7 @@ public final class WarningSubjectNames {
    * member's name. The subject field defaults to "cluster" or "vip" if the warning belongs to one
    * of those topics.
    */
-  public static Warning fillInMissingMemberAndSubjectFields(Warning warning, String self) {
+  public static Warning withDefaultMemberAndSubject(Warning warning, String self) {
     Warning located = WarningField.MEMBER.addToWarningIfAbsent(warning, self);
     WarningTopic topic =
         WarningCatalogue.find(warning.code()).map(WarningCatalogue::topic).orElse(null);

@@ -119,7 +119,7 @@ class LeadershipTransferTest {
   }
 
   @Test
-  void closingLeaderHandsOverToPreferredSuccessor() throws Exception {
+  void leaderHandsOverToPreferredSuccessorOnShutdown() throws Exception {
     try (LogCluster cluster = cluster()) {
       Node leader = nonWitnessLeader(cluster);
       List<String> successors = successors(leader);

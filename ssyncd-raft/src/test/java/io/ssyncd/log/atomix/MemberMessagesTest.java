@@ -150,12 +150,12 @@ class MemberMessagesTest {
 
   @Test
   void membershipChangeMessagesMatchGoldenBytes() {
-    MemberListChange change = new MemberListChange.Remove("lb1");
+    MemberListChange change = new MemberListChange.RemoveMember("lb1");
     assertThat(MemberChangeClient.encode(change, false))
         .isEqualTo(bytes("00" + "0102" + "036c6231"));
     assertThat(MemberChangeClient.encode(change, true))
         .isEqualTo(bytes("01" + "0102" + "036c6231"));
-    assertThat(MemberChangeResult.Code.values())
+    assertThat(MemberChangeResult.ResultCode.values())
         .extracting(Enum::name)
         .containsExactly("DONE", "REFUSED", "UNAVAILABLE", "ELSEWHERE");
     assertThat(MemberChangeResult.DONE.encode()).isEqualTo(bytes("00"));

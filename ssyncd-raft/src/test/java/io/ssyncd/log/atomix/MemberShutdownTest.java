@@ -74,7 +74,7 @@ class MemberShutdownTest {
             null,
             ledgers,
             new LogEndTracker(
-                ledgers.acks().acknowledgedTerm(), files.verifyFilesAndRecoverLastIndex(ledgers)),
+                ledgers.acks().acknowledgedTerm(), files.verifyAndRecoverLog(ledgers)),
             new RecordingMachine(),
             new RecordingListener());
     member.start();

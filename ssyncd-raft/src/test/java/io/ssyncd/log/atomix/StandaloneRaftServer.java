@@ -45,7 +45,7 @@ import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.statemachine.StateMachineService;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
-import io.ssyncd.log.atomix.storage.AckRecordingDisk;
+import io.ssyncd.log.atomix.storage.AcknowledgedIndexRecorder;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogFiles;
@@ -155,9 +155,8 @@ public final class StandaloneRaftServer implements AutoCloseable {
     FatalErrorHandler halt = new FatalErrorHandler(why -> {});
     LogFiles files = new LogFiles(config);
     LogEndTracker end =
-        new LogEndTracker(
-            ledgers.acks().acknowledgedTerm(), files.verifyFilesAndRecoverLastIndex(ledgers));
-    AckRecordingDisk ledger = new AckRecordingDisk(disk, end, ledgers.acks());
+        new LogEndTracker(ledgers.acks().acknowledgedTerm(), files.verifyAndRecoverLog(ledgers));
+    AcknowledgedIndexRecorder ledger = new AcknowledgedIndexRecorder(disk, end, ledgers.acks());
     RaftLogEventCounters counters = new RaftLogEventCounters();
     syncer = new LogSyncer(ledger, Runnable::run, halt, counters);
     Membership membership = new Membership(config);

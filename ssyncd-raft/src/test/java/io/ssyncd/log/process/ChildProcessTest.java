@@ -81,7 +81,7 @@ class ChildProcessTest {
   @Test
   void processSurvivesCloseAndTimeoutIfAutomaticKillIsDisabled() throws Exception {
     ChildProcess child = shell("exec cat").trackDescendantsForLaterKill().start();
-    child.disableKillOnTimeoutOrClose();
+    child.disableAutomaticKill();
     child.killAfter(Duration.ZERO);
     child.close();
     child.process().getOutputStream().close();

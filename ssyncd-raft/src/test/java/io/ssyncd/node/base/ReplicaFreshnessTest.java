@@ -25,7 +25,7 @@ class ReplicaFreshnessTest {
     Files.setLastModifiedTime(directory.resolve("current"), yesterday);
     try (DataDirectory data = DataDirectory.open(directory, "prod", "a", false)) {
       ReplicaFreshness first = new ReplicaFreshness(data);
-      first.markUpToDateIfCaughtUpWithQuorum(ALONE, 9);
+      first.markUpToDateIfCaughtUp(ALONE, 9);
       first.saveLastUpToDateTimeIfDue();
       assertThat(new ReplicaFreshness(data).millisSinceLastUpToDate())
           .isGreaterThan(Duration.ofHours(23).toMillis());
@@ -38,7 +38,7 @@ class ReplicaFreshnessTest {
     try (DataDirectory data = DataDirectory.open(directory, "prod", "a", false)) {
       ReplicaFreshness first = new ReplicaFreshness(data);
       assertThat(first.millisSinceLastUpToDate()).isGreaterThan(Duration.ofDays(365).toMillis());
-      first.markUpToDateIfCaughtUpWithQuorum(CURRENT, 8);
+      first.markUpToDateIfCaughtUp(CURRENT, 8);
       first.saveLastUpToDateTimeIfDue();
       assertThat(new ReplicaFreshness(data).millisSinceLastUpToDate())
           .isLessThan(Duration.ofHours(1).toMillis());

@@ -127,7 +127,7 @@ class LeaderClockOffsetTest {
   }
 
   @Test
-  void localClockStepAdjustsLeaderClockOffsetWhileNoLeaderExists() {
+  void compensatesForLocalClockJumpWhileThereIsNoLeader() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     advanceClocks(Duration.ofHours(1));
     // The former leader returns as a follower, with its clock corrected.

@@ -20,7 +20,7 @@ class ForwardedSessionWriteThrottleTest {
   }
 
   @Test
-  void limitsWritesOfForwardedSessionsToBusyProxyToSixPerHour() {
+  void writesToBusyProxyAtMostSixTimesPerHour() {
     assertThat(writesOfAnHourOfProbes(1_000)).isEqualTo(6);
   }
 

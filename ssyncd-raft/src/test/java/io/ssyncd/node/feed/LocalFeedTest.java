@@ -211,7 +211,7 @@ class LocalFeedTest {
    * in between must still update the sink state.
    */
   @Test
-  void operatorsWriteUpdatesStatusAfterPromotionWriteWasAborted() {
+  void manualWriteUpdatesStatusAfterAbortedPromotion() {
     assertThat(write(feed, () -> false, FeedWriter.WriteTrigger.PROMOTION).result())
         .failsWithin(AWAIT_TIMEOUT);
     assertThat(state()).isEqualTo("IDLE");
@@ -233,8 +233,8 @@ class LocalFeedTest {
       LocalFeed first = failingFeed(F1);
       LocalFeed second = failingFeed(Feed.RECENT);
       for (int i = 0; i < 3; i++) {
-        assertThat(first.sink().pollScopesFlushedByOtherPrograms()).isEmpty();
-        assertThat(second.sink().pollScopesFlushedByOtherPrograms()).isEmpty();
+        assertThat(first.sink().pollExternallyFlushedScopes()).isEmpty();
+        assertThat(second.sink().pollExternallyFlushedScopes()).isEmpty();
       }
       assertThat(appender.list)
           .extracting(ILoggingEvent::getFormattedMessage)

@@ -47,20 +47,20 @@ class StandbySyncTrackerTest {
   @Test
   void standbyReportsLagWhileItsProxyLacksReplicatedSessions() throws Exception {
     long later = System.nanoTime() + LONG.multipliedBy(2).toNanos();
-    assertThat(feed.countLogEntriesNotYetWrittenToSink()).isEqualTo(1);
+    assertThat(feed.unwrittenLogEntryCount()).isEqualTo(1);
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isTrue();
     write();
-    assertThat(feed.countLogEntriesNotYetWrittenToSink()).isZero();
+    assertThat(feed.unwrittenLogEntryCount()).isZero();
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
 
     feed.onProxyOrKernelLostRecords(Set.of(), later);
-    assertThat(feed.countLogEntriesNotYetWrittenToSink()).isZero();
+    assertThat(feed.unwrittenLogEntryCount()).isZero();
     feed.onProxyOrKernelLostRecords(Set.of(Scope.farm("f1")), later);
     feed.onProxyOrKernelLostRecords(Set.of(Scope.farm("f1")), later);
-    assertThat(feed.countLogEntriesNotYetWrittenToSink()).isEqualTo(1);
+    assertThat(feed.unwrittenLogEntryCount()).isEqualTo(1);
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
     assertThat(feed.isInitialSyncOverdue(later + LONG.toNanos() + 1, LONG)).isTrue();
     write();
-    assertThat(feed.countLogEntriesNotYetWrittenToSink()).isZero();
+    assertThat(feed.unwrittenLogEntryCount()).isZero();
   }
 }

@@ -51,7 +51,7 @@ class RecordHistoryLogScanTest {
   }
 
   @Test
-  void historyTracesSessionToBackendAssignmentRatherThanLastRefresh() {
+  void sessionOriginIsItsLatestBackendAssignment() {
     openEpoch(1);
     processBatch(2, 1, put(1, 10), new Mutation.Put(session(OTHER, 3, 1)));
     processBatch(3, 1, put(2, 20));

@@ -31,7 +31,7 @@ class FeedIntakeTest {
   }
 
   private boolean drainOneBatch(FeedIntake intake) {
-    limits.startCountingRecordsAddedByNewBatch();
+    limits.resetForNewBatch();
     return intake.drainInto(new BatchBuilder(), limits, kind -> true);
   }
 

@@ -18,7 +18,7 @@ class VipHoldDownTest {
   }
 
   private boolean updateAndCheckStable(boolean here, long ms) {
-    holdDown.updateHoldDownFromVipLocation(here, false, nanosAt(ms));
+    holdDown.recordVipLocation(here, false, nanosAt(ms));
     return holdDown.hasHeldVipForHoldDownTime(nanosAt(ms));
   }
 
@@ -43,7 +43,7 @@ class VipHoldDownTest {
   }
 
   @Test
-  void quicklyRegainedVipCountsAsStableOnlyAfterHoldDownPeriod() {
+  void holdDownAppliesWhenVipReturnsQuickly() {
     assertThat(updateAndCheckStable(true, 0)).isFalse();
     assertThat(updateAndCheckStable(true, 100)).isTrue();
     assertThat(updateAndCheckStable(false, 1_000)).isFalse();
@@ -53,7 +53,7 @@ class VipHoldDownTest {
   }
 
   @Test
-  void vipThatReturnsAfterLongAbsenceCountsAsStableAfterShortDelay() {
+  void holdDownDoesNotApplyWhenVipReturnsAfterLongAbsence() {
     assertThat(updateAndCheckStable(true, 0)).isFalse();
     assertThat(updateAndCheckStable(false, 1_000)).isFalse();
     assertThat(updateAndCheckStable(true, 6_000)).isFalse();
@@ -80,7 +80,7 @@ class VipHoldDownTest {
   void vipMovesCausedByLeaderChangesDoNotCountAsFlapping() {
     VipHoldDown planned = new VipHoldDown(Duration.ofMillis(100), Duration.ofSeconds(5));
     for (int move = 0; move < 2 * VipHoldDown.FLAP_THRESHOLD; move++) {
-      planned.updateHoldDownFromVipLocation(move % 2 == 0, true, move * 1_000_000_000L);
+      planned.recordVipLocation(move % 2 == 0, true, move * 1_000_000_000L);
     }
 
     assertThat(planned.isFlapping()).isFalse();

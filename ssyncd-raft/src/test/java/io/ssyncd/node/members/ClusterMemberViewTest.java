@@ -111,16 +111,14 @@ class ClusterMemberViewTest {
   }
 
   @Test
-  void memberNeverRanksAsMoreReadyForFailoverThanItself() {
+  void memberDoesNotConsiderItselfAFailoverTarget() {
     ClusterMemberView members =
         new ClusterMemberView(cluster.logs.get("a"), "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
     SuccessorSelector successors = new SuccessorSelector(members, "a", true, any -> 0);
     await().atMost(AWAIT_TIMEOUT).until(() -> members.balancersWithoutStatusMessage().isEmpty());
     var now = MemberReadiness.of(Map.of("http f1", Readiness.unavailable("its proxy is dead")));
-    assertThat(successors.isPeerSaferFailoverTargetThanThisMember("b", now)).isTrue();
-    assertThat(successors.isPeerSaferFailoverTargetThanThisMember("a", now)).isFalse();
-    assertThat(
-            successors.isPeerSaferFailoverTargetThanThisMember("b", MemberReadiness.of(Map.of())))
-        .isFalse();
+    assertThat(successors.isSaferFailoverTarget("b", now)).isTrue();
+    assertThat(successors.isSaferFailoverTarget("a", now)).isFalse();
+    assertThat(successors.isSaferFailoverTarget("b", MemberReadiness.of(Map.of()))).isFalse();
   }
 }

@@ -71,7 +71,7 @@ class DigestComparisonTest {
   }
 
   @Test
-  void omittedFarmCountsAsEmptyUnlessMemberTruncatedItsDigestList() {
+  void farmMissingFromCompleteDigestListCountsAsEmpty() {
     TreeMap<Scope, Marked> one = new TreeMap<>();
     one.put(Scope.farm("f1"), new Marked(3, B));
     DigestReport report =

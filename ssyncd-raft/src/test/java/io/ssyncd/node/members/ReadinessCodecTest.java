@@ -19,10 +19,10 @@ class ReadinessCodecTest {
               "http filling", Readiness.catchingUp("filling", 24_000, Duration.ofMillis(4_800)),
               "http deaf", Readiness.notReplicating("deaf"),
               "http refusing", Readiness.notReady("geändert"),
-              "http absent", Readiness.unavailable("not started").asDeliberateLimitation(),
+              "http absent", Readiness.unavailable("not started").markedAsIntentional(),
               "nft", Readiness.unavailable("no map"),
               "dataset www", Readiness.unavailable("it cannot go live"),
-              "recent", Readiness.unavailable("migrating").asDeliberateLimitation(),
+              "recent", Readiness.unavailable("migrating").markedAsIntentional(),
               "cluster", Readiness.unavailable("cut")));
 
   private static MemberReadiness roundTrip(MemberReadiness readiness) {

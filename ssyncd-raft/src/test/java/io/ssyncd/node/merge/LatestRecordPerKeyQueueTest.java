@@ -21,7 +21,7 @@ class LatestRecordPerKeyQueueTest {
   @Test
   void acknowledgingOldSessionVersionKeepsNewerVersionQueued() {
     assertThat(outbox.put(session("a", 2))).isTrue();
-    outbox.removeUnlessKeyHasDifferentRecord(session("a", 1));
+    outbox.removeIfUnchanged(session("a", 1));
     outbox.removeIfNotNewerThan(session("a", 0).key(), 1);
     assertThat(outbox.putIfNewer(session("a", 1))).isTrue();
     assertThat(outbox.peek(9)).containsExactly(session("a", 2));

@@ -33,7 +33,7 @@ class HandoverPolicyTest {
   }
 
   @Test
-  void leaderHandsOverEvenIfItIsMakingProgressRestoringSessions() {
+  void leaderHandsOverEvenIfItsBacklogIsShrinking() {
     HandoverPolicy policy = policy(true);
     policy.recordOwnReadinessAndRole(member(FILLING, READY), true, 0);
     assertThat(policy.wouldHandOverIfProblemsPersist(GOOD)).isTrue();
@@ -61,15 +61,15 @@ class HandoverPolicyTest {
   }
 
   @Test
-  void leaderStillRestoringSessionsRejectsSuccessorWithoutStandbySync() {
-    MemberReadiness onPromotion = member(FILLING.asDeliberateLimitation(), READY);
+  void leaderWithBacklogDoesNotHandOverToColdStandby() {
+    MemberReadiness onPromotion = member(FILLING.markedAsIntentional(), READY);
 
     assertThat(leaderWith(member(FILLING, READY), true).shouldHandOverNowTo(onPromotion)).isFalse();
     assertThat(leaderWith(member(DEAD, READY), true).shouldHandOverNowTo(onPromotion)).isTrue();
   }
 
   @Test
-  void withoutTrackFileHandsOverOnlyIfPoundSendsNoSessionEvents() {
+  void leaderWithoutTrackFileHandsOverOnlyIfPoundSendsNoEvents() {
     assertThat(leaderWith(member(DEAD, READY), false).shouldHandOverNowTo(GOOD)).isFalse();
     assertThat(leaderWith(member(DEAF, READY), false).shouldHandOverNowTo(GOOD)).isTrue();
   }

@@ -16,7 +16,7 @@ class MemberReadinessRankingTest {
   static final Readiness REFUSING = Readiness.notReady("refusing");
   static final Readiness FILLING = Readiness.catchingUp("filling", 25_000, Duration.ofSeconds(5));
   static final List<Readiness> ALL =
-      List.of(Readiness.READY, FILLING, REFUSING, DEAF, DEAD, DEAD.asDeliberateLimitation());
+      List.of(Readiness.READY, FILLING, REFUSING, DEAF, DEAD, DEAD.markedAsIntentional());
   static final MemberReadiness GOOD = member(Readiness.READY, Readiness.READY);
 
   static MemberReadiness member(Readiness farm, Readiness maps) {
@@ -84,7 +84,7 @@ class MemberReadinessRankingTest {
   }
 
   @Test
-  void missingSessionEventsAndRejectedSessionsRankAsEquallySevere() {
+  void silentProxyRanksEqualToProxyThatRejectsSessions() {
     MemberReadiness deaf = member(DEAF, Readiness.READY);
     MemberReadiness refusing = member(REFUSING, Readiness.READY);
 
@@ -94,8 +94,7 @@ class MemberReadinessRankingTest {
 
   @Test
   void intentionalOrClusterWideProblemDoesNotDisqualifySuccessor() {
-    MemberReadiness planned =
-        member(DEAD.asDeliberateLimitation(), FILLING.asDeliberateLimitation());
+    MemberReadiness planned = member(DEAD.markedAsIntentional(), FILLING.markedAsIntentional());
 
     assertThat(MemberReadinessRanking.isBetter(GOOD, planned)).isFalse();
     assertThat(MemberReadinessRanking.isSuccessorWorseThanLeader(planned, GOOD)).isFalse();

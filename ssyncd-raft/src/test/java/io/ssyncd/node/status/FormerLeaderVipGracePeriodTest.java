@@ -43,7 +43,7 @@ class FormerLeaderVipGracePeriodTest {
   }
 
   @Test
-  void formerLeaderReleasesVipToReadySuccessorIfVipHolderIsUnknown() {
+  void unknownVipLocationEndsGracePeriodOnceSuccessorIsReady() {
     assertThat(keepsVip(VipLocation.UNKNOWN, false, 0)).isTrue();
     assertThat(keepsVip(VipLocation.UNKNOWN, true, 1)).isFalse();
   }

@@ -107,7 +107,7 @@ class TrackFileValuePolicyTest {
   }
 
   @Test
-  void newLeaderDelaysTakingVipFromMemberThatServedClientsWithoutQuorum() {
+  void newLeaderDelaysTakingVipFromAServingMember() {
     TrackFileValuePolicy policy = policy(NodeConfig.Gate.STRICT);
     LogStatus leading = log(Role.LEADER, "a", true);
     PromotionState.PromotionSnapshot verified = view(NodeState.VERIFIED, true, 0, true);
@@ -201,7 +201,7 @@ class TrackFileValuePolicyTest {
   @Test
   void intentionallyDisabledReplicationDoesNotLowerVrrpPriority() {
     MemberReadiness own =
-        MemberReadiness.of(Map.of("nft", Readiness.notReady("left out").asDeliberateLimitation()));
+        MemberReadiness.of(Map.of("nft", Readiness.notReady("left out").markedAsIntentional()));
     TrackFileValuePolicy.TrackFileValue ready =
         new TrackFileValuePolicy.TrackFileValue(100, "written");
     PromotionState.PromotionSnapshot verified = view(NodeState.VERIFIED, true, 0, true);

@@ -31,7 +31,7 @@ class KeepalivedHealthProbeTest {
       unreadBytes = size;
       obstacles.poll();
     }
-    return obstacles.lastReasonHostCannotGetVip();
+    return obstacles.lastVipIneligibilityReason();
   }
 
   @Test

@@ -60,7 +60,7 @@ class TrackFileTest {
   }
 
   @Test
-  void strictGateForcesVrrpFaultUntilLeaderHasRestoredSessions() throws Exception {
+  void strictModeBlocksVipUntilLeaderHasRestoredSessions() throws Exception {
     try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
       cluster.gate = NodeConfig.Gate.STRICT;
       cluster.startAll();

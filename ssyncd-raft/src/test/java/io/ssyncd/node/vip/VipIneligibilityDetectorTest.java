@@ -19,7 +19,7 @@ class VipIneligibilityDetectorTest {
 
   private String reason(int trackValue, Duration later) {
     nowNanos += later.toNanos();
-    return refusal.findReasonHostCannotGetVip(trackValue, obstacle, nowNanos);
+    return refusal.findVipIneligibilityReason(trackValue, obstacle, nowNanos);
   }
 
   /**
@@ -38,10 +38,10 @@ class VipIneligibilityDetectorTest {
     assertThat(reason(TrackFile.READY, STATE_DELAY)).isEqualTo(VipIneligibilityDetector.FAULT);
     assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ofHours(1)))
         .isEqualTo(VipIneligibilityDetector.FAULT);
-    assertThat(refusal.isKeepalivedInFaultNotCausedBySsyncd()).isTrue();
+    assertThat(refusal.hasExternalKeepalivedFault()).isTrue();
     reportState(VrrpState.BACKUP, 53);
     assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ZERO)).isNull();
-    assertThat(refusal.isKeepalivedInFaultNotCausedBySsyncd()).isFalse();
+    assertThat(refusal.hasExternalKeepalivedFault()).isFalse();
   }
 
   @Test
@@ -93,7 +93,7 @@ class VipIneligibilityDetectorTest {
   }
 
   @Test
-  void staysIneligibleForAMinuteAfterTrackFileAlsoLowersPriority() {
+  void ineligibilityExpiresAMinuteAfterTrackFileLowersPriority() {
     reportState(VrrpState.BACKUP, 50);
     reportState(VrrpState.BACKUP_PRIORITY, 1);
     assertThat(reasonAfterDelay(TrackFile.NOT_READY)).isNotNull();
@@ -103,7 +103,7 @@ class VipIneligibilityDetectorTest {
 
   /** Without {@code vrrp_notify_priority_changes}, keepalived would not report the recovery. */
   @Test
-  void ignoresVrrpPriorityOneIfKeepalivedDoesNotReportPriorityChanges() {
+  void ignoresMinimumVrrpPriorityWithoutPriorityNotifications() {
     reportState(VrrpState.BACKUP, 1);
     assertThat(reasonAfterDelay(TrackFile.NOT_READY)).isNull();
   }

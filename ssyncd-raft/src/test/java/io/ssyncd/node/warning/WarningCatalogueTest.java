@@ -82,7 +82,7 @@ class WarningCatalogueTest {
   }
 
   @Test
-  void adviceTakesPoundPidFromWarningFieldRatherThanText() {
+  void killAdviceUsesPidFieldInsteadOfParsingWarningText() {
     WarningCatalogue deaf = WarningCatalogue.POUND_DEAF;
     WarningField.FieldValue pid = WarningField.PID.withValue(4711);
 
@@ -102,7 +102,7 @@ class WarningCatalogueTest {
    * restore sessions from it.
    */
   @Test
-  void quorumWarningAdvisesRestoringFromReplicaOnlyIfOneExists() {
+  void noQuorumAdviceSuggestsRestoreOnlyIfLocalReplicaExists() {
     WarningCatalogue entry = WarningCatalogue.NO_QUORUM;
 
     assertThat(

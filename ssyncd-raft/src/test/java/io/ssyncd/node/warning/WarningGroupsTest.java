@@ -29,7 +29,7 @@ class WarningGroupsTest {
   }
 
   @Test
-  void writeFailureIsGroupedWithPoundUnreachableWarningOnlyForSameFarm() {
+  void groupsWriteFailureUnderPoundOutageOfSameFarm() {
     assertThat(
             groups(
                 "promotion-late lb1 cluster",
@@ -58,7 +58,7 @@ class WarningGroupsTest {
   }
 
   @Test
-  void notReadyWarningsAreGroupedWithUnreachableWarningOfSameMember() {
+  void groupsWarningsAboutTheSameUnreachableMember() {
     assertThat(groups("not-ready lb2 nft", "member-unreachable lb2 cluster", "not-ready lb3 nft"))
         .containsExactly(
             List.of("member-unreachable lb2 cluster", "not-ready lb2 nft"),

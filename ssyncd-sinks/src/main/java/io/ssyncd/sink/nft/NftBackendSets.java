@@ -36,7 +36,7 @@ final class NftBackendSets {
    *
    * @param tally receives a note if the set is unusable
    */
-  Predicate<Bytes> readBackendSetAsFilter(MapShape map, NftMaps maps, ScopeReport.Tally tally)
+  Predicate<Bytes> loadValidBackendFilter(MapShape map, NftMaps maps, ScopeReport.Tally tally)
       throws IOException {
     String name = backendSetNameForMap(map.name());
     if (name == null) {

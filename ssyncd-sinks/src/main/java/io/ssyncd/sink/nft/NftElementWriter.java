@@ -161,7 +161,7 @@ final class NftElementWriter {
     if (refusals.isEmpty()) {
       refusedInARow = 0;
       written.addAll(batch);
-      rewriteElementsThatWouldExpireTooLate(batch, millisSince(began));
+      correctExpiryAfterSlowWrite(batch, millisSince(began));
     } else if (attemptNumber == MAX_ATTEMPTS) {
       batch.forEach(
           each ->
@@ -169,8 +169,7 @@ final class NftElementWriter {
                   each,
                   "every attempt to write the element conflicted with a concurrent change to it"));
     } else {
-      List<Element> rest =
-          selectElementsStillToWrite(selectElementsToRetryAfterRefusals(batch, refusals));
+      List<Element> rest = selectElementsStillToWrite(selectElementsToRetry(batch, refusals));
       int half = rest.size() / 2;
       writeBatchWithRetries(rest.subList(0, half), attemptNumber + 1);
       writeBatchWithRetries(
@@ -186,7 +185,7 @@ final class NftElementWriter {
    * <p>If an element's expiry is later than the slow write can explain, client traffic has
    * refreshed the element. Such an element is left unchanged.
    */
-  private void rewriteElementsThatWouldExpireTooLate(List<Element> sent, long writeDurationMs)
+  private void correctExpiryAfterSlowWrite(List<Element> sent, long writeDurationMs)
       throws IOException, InterruptedException, FencedException {
     long lateMs = writeDurationMs;
     for (int tries = 1; lateMs > SLOW_MS && tries < MAX_ATTEMPTS; tries++) {
@@ -279,8 +278,8 @@ final class NftElementWriter {
     return due;
   }
 
-  private List<Element> selectElementsToRetryAfterRefusals(
-      List<Element> sent, List<Refusal> refusals) throws IOException {
+  private List<Element> selectElementsToRetry(List<Element> sent, List<Refusal> refusals)
+      throws IOException {
     List<Element> rest = new ArrayList<>(sent);
     boolean changed = false;
     for (Refusal refusal : refusals) {

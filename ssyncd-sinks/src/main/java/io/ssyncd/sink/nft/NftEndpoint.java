@@ -86,8 +86,8 @@ public final class NftEndpoint implements Endpoint {
   }
 
   @Override
-  public Map<String, Boolean> presenceOfOptionalHostFeatures() {
-    return check.rulePresenceByDescription();
+  public Map<String, Boolean> optionalHostFeatures() {
+    return check.presenceOfOptionalRules();
   }
 
   @Override

@@ -34,10 +34,10 @@ final class NftMapCompatibilityCheck {
    */
   private record LastSuccessfulCheck(MapShape map, String digest) {}
 
-  private final RecordToNftMapAssigner scopes;
+  private final NftDestinationMapResolver scopes;
   private final Map<String, LastSuccessfulCheck> passed = new HashMap<>();
 
-  NftMapCompatibilityCheck(RecordToNftMapAssigner scopes) {
+  NftMapCompatibilityCheck(NftDestinationMapResolver scopes) {
     this.scopes = scopes;
   }
 

@@ -51,7 +51,7 @@ final class NftMapContentLossDetector {
    * For each map name, a sample of the written elements that is used to detect lost elements.
    * Guarded by the lock of {@link #maps}.
    */
-  private final Map<String, NftElementLossDetectionSample> samples = new HashMap<>();
+  private final Map<String, NftWrittenElementSample> samples = new HashMap<>();
 
   /**
    * The nftables maps from which written elements have disappeared, and which must therefore be
@@ -118,8 +118,8 @@ final class NftMapContentLossDetector {
   /**
    * Returns the sample of a map's written elements. The caller must hold the lock of {@link #maps}.
    */
-  NftElementLossDetectionSample sampleOfElementsWrittenTo(MapShape map) {
-    return samples.computeIfAbsent(map.name(), unused -> new NftElementLossDetectionSample());
+  NftWrittenElementSample sampleOfElementsWrittenTo(MapShape map) {
+    return samples.computeIfAbsent(map.name(), unused -> new NftWrittenElementSample());
   }
 
   /**
@@ -148,12 +148,10 @@ final class NftMapContentLossDetector {
     Set<Scope> found = new HashSet<>();
     OptionalLong generation = kernelMaps.rulesetGeneration();
     int limit = Math.max(MIN_LOOKUPS_PER_MAP, LOOKUPS_PER_CHECK / Math.max(1, samples.size()));
-    for (Map.Entry<String, NftElementLossDetectionSample> each : Map.copyOf(samples).entrySet()) {
-      NftElementLossDetectionSample sample = each.getValue();
+    for (Map.Entry<String, NftWrittenElementSample> each : Map.copyOf(samples).entrySet()) {
+      NftWrittenElementSample sample = each.getValue();
       Optional<MapShape> map =
-          sample.hasElementsUncheckedSinceRulesetChange(generation)
-              ? kernelMaps.find(each.getKey())
-              : Optional.empty();
+          sample.needsRecheck(generation) ? kernelMaps.find(each.getKey()) : Optional.empty();
       if (map.isPresent() && sample.probeKernelForMissingElements(kernelMaps, map.get(), limit)) {
         log.info(
             "The nftables map {} has lost elements. They will be written again.", each.getKey());

@@ -90,7 +90,7 @@ final class NftMapSync {
               + " replicates these deletions, so the elements are not restored.");
     }
     if (order.dryRun()) {
-      return reportDryRunAndReturnRequiredMapSize();
+      return finishDryRun();
     }
     // Read each element from the kernel again before removing it. An element must stay if its
     // client has sent a packet since the removal was planned.
@@ -101,7 +101,7 @@ final class NftMapSync {
           return current == null || !shouldRemoveBecauseDeletedInCluster(current);
         });
     tally.removed(writer.remove(dropped));
-    writer.writeElementsToKernel(writes, !order.routine() || order.mayProxyBeServingClients());
+    writer.writeElementsToKernel(writes, !order.routine() || order.allowsConcurrentClientTraffic());
     tally
         .unchanged(writer.skippedBecauseUpToDateCount())
         .refused(
@@ -122,7 +122,7 @@ final class NftMapSync {
    * Updates the sample that is used to detect lost elements: adds the replicated elements that are
    * now in the map, and drops the deleted ones.
    */
-  void updateSampleOfWrittenElements(NftElementLossDetectionSample sample) {
+  void updateSampleOfWrittenElements(NftWrittenElementSample sample) {
     sample.updateSampleAfterWrite(
         existing.values().stream().filter(each -> wanted.containsKey(each.key())), dropped);
   }
@@ -133,7 +133,7 @@ final class NftMapSync {
    *
    * @return the number of elements that the map would hold if it had no size limit
    */
-  private int reportDryRunAndReturnRequiredMapSize() {
+  private int finishDryRun() {
     int staying = existing.size() - dropped.size();
     int missing = (int) writes.stream().filter(this::isMissingFromKernelMap).count();
     int freeSlots = map.size() == 0 ? missing : Math.max(0, map.size() - staying);

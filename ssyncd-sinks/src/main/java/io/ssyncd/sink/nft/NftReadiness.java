@@ -50,7 +50,7 @@ final class NftReadiness implements ReadinessPoller.Check {
 
   private final NftConfig config;
   private final MapsOpener opener;
-  private final RecordToNftMapAssigner scopes;
+  private final NftDestinationMapResolver scopes;
   private final NftBackendSets backends;
   private final IpForwardingSettings forwarding;
   private final TableFiles recentTables;
@@ -80,7 +80,7 @@ final class NftReadiness implements ReadinessPoller.Check {
       TableFiles recentTables) {
     this.config = config;
     this.opener = opener;
-    this.scopes = new RecordToNftMapAssigner(config);
+    this.scopes = new NftDestinationMapResolver(config);
     this.backends = new NftBackendSets(config.backends());
     this.forwarding = forwarding;
     this.recentTables = recentTables;
@@ -104,7 +104,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     }
     unreadable = false;
     Set<String> mapsWithRecords = scopes.mapsWithRecords(table);
-    Set<String> unmigrated = findNftTablesOfFarmsStillOnIptables();
+    Set<String> unmigrated = findTablesStillMigratingFromIptables();
     Readiness result = Readiness.READY;
     Set<String> expected = new TreeSet<>(mapsWithRecords);
     expected.addAll(config.maps().findGlobsMatchingNoMap(selected.keySet()));
@@ -122,7 +122,7 @@ final class NftReadiness implements ReadinessPoller.Check {
             Readiness.notReady(
                     "this host has not yet moved the farm from iptables to nftables: "
                         + found.reason())
-                .asDeliberateLimitation();
+                .markedAsIntentional();
       }
       result = result.worseOf(found);
     }
@@ -131,7 +131,7 @@ final class NftReadiness implements ReadinessPoller.Check {
         result =
             result.worseOf(
                 Readiness.notReady("nft.maps does not include the replicated map " + scope.name())
-                    .asDeliberateLimitation());
+                    .markedAsIntentional());
       }
     }
     compatibilityCheck.retainCachedResultsFor(selected.keySet());
@@ -235,7 +235,7 @@ final class NftReadiness implements ReadinessPoller.Check {
    * xt_recent tables still exist. The kernel keeps an xt_recent table only while an iptables rule
    * uses it.
    */
-  private Set<String> findNftTablesOfFarmsStillOnIptables() throws IOException {
+  private Set<String> findTablesStillMigratingFromIptables() throws IOException {
     if (config.fromRecent().isEmpty()) {
       return Set.of();
     }
@@ -272,10 +272,10 @@ final class NftReadiness implements ReadinessPoller.Check {
       }
     }
     generation = current;
-    optionalParts = detectRulePresenceByDescription();
+    optionalParts = detectOptionalRules();
   }
 
-  private Map<String, Boolean> detectRulePresenceByDescription() {
+  private Map<String, Boolean> detectOptionalRules() {
     Map<String, Boolean> parts = new HashMap<>();
     for (String map : selected.keySet()) {
       String table = tableNameOfMap(map);
@@ -298,7 +298,7 @@ final class NftReadiness implements ReadinessPoller.Check {
    * farm may use direct server return, route responses through the balancer, or serve only one IP
    * version. May be called from any thread.
    */
-  Map<String, Boolean> rulePresenceByDescription() {
+  Map<String, Boolean> presenceOfOptionalRules() {
     return optionalParts;
   }
 

@@ -41,7 +41,7 @@ record NftRecordsToWrite(
    * @param lastWrittenRecords the records that the last write left in the map, or empty if they are
    *     unknown
    */
-  static NftRecordsToWrite forIncrementalOrFullWrite(
+  static NftRecordsToWrite ofChangedOrAllRecords(
       Map<SessionKey, SessionRecord> lastWrittenRecords, Map<SessionKey, SessionRecord> records) {
     List<SessionRecord> changed = new ArrayList<>();
     List<OpaqueKey> deletedKeys = new ArrayList<>();

@@ -43,7 +43,7 @@ public final class NftSink implements SessionSink {
   private static final Logger log = LoggerFactory.getLogger(NftSink.class);
 
   private final SharedNftConnection maps;
-  private final RecordToNftMapAssigner scopes;
+  private final NftDestinationMapResolver scopes;
   private final NftBackendSets backends;
   private final BiPredicate<MapShape, Bytes> seenByPoller;
   private final NftWarningChecker warningChecker;
@@ -63,7 +63,7 @@ public final class NftSink implements SessionSink {
       NftMapContentLossDetector written,
       BiPredicate<MapShape, Bytes> seenByPoller) {
     this.maps = maps;
-    this.scopes = new RecordToNftMapAssigner(config);
+    this.scopes = new NftDestinationMapResolver(config);
     this.backends = new NftBackendSets(config.backends());
     this.seenByPoller = seenByPoller;
     this.warningChecker = new NftWarningChecker(maps, scopes);
@@ -164,7 +164,7 @@ public final class NftSink implements SessionSink {
     NftDesiredElements wanted =
         new NftDesiredElements(map, order.table(), only, Optional.empty(), tally);
     return new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally)
-        .syncMapAndEstimateElementCount(backends.readBackendSetAsFilter(map, kernelMaps, tally));
+        .syncMapAndEstimateElementCount(backends.loadValidBackendFilter(map, kernelMaps, tally));
   }
 
   /**
@@ -257,7 +257,7 @@ public final class NftSink implements SessionSink {
     NftRecordsToWrite changed =
         order.scopes().isEmpty() || recordsByKey.isEmpty()
             ? NftRecordsToWrite.ofAllRecords(records)
-            : NftRecordsToWrite.forIncrementalOrFullWrite(
+            : NftRecordsToWrite.ofChangedOrAllRecords(
                 written.lastWrittenRecords(map), recordsByKey);
     NftDesiredElements wanted = new NftDesiredElements(map, order.table(), changed, recent, tally);
     if (recent.isPresent()) {
@@ -267,7 +267,7 @@ public final class NftSink implements SessionSink {
         new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally);
     long elements =
         write.syncMapAndEstimateElementCount(
-            backends.readBackendSetAsFilter(map, kernelMaps, tally));
+            backends.loadValidBackendFilter(map, kernelMaps, tally));
     ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
     if (!order.dryRun()) {
       written.recordWrite(map, report.complete() ? recordsByKey : Map.of());
@@ -288,7 +288,7 @@ public final class NftSink implements SessionSink {
       NftMaps kernelMaps,
       ScopeReport.Tally tally)
       throws IOException {
-    for (String sibling : scopes.otherMapsFilledFromSameXtRecentTables(map.name())) {
+    for (String sibling : scopes.mapsSharingSourceTablesWith(map.name())) {
       if (kernelMaps.find(sibling).filter(its -> !its.key().equals(map.key())).isPresent()) {
         return;
       }

@@ -28,10 +28,10 @@ final class NftWarningChecker {
   private static final int NEARLY_FULL_PERCENT = 90;
 
   private final SharedNftConnection maps;
-  private final RecordToNftMapAssigner scopes;
+  private final NftDestinationMapResolver scopes;
   private volatile @Nullable TableView cluster;
 
-  NftWarningChecker(SharedNftConnection maps, RecordToNftMapAssigner scopes) {
+  NftWarningChecker(SharedNftConnection maps, NftDestinationMapResolver scopes) {
     this.maps = maps;
     this.scopes = scopes;
   }

@@ -46,7 +46,7 @@ final class SharedNftConnection implements AutoCloseable {
     try {
       return work.apply(getOrOpenConnection());
     } catch (IOException e) {
-      closeUnlessErrorIsMissingMap(e);
+      closeOnUnexpectedError(e);
       throw e;
     } finally {
       lock.unlock();
@@ -65,7 +65,7 @@ final class SharedNftConnection implements AutoCloseable {
     try {
       return closed ? fallback : query.apply(getOrOpenConnection());
     } catch (IOException e) {
-      closeUnlessErrorIsMissingMap(e);
+      closeOnUnexpectedError(e);
       log.debug("Cannot query the nftables maps: {}", e.toString());
       return fallback;
     } finally {
@@ -86,7 +86,7 @@ final class SharedNftConnection implements AutoCloseable {
    * Closes the connection after any error other than a missing map, because its state is then
    * unknown.
    */
-  private void closeUnlessErrorIsMissingMap(IOException error) {
+  private void closeOnUnexpectedError(IOException error) {
     if (!(error instanceof NoSuchFileException)) {
       closeConnection();
     }

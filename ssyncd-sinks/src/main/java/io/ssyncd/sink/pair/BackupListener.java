@@ -128,7 +128,7 @@ public final class BackupListener implements AutoCloseable {
    */
   public void look() {
     try {
-      thread.execute(this::openOrClosePortToMatchLeadership);
+      thread.execute(this::listenOnlyIfLeader);
     } catch (RejectedExecutionException e) {
       log.debug(
           "Skipped checking whether to serve legacy backups, because the listener for them has been"
@@ -165,7 +165,7 @@ public final class BackupListener implements AutoCloseable {
                   + " carry a listener, service or backend ID over 255."));
     }
     if (connections.stream()
-        .anyMatch(LegacyBackupConnection::hasSessionsWithNoLocalServiceOrBackend)) {
+        .anyMatch(LegacyBackupConnection::hasSessionsWithUnknownServiceOrBackend)) {
       all.add(
           WarningCatalogue.OLD_BACKUP_PLACES.createWarning(
               counters
@@ -184,7 +184,7 @@ public final class BackupListener implements AutoCloseable {
     return all;
   }
 
-  private void openOrClosePortToMatchLeadership() {
+  private void listenOnlyIfLeader() {
     try {
       boolean wanted = !closed && isLeader.getAsBoolean();
       if (wanted && server == null) {

@@ -98,7 +98,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
    * Returns whether some sessions cannot be sent because this host's Pound lacks their service or
    * backend.
    */
-  boolean hasSessionsWithNoLocalServiceOrBackend() {
+  boolean hasSessionsWithUnknownServiceOrBackend() {
     return hasUnmappableSessions;
   }
 
@@ -189,8 +189,8 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
    */
   void sendLoop() {
     try {
-      StableIdToPoundPositionMapper positions =
-          new StableIdToPoundPositionMapper(localRecords, table);
+      LegacyPoundSessionTranslator positions =
+          new LegacyPoundSessionTranslator(localRecords, table);
       LegacyBackupFrameWriter frames =
           new LegacyBackupFrameWriter(
               new WriteTimingOutputStream(socket.getOutputStream()), stamps, positions, counters);
@@ -204,7 +204,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
           depth.addAndGet(-change.sizeInQueue());
           send(change.entry(), frames);
         }
-        hasUnmappableSessions = positions.hasSessionsWithNoLocalServiceOrBackend();
+        hasUnmappableSessions = positions.hasUntranslatableSessions();
         if (waiting.isEmpty()) {
           frames.flush();
         }
@@ -255,7 +255,7 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
     }
     if (entry instanceof Entry.Command command
         && command.operation() instanceof Entry.Operation.Clear clear) {
-      frames.sendClearForMatchingFarmsOrTables(clear);
+      frames.sendClearOperation(clear);
     }
   }
 

@@ -32,7 +32,7 @@ final class LegacyBackupFrameWriter {
 
   private final OutputStream out;
   private final Stamps stamps;
-  private final StableIdToPoundPositionMapper indexMapper;
+  private final LegacyPoundSessionTranslator indexMapper;
   private final LegacyBackupCounters counters;
   private final ByteBuffer chunk = ByteBuffer.allocate(CHUNK_BYTES);
 
@@ -47,7 +47,7 @@ final class LegacyBackupFrameWriter {
   LegacyBackupFrameWriter(
       OutputStream out,
       Stamps stamps,
-      StableIdToPoundPositionMapper indexMapper,
+      LegacyPoundSessionTranslator indexMapper,
       LegacyBackupCounters counters) {
     this.out = out;
     this.stamps = stamps;
@@ -71,7 +71,7 @@ final class LegacyBackupFrameWriter {
     }
     HttpSession other = indexMapper.findSessionUnderAlternateServiceKey(replicatedSession.key());
     boolean newer = other != null && other.lastAccessMs() > replicatedSession.lastAccessMs();
-    if (newer || !acceptOrCountAsUnsendable(PairEncoder.refusal(session))) {
+    if (newer || !checkSendable(PairEncoder.refusal(session))) {
       return;
     }
     detectMultiServicePoundListener(session.key());
@@ -93,7 +93,7 @@ final class LegacyBackupFrameWriter {
   }
 
   private void sendPut(RecentEntry entry) throws IOException, InterruptedException {
-    if (!acceptOrCountAsUnsendable(PairEncoder.refusal(entry.key()))) {
+    if (!checkSendable(PairEncoder.refusal(entry.key()))) {
       return;
     }
     long[] jiffies;
@@ -114,15 +114,14 @@ final class LegacyBackupFrameWriter {
     } else if (mutation instanceof Mutation.Delete delete) {
       sendDelete(delete.key());
     } else {
-      sendClearOfFarmOrTable(mutation.scope());
+      sendClearFrame(mutation.scope());
     }
   }
 
   private void sendDelete(SessionKey key) throws IOException {
     if (key instanceof HttpKey http) {
       sendDelete(http);
-    } else if (key instanceof RecentKey recent
-        && acceptOrCountAsUnsendable(PairEncoder.refusal(recent))) {
+    } else if (key instanceof RecentKey recent && checkSendable(PairEncoder.refusal(recent))) {
       PairEncoder.entryGone(recent, bufferWithSpaceForOneFrame());
       counters.countSentFrame();
     }
@@ -140,21 +139,21 @@ final class LegacyBackupFrameWriter {
       // the service's position in pound.cfg. The record under the other key still exists, so send
       // that record instead of the deletion.
       sendPut(other);
-    } else if (acceptOrCountAsUnsendable(PairEncoder.refusal(key))) {
+    } else if (checkSendable(PairEncoder.refusal(key))) {
       PairEncoder.sessionGone(key, bufferWithSpaceForOneFrame());
       counters.countSentFrame();
     }
   }
 
-  void sendClearForMatchingFarmsOrTables(Entry.Operation.Clear clear) throws IOException {
+  void sendClearOperation(Entry.Operation.Clear clear) throws IOException {
     for (Scope scope : Set.copyOf(sentScopes)) {
       if (scope.kind() == clear.kind() && (clear.scope() == null || scope.equals(clear.scope()))) {
-        sendClearOfFarmOrTable(scope);
+        sendClearFrame(scope);
       }
     }
   }
 
-  private void sendClearOfFarmOrTable(Scope scope) throws IOException {
+  private void sendClearFrame(Scope scope) throws IOException {
     if (sentScopes.remove(scope)) {
       if (scope.kind() == Kind.HTTP) {
         PairEncoder.farmCleared(scope.name(), bufferWithSpaceForOneFrame());
@@ -165,7 +164,7 @@ final class LegacyBackupFrameWriter {
     }
   }
 
-  private boolean acceptOrCountAsUnsendable(Optional<String> unsendableReason) {
+  private boolean checkSendable(Optional<String> unsendableReason) {
     unsendableReason.ifPresent(counters::countUnsendableChange);
     return unsendableReason.isEmpty();
   }

@@ -144,9 +144,7 @@ public final class PoundEndpoint implements Endpoint {
     maintenance.ifPresent(
         known -> schedulePeriodically(() -> pollDisabledBackends(known), MAINTENANCE_POLL_MS));
     maintenance.ifPresent(
-        known ->
-            schedulePeriodically(
-                () -> checkIfPoundctlRecoveredOnStandby(known), POUNDCTL_RETRY_MS));
+        known -> schedulePeriodically(() -> retryPoundctlOnStandby(known), POUNDCTL_RETRY_MS));
     link.open();
   }
 
@@ -167,7 +165,7 @@ public final class PoundEndpoint implements Endpoint {
     }
   }
 
-  private void checkIfPoundctlRecoveredOnStandby(MaintenanceLink backendStateLink) {
+  private void retryPoundctlOnStandby(MaintenanceLink backendStateLink) {
     try {
       if (!source.reporting()) {
         backendStateLink.askAgain();
@@ -210,7 +208,7 @@ public final class PoundEndpoint implements Endpoint {
    */
   @Override
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes) {
-    resyncFromPoundAfterOperatorDeletesSessions();
+    resyncAfterManualDeletion();
     return Collections.emptySortedMap();
   }
 
@@ -222,7 +220,7 @@ public final class PoundEndpoint implements Endpoint {
   @Override
   public int forget(Collection<SessionKey> keys) {
     if (keys.stream().anyMatch(key -> key.scope().equals(Scope.farm(config.farm())))) {
-      resyncFromPoundAfterOperatorDeletesSessions();
+      resyncAfterManualDeletion();
     }
     return 0;
   }
@@ -236,7 +234,7 @@ public final class PoundEndpoint implements Endpoint {
    * throttles timestamp updates, so without the re-read it would skip the update and not replicate
    * the session again.
    */
-  private void resyncFromPoundAfterOperatorDeletesSessions() {
+  private void resyncAfterManualDeletion() {
     if (source.reporting()) {
       source.resync();
     }

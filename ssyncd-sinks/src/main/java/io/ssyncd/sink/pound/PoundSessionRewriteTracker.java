@@ -55,7 +55,7 @@ final class PoundSessionRewriteTracker {
    * state. That saves CPU time, because Pound deletes expired sessions in large batches, once a
    * minute.
    */
-  void queueForRewriteUnlessExpiredOnStandby(HttpKey key) {
+  void queueLostSessionForRewrite(HttpKey key) {
     TableView table = standbyTable;
     PoundFarm farm = link.farm().running();
     long nowMs = link.config().clock().clusterTimeMillis();
@@ -72,7 +72,7 @@ final class PoundSessionRewriteTracker {
    * Returns whether this standby's Pound has lost so many sessions that writing them back would
    * slow down a failover.
    */
-  boolean shouldDelayFailoverForLostSessions() {
+  boolean wouldLostSessionsDelayFailover() {
     return standbyTable != null && count.get() >= FAILOVER_DELAY_THRESHOLD;
   }
 }

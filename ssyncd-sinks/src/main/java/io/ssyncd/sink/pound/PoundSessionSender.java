@@ -108,7 +108,7 @@ final class PoundSessionSender {
     chunk.clear();
     if (order.routine() && sent < totalSessionCount) {
       pound.awaitTaken();
-      if (order.mayProxyBeServingClients()) {
+      if (order.allowsConcurrentClientTraffic()) {
         TimeUnit.NANOSECONDS.sleep(System.nanoTime() - began);
       }
     }

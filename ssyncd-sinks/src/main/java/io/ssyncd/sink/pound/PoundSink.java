@@ -51,7 +51,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>While Pound stores a written session, it does not report the sessions that clients create or
  * use. Every write that may have overlapped with client traffic is therefore followed by a dump.
- * {@link PoundDumpAfterWriteScheduler} requests that dump if the write itself did not.
+ * {@link PoundSessionDumpScheduler} requests that dump if the write itself did not.
  */
 public final class PoundSink implements SessionSink {
   private static final Logger log = LoggerFactory.getLogger(PoundSink.class);
@@ -87,7 +87,7 @@ public final class PoundSink implements SessionSink {
   private final PromotionWriteVerifier promotionReadBack;
   private volatile Consumer<List<Mutation>> changeListener = mutations -> {};
   private final ReentrantLock writeLock = new ReentrantLock();
-  private final PoundDumpAfterWriteScheduler catchUp;
+  private final PoundSessionDumpScheduler catchUp;
 
   /**
    * The number of sessions that Pound had but the replicated state lacked at the last full
@@ -126,8 +126,8 @@ public final class PoundSink implements SessionSink {
             link.mirror(), link.sessionsSentSinceLastDump(), link.timestampConverter());
     this.promotionReadBack = new PromotionWriteVerifier(link, feed, this::applySessionDump);
     this.writer = new PoundSessionSender(feed, poundSessions, link.timestampConverter());
-    this.catchUp = new PoundDumpAfterWriteScheduler(link, writeLock);
-    link.whenGone(lost::queueForRewriteUnlessExpiredOnStandby);
+    this.catchUp = new PoundSessionDumpScheduler(link, writeLock);
+    link.whenGone(lost::queueLostSessionForRewrite);
   }
 
   /**
@@ -135,9 +135,7 @@ public final class PoundSink implements SessionSink {
    * the dump lacks are queued for the next write.
    */
   private void applySessionDump(Dump dump) {
-    poundSessions
-        .applyDumpAndFindLostWrites(dump)
-        .forEach(lost::queueForRewriteUnlessExpiredOnStandby);
+    poundSessions.applyDumpAndFindLostWrites(dump).forEach(lost::queueLostSessionForRewrite);
   }
 
   @Override
@@ -339,13 +337,10 @@ public final class PoundSink implements SessionSink {
     if (order.promotion()) {
       tally.applied(wanted.size());
       Dump last = pound.lastDump();
-      if (!wanted.isEmpty()
-          || !pound.isTelling()
-          || last == null
-          || !isSessionDumpYoungerThanMaxAge(last)) {
+      if (!wanted.isEmpty() || !pound.isTelling() || last == null || !isSessionDumpFresh(last)) {
         promotionReadBack.requestDumpToVerifyWrittenSessions(pound, wanted);
       }
-    } else if (order.mayProxyBeServingClients()) {
+    } else if (order.allowsConcurrentClientTraffic()) {
       tally.applied(wanted.size());
     } else if (!wanted.isEmpty() && order.routine() && !link.shouldVerifyWritesWithDump()) {
       tally.applied(wanted.size());
@@ -397,7 +392,9 @@ public final class PoundSink implements SessionSink {
   private Dump reuseOrRequestSessionDump(PoundConnection pound, WriteOrder order)
       throws IOException, InterruptedException, FencedException {
     Dump last = pound.settled();
-    if (order.mayProxyBeServingClients() && last != null && last.liveness() != Dump.Liveness.DEAF) {
+    if (order.allowsConcurrentClientTraffic()
+        && last != null
+        && last.liveness() != Dump.Liveness.DEAF) {
       return last;
     }
     boolean sendingEvents = pound.isTelling();
@@ -405,7 +402,7 @@ public final class PoundSink implements SessionSink {
     if (last != null
         && (sendingEvents || order.promotion())
         && last.proves()
-        && (anyAge || isSessionDumpYoungerThanMaxAge(last))) {
+        && (anyAge || isSessionDumpFresh(last))) {
       return last;
     }
     Duration pause = link.deafPause(pound);
@@ -414,7 +411,7 @@ public final class PoundSink implements SessionSink {
           "; ssyncd checks again in " + Math.max(1, pause.toSeconds()) + " s");
     }
     Dump now = failIfPoundSendsNoSessionEvents(pound.dump(!order.dryRun()));
-    if (order.routine() && !order.mayProxyBeServingClients() && !sendingEvents) {
+    if (order.routine() && !order.allowsConcurrentClientTraffic() && !sendingEvents) {
       throw new FencedException(
           feed
               + ": writing sessions to Pound was skipped. Pound has sent no session events since an"
@@ -424,7 +421,7 @@ public final class PoundSink implements SessionSink {
     return now;
   }
 
-  private static boolean isSessionDumpYoungerThanMaxAge(Dump dump) {
+  private static boolean isSessionDumpFresh(Dump dump) {
     return System.nanoTime() - dump.atNanos() < MAX_DUMP_AGE.toNanos();
   }
 
@@ -471,7 +468,7 @@ public final class PoundSink implements SessionSink {
       throws IOException, InterruptedException {
     Dump after;
     try {
-      after = failIfPoundSendsNoSessionEvents(pound.dumpSessionsWithEventDeliveryCheck());
+      after = failIfPoundSendsNoSessionEvents(pound.dumpSessionsAndCheckEventDelivery());
     } catch (InterruptedException e) {
       int all = sessions.size();
       String progress =
@@ -506,7 +503,7 @@ public final class PoundSink implements SessionSink {
    */
   @Override
   public Set<Scope> emptied() {
-    return isUnwritten() || lost.shouldDelayFailoverForLostSessions() ? Set.of(scope) : Set.of();
+    return isUnwritten() || lost.wouldLostSessionsDelayFailover() ? Set.of(scope) : Set.of();
   }
 
   @Override

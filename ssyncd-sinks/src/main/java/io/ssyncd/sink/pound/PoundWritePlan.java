@@ -85,11 +85,11 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
             reason,
             () ->
                 local == null
-                    ? describeSessionNotMatchingLocalConfig(session, key)
+                    ? describeSessionWithUnknownBackend(session, key)
                     : describeSession(local));
       } else if (local != null
           && inPound != null
-          && differsOnlyBySmallTimestampAdvance(inPound, local, farm, nowMs)
+          && isMinorTimestampUpdate(inPound, local, farm, nowMs)
           && refreshesLeft-- <= 0) {
         upToDateCount++;
       } else if (local != null) {
@@ -113,7 +113,7 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
    * overload Pound. With the older timestamp, Pound expires the session slightly early. That
    * affects only a client that stays idle for more than three quarters of the TTL.
    */
-  private static boolean differsOnlyBySmallTimestampAdvance(
+  private static boolean isMinorTimestampUpdate(
       HttpSession inPound, HttpSession sessionToWrite, PoundFarm farm, long nowMs) {
     FarmConfig.Service service = farm.service(sessionToWrite.key());
     return service != null
@@ -151,7 +151,7 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
    * @param key the session's key after translation to positions in this host's pound.cfg, or null
    *     if that file lacks the service
    */
-  private static String describeSessionNotMatchingLocalConfig(
+  private static String describeSessionWithUnknownBackend(
       HttpSession session, @Nullable HttpKey key) {
     return PoundFarm.port(session.key())
         .map(

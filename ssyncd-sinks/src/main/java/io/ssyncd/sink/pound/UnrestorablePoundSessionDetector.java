@@ -52,8 +52,8 @@ final class UnrestorablePoundSessionDetector {
    */
   private static final int MAX_BACKENDS = 4096;
 
-  private record Backend(long listener, long service, long backend) {
-    Backend(HttpSession session) {
+  private record BackendIds(long listener, long service, long backend) {
+    BackendIds(HttpSession session) {
       this(session.key().listener(), session.key().service(), session.backend());
     }
   }
@@ -62,7 +62,7 @@ final class UnrestorablePoundSessionDetector {
    * The conditions under which the replicated sessions were last scanned. A change in any of them
    * triggers a new scan.
    */
-  private record LastSessionScanInputs(
+  private record SessionScanInputs(
       @Nullable PoundFarm farm, Optional<String> leaderConfigDigest, long leadershipPeriod) {}
 
   private final PoundLink link;
@@ -73,7 +73,7 @@ final class UnrestorablePoundSessionDetector {
    * The backends that are missing from this host's pound.cfg, each with the time at which the
    * current leader last replicated a session for that backend.
    */
-  private final Map<Backend, Long> usedNanos = new ConcurrentHashMap<>();
+  private final Map<BackendIds, Long> usedNanos = new ConcurrentHashMap<>();
 
   private volatile Optional<String> leadersDigest = Optional.empty();
   private volatile @Nullable Warning warning;
@@ -81,8 +81,8 @@ final class UnrestorablePoundSessionDetector {
   private volatile Readiness asLeader = Readiness.READY;
 
   // Only the thread that runs the periodic check accesses the following fields.
-  private @Nullable LastSessionScanInputs scanned;
-  private Set<Backend> removedEverywhere = Set.of();
+  private @Nullable SessionScanInputs scanned;
+  private Set<BackendIds> removedEverywhere = Set.of();
 
   UnrestorablePoundSessionDetector(PoundLink link) {
     this.link = link;
@@ -127,7 +127,7 @@ final class UnrestorablePoundSessionDetector {
         if (reason != null
             && (reason.isFaultOfHost() || indicatesMissingLocalServiceOrBackend(reason))) {
           if (indicatesMissingLocalServiceOrBackend(reason) && usedNanos.size() < MAX_BACKENDS) {
-            usedNanos.put(new Backend(session), System.nanoTime());
+            usedNanos.put(new BackendIds(session), System.nanoTime());
           }
           scanDue.set(true);
         }
@@ -165,8 +165,7 @@ final class UnrestorablePoundSessionDetector {
   void recountUnrestorableSessionsIfDue(TableView replicatedState) {
     PoundFarm farm = link.farm().running();
     Optional<String> leaders = leadersDigest;
-    LastSessionScanInputs inputs =
-        new LastSessionScanInputs(farm, leaders, replicatedState.epoch());
+    SessionScanInputs inputs = new SessionScanInputs(farm, leaders, replicatedState.epoch());
     long now = System.nanoTime();
     boolean newLeader = scanned != null && scanned.leadershipPeriod() != inputs.leadershipPeriod();
     usedNanos
@@ -186,7 +185,7 @@ final class UnrestorablePoundSessionDetector {
         leaderConfigDigest.isPresent() && !leaderConfigDigest.get().equals(farm.config().digest());
     long nowMs = link.config().clock().clusterTimeMillis();
     Map<Reason, Long> refused = new EnumMap<>(Reason.class);
-    Set<Backend> removed = new HashSet<>();
+    Set<BackendIds> removed = new HashSet<>();
     for (SessionRecord record : table.records(scope)) {
       HttpSession session = (HttpSession) record;
       Reason reason = farm.refusal(session, nowMs);
@@ -195,7 +194,7 @@ final class UnrestorablePoundSessionDetector {
       }
       boolean counts = reason.isFaultOfHost();
       if (indicatesMissingLocalServiceOrBackend(reason)) {
-        Backend backend = new Backend(session);
+        BackendIds backend = new BackendIds(session);
         counts =
             usedNanos.containsKey(backend) || (differs && !removedEverywhere.contains(backend));
         if (!counts && removed.size() < MAX_BACKENDS) {

@@ -133,8 +133,7 @@ public final class ReadinessPoller implements AutoCloseable {
       long pauseNanos = 0;
       while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
         long before = ProcessorTime.nanos();
-        boolean first =
-            storeCheckResult(runCheckTreatingErrorsAsNotReady(beginCheckAndGetReplicatedState()));
+        boolean first = storeCheckResult(runCheckTreatingErrorsAsNotReady(beginCheck()));
         // To limit CPU use, pause longer after a check that used more CPU time. Ignore the CPU time
         // of the first check, because it includes class loading.
         long cost = first ? 0 : ProcessorTime.nanos() - before;
@@ -166,7 +165,7 @@ public final class ReadinessPoller implements AutoCloseable {
     return reported;
   }
 
-  private synchronized TableView beginCheckAndGetReplicatedState() {
+  private synchronized TableView beginCheck() {
     checking = true;
     return Objects.requireNonNull(table);
   }

@@ -29,10 +29,9 @@ final class IpForwardingAndNatCheck implements AutoCloseable {
   /**
    * Returns whether this host has each of three features: IPv4 forwarding, a DNAT rule, and an SNAT
    * or MASQUERADE rule. The map's keys describe the features. Members compare their maps to find a
-   * feature that one host lacks; see {@link
-   * io.ssyncd.node.Endpoint#presenceOfOptionalHostFeatures}.
+   * feature that one host lacks; see {@link io.ssyncd.node.Endpoint#optionalHostFeatures}.
    */
-  Map<String, Boolean> detectRoutingFeaturePresence() throws IOException {
+  Map<String, Boolean> detectRoutingFeatures() throws IOException {
     Map<String, Boolean> parts = new HashMap<>();
     parts.put(
         "IPv4 forwarding (net.ipv4.ip_forward)",

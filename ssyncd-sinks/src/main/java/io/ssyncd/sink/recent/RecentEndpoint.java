@@ -80,8 +80,8 @@ public final class RecentEndpoint implements Endpoint {
   }
 
   @Override
-  public Map<String, Boolean> presenceOfOptionalHostFeatures() {
-    return check.routingFeaturePresenceByDescription();
+  public Map<String, Boolean> optionalHostFeatures() {
+    return check.presenceOfRoutingFeatures();
   }
 
   @Override

@@ -42,7 +42,7 @@ final class RecentTableWarningRechecker {
               || tables.isElsewhere(table);
       case TABLE_LIMIT -> countEntries(replicatedState, table) <= tables.module().room();
       case XT_RECENT_MISSING ->
-          hostNeedsNoXtRecentTable(replicatedState) || canListXtRecentTables();
+          areAllEntriesStoredOutsideXtRecent(replicatedState) || canListXtRecentTables();
       default -> replicatedState.count(Kind.RECENT) == 0;
     };
   }
@@ -69,7 +69,7 @@ final class RecentTableWarningRechecker {
    * Returns whether this host needs no xt_recent table, because it stores all replicated entries
    * elsewhere, such as in nftables maps.
    */
-  private boolean hostNeedsNoXtRecentTable(TableView replicatedState) {
+  private boolean areAllEntriesStoredOutsideXtRecent(TableView replicatedState) {
     return replicatedState.counts().keySet().stream()
         .filter(scope -> scope.kind() == Kind.RECENT)
         .allMatch(scope -> tables.isElsewhere(scope.name()));

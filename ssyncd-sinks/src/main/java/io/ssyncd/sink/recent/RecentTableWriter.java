@@ -61,7 +61,7 @@ final class RecentTableWriter {
    */
   void writeAndVerifyPlannedEntries(WriteOrder.Fence abortCheck, ScopeReport.Tally tally)
       throws IOException, InterruptedException, FencedException {
-    plan.entriesWrittenBeforeDaemonRestart().forEach(this::scheduleExpiryOfRowWrittenBeforeRestart);
+    plan.entriesWrittenBeforeDaemonRestart().forEach(this::scheduleExpiryOfExistingRow);
     plan.upToDateRows().forEach(table::inPlace);
     if (plan.entriesToWrite().isEmpty() && plan.obsoleteRowsToRemove().isEmpty()) {
       return;
@@ -70,7 +70,7 @@ final class RecentTableWriter {
       sendPlannedCommands(abortCheck);
       rereadTableAndVerifyWrites(plan.entriesToWrite(), tally);
     } catch (FencedException | InterruptedException | ClosedByInterruptException e) {
-      markRowsAsWrittenBySsyncdAfterAbort(e);
+      recordPartialWrite(e);
       throw e;
     } catch (NoSuchFileException e) {
       String example = "the table " + table.name() + " disappeared during the write";
@@ -78,7 +78,7 @@ final class RecentTableWriter {
     }
   }
 
-  private void scheduleExpiryOfRowWrittenBeforeRestart(RecentEntryToWrite planned) {
+  private void scheduleExpiryOfExistingRow(RecentEntryToWrite planned) {
     if (planned.existingRow() != null) {
       removals.trackWrittenRow(table, planned.existingRow(), planned.entry());
     }
@@ -88,7 +88,7 @@ final class RecentTableWriter {
    * Caches the rows that were written before the write was aborted, so that they are later
    * recognized as written by ssyncd rather than by packets.
    */
-  private void markRowsAsWrittenBySsyncdAfterAbort(Exception abortCause) {
+  private void recordPartialWrite(Exception abortCause) {
     boolean unused = Thread.interrupted();
     try {
       rereadTableAndVerifyWrites(

@@ -126,7 +126,7 @@ final class RecentWriteExecutor {
   private ScopeReport writeReplicatedEntriesToTable(KernelTable table)
       throws IOException, InterruptedException, FencedException {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.table(table.name()));
-    boolean authoritative = checkIfRowDeletionsAreReplicated(table);
+    boolean authoritative = checkWhetherToReplicateDeletions(table);
     // Read the replicated entries under the table's lock, so that an entry whose deletion was just
     // replicated is not written back.
     List<RecentEntry> entries = toRecentEntries(order.table().records(Scope.table(table.name())));
@@ -186,7 +186,7 @@ final class RecentWriteExecutor {
    * <p>If the kernel has re-created the table, this method first discards ssyncd's cache of the
    * table's rows, because the cache describes the old table. A dry run leaves the cache unchanged.
    */
-  private boolean checkIfRowDeletionsAreReplicated(KernelTable table) throws IOException {
+  private boolean checkWhetherToReplicateDeletions(KernelTable table) throws IOException {
     if (!order.dryRun() && table.isAnew(tables.files())) {
       table.cleared();
     }

@@ -82,7 +82,7 @@ final class RecentWritePlan {
   }
 
   /** Returns how many of the obsolete rows are removed because their entries have expired. */
-  long rowsRemovedBecauseExpiredCount() {
+  long expiredRowCount() {
     return expiredRowCount;
   }
 
@@ -90,7 +90,7 @@ final class RecentWritePlan {
    * Returns how many of the obsolete rows are removed because their entries are no longer in the
    * replicated state.
    */
-  long rowsRemovedBecauseDeletedInClusterCount() {
+  long replicatedDeletionCount() {
     return deletedRowCount;
   }
 
@@ -108,7 +108,7 @@ final class RecentWritePlan {
    * Returns the number of entries that are not written because another table of the farm has a
    * newer entry for the client.
    */
-  long skippedBecauseClientChangedBackendCount() {
+  long supersededEntryCount() {
     return movedClientCount;
   }
 
@@ -219,7 +219,7 @@ final class RecentWritePlan {
       List<RecentEntry> entries, Map<RecentAddress, RecentRow> rows, PlanContext context) {
     RecentWritePlan plan = new RecentWritePlan();
     Map<RecentAddress, RecentRow> unknown = new HashMap<>(rows);
-    List<EntryOrRowCompetingForSpace> candidates = new ArrayList<>();
+    List<TableSlotCandidate> candidates = new ArrayList<>();
     for (RecentEntry entry : entries) {
       RecentAddress address = RecentAddress.of(entry.key().address());
       RecentRow row = unknown.remove(address);
@@ -236,7 +236,7 @@ final class RecentWritePlan {
         continue;
       }
       candidates.add(
-          new EntryOrRowCompetingForSpace(
+          new TableSlotCandidate(
               lastSeenMs(row, context), row.address(), row, null, RowStatus.EXTRA));
     }
     plan.keepNewestEntriesThatFitInTable(candidates, context);
@@ -261,7 +261,7 @@ final class RecentWritePlan {
    * A replicated entry or an existing kernel row that needs a place in the xt_recent table. If the
    * table is too small for all candidates, the most recently seen ones are kept.
    */
-  private record EntryOrRowCompetingForSpace(
+  private record TableSlotCandidate(
       long lastSeenMs,
       RecentAddress address,
       @Nullable RecentRow row,
@@ -273,7 +273,7 @@ final class RecentWritePlan {
       RecentAddress address,
       @Nullable RecentRow row,
       PlanContext context,
-      List<EntryOrRowCompetingForSpace> candidates) {
+      List<TableSlotCandidate> candidates) {
     RowStatus status = compareEntryWithKernelRow(entry, row, context);
     if (status == RowStatus.SKIPPED
         && row != null
@@ -286,7 +286,7 @@ final class RecentWritePlan {
     }
     long seen =
         row == null ? entry.lastSeenMs() : Math.max(entry.lastSeenMs(), lastSeenMs(row, context));
-    candidates.add(new EntryOrRowCompetingForSpace(seen, address, row, entry, status));
+    candidates.add(new TableSlotCandidate(seen, address, row, entry, status));
   }
 
   private RowStatus compareEntryWithKernelRow(
@@ -355,21 +355,21 @@ final class RecentWritePlan {
    * xt_recent table. Then sorts the entries to write, oldest first.
    */
   private void keepNewestEntriesThatFitInTable(
-      List<EntryOrRowCompetingForSpace> candidates, PlanContext context) {
-    candidates.sort(Comparator.comparingLong(EntryOrRowCompetingForSpace::lastSeenMs));
+      List<TableSlotCandidate> candidates, PlanContext context) {
+    candidates.sort(Comparator.comparingLong(TableSlotCandidate::lastSeenMs));
     int excess = Math.max(0, candidates.size() - context.capacity());
     for (int i = 0; i < candidates.size(); i++) {
-      EntryOrRowCompetingForSpace candidate = candidates.get(i);
+      TableSlotCandidate candidate = candidates.get(i);
       if (i < excess) {
         skipOrEvictBecauseTableIsFull(candidate);
       } else {
-        planActionForCandidateThatFits(candidate, context);
+        planActionForAdmittedCandidate(candidate, context);
       }
     }
     writes.sort(Comparator.comparingLong(planned -> planned.entry().lastSeenMs()));
   }
 
-  private void skipOrEvictBecauseTableIsFull(EntryOrRowCompetingForSpace candidate) {
+  private void skipOrEvictBecauseTableIsFull(TableSlotCandidate candidate) {
     if (candidate.status() == RowStatus.EXTRA) {
       removed++;
     } else if (candidate.status() != RowStatus.SKIPPED) {
@@ -380,8 +380,7 @@ final class RecentWritePlan {
     }
   }
 
-  private void planActionForCandidateThatFits(
-      EntryOrRowCompetingForSpace candidate, PlanContext context) {
+  private void planActionForAdmittedCandidate(TableSlotCandidate candidate, PlanContext context) {
     RecentEntry entry = candidate.entry();
     switch (candidate.status()) {
       case EXTRA -> extras.add(candidate.address());

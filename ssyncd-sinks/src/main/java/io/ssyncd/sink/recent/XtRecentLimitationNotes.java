@@ -83,9 +83,9 @@ final class XtRecentLimitationNotes {
    * entries are skipped or removed.
    */
   void addNotesOnWhatIsNotRestored(RecentWritePlan plan, RecentWritePlan.PlanContext context) {
-    if (plan.rowsRemovedBecauseDeletedInClusterCount() > 0) {
+    if (plan.replicatedDeletionCount() > 0) {
       tally.note(
-          plan.rowsRemovedBecauseDeletedInClusterCount()
+          plan.replicatedDeletionCount()
               + " entries are removed from the kernel, because they are no longer in the replicated"
               + " state.");
     }
@@ -118,22 +118,22 @@ final class XtRecentLimitationNotes {
     }
     long movedClients =
         plan.obsoleteRowsToRemove().size()
-            - plan.rowsRemovedBecauseExpiredCount()
-            - plan.rowsRemovedBecauseDeletedInClusterCount();
+            - plan.expiredRowCount()
+            - plan.replicatedDeletionCount();
     if (movedClients > 0) {
       tally.note(
           movedClients
               + " entries that ssyncd wrote are removed, because their clients have since moved to"
               + " another backend and have newer entries in that backend's xt_recent table.");
     }
-    if (plan.rowsRemovedBecauseExpiredCount() > 0) {
+    if (plan.expiredRowCount() > 0) {
       tally.note(
-          plan.rowsRemovedBecauseExpiredCount()
+          plan.expiredRowCount()
               + " entries that ssyncd wrote are removed, because they have expired.");
     }
-    if (plan.skippedBecauseClientChangedBackendCount() > 0) {
+    if (plan.supersededEntryCount() > 0) {
       tally.note(
-          plan.skippedBecauseClientChangedBackendCount()
+          plan.supersededEntryCount()
               + " entries are not written, because their clients have since moved to another"
               + " backend and have newer entries in that backend's xt_recent table.");
     }

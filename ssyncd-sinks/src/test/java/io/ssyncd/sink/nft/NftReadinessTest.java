@@ -175,16 +175,16 @@ class NftReadinessTest {
     };
     for (String[] change : changes) {
       assertThat(readiness()).isEqualTo(Readiness.READY);
-      assertThat(check.rulePresenceByDescription()).containsEntry(change[1], true);
+      assertThat(check.presenceOfOptionalRules()).containsEntry(change[1], true);
       host.run("nft", change[0]);
       assertThat(readiness()).as(change[0]).isEqualTo(Readiness.READY);
-      assertThat(check.rulePresenceByDescription()).containsEntry(change[1], false);
+      assertThat(check.presenceOfOptionalRules()).containsEntry(change[1], false);
       host.run("nft", "-f", RULES);
     }
   }
 
   @Test
-  void missingMapMatchedByGlobIsAFaultOnlyIfItHasReplicatedElements() throws Exception {
+  void mapMatchingAGlobIsRequiredOnlyIfItHasReplicatedElements() throws Exception {
     configure(Map.of(), "inet shop clients*", "ip later *");
     assertThat(readiness()).isEqualTo(Readiness.READY);
     replicateElements("ip other farm", FieldType.IPV4_ADDR, 1);

@@ -101,7 +101,7 @@ class RecentToNftConverterTest extends NftSinkFixture {
   }
 
   @Test
-  void writesXtRecentEntriesToNftMapsWhenTableIsMigratedToNftables() throws Exception {
+  void writesMigratedXtRecentTableToNftMaps() throws Exception {
     replicateRecentEntry(A, "10.0.0.1", 20_000);
     assertThat(sink.convertsXtRecentTableToNftMap(Scope.table(A))).isTrue();
     assertThat(sink.convertsXtRecentTableToNftMap(Scope.table("bans"))).isFalse();

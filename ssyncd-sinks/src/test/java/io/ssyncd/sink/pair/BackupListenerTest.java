@@ -249,7 +249,7 @@ class BackupListenerTest {
   }
 
   @Test
-  void convertsStableServiceIdsToConfigPositionsForLegacyBackup() {
+  void sendsPositionalServiceIdsToLegacyBackup() {
     put(labelledSession(0xaaaa_0003L, "a", 1));
     put(labelledSession(0xaaaa_0007L, "b", 1));
     try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {
@@ -295,7 +295,7 @@ class BackupListenerTest {
    * are still unknown.
    */
   @Test
-  void sendsSessionsToLegacyBackupOnlyOnceServiceOrderIsKnown() {
+  void withholdsSessionsUntilPoundServiceOrderIsKnown() {
     positionMapping.known = false;
     put(labelledSession(0xaaaa_0003L, "a", 1));
     try (LegacyBackupSimulator backup = new LegacyBackupSimulator(HOST, port)) {

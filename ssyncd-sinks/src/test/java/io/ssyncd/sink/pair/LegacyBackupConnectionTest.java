@@ -27,7 +27,7 @@ class LegacyBackupConnectionTest {
    */
   @Test
   @Timeout(60)
-  void laterDataFromBackupDoesNotReenableHandshakeTimeout() throws InterruptedException {
+  void handshakeTimeoutStaysDisabledAfterHandshake() throws InterruptedException {
     ScriptedSocket socket = new ScriptedSocket(HELLO, new byte[] {HELLO[0]});
     LegacyBackupConnection link =
         new LegacyBackupConnection(

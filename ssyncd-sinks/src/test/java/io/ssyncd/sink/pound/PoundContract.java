@@ -13,8 +13,8 @@ import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.pound.standin.Farm.Backend;
-import io.ssyncd.pound.standin.Farm.Service;
+import io.ssyncd.pound.standin.Farm.SimulatedBackend;
+import io.ssyncd.pound.standin.Farm.SimulatedService;
 import io.ssyncd.pound.standin.SimulatorSessionType;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
@@ -68,17 +68,17 @@ abstract class PoundContract {
     return new Farm(
         "f1",
         List.of(
-            new Farm.Listener("127.0.0.1", 0, List.of(service("a"), service("b"))),
-            new Farm.Listener("127.0.0.1", 0, List.of(service("c")))));
+            new Farm.SimulatedListener("127.0.0.1", 0, List.of(service("a"), service("b"))),
+            new Farm.SimulatedListener("127.0.0.1", 0, List.of(service("c")))));
   }
 
-  private static Service service(String name) {
-    return new Service(
+  private static SimulatedService service(String name) {
+    return new SimulatedService(
         name,
         SimulatorSessionType.HEADER,
         "X-User",
         TTL,
-        List.of(Backend.of("127.0.0.1", 0), Backend.of("127.0.0.1", 0)));
+        List.of(SimulatedBackend.of("127.0.0.1", 0), SimulatedBackend.of("127.0.0.1", 0)));
   }
 
   @BeforeEach
@@ -324,7 +324,7 @@ abstract class PoundContract {
   }
 
   @Test
-  void warnsIfAbruptSessionSocketDisconnectStopsPoundsEvents() throws Exception {
+  void warnsWhenPoundStopsSendingEventsAfterAbruptDisconnect() throws Exception {
     PoundEndpoint endpoint = endpoint();
     replicateSessions(10_000);
     assertThat(write(endpoint).applied()).isEqualTo(10_000);

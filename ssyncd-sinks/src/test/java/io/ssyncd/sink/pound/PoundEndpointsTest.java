@@ -57,18 +57,18 @@ class PoundEndpointsTest {
 
   @Test
   void treatsBasicAuthKeysAndKeysOfUnknownServicesAsSecret() throws Exception {
-    Farm.Backend backend = Farm.Backend.of("10.1.1.1", 80);
+    Farm.SimulatedBackend backend = Farm.SimulatedBackend.of("10.1.1.1", 80);
     Farm farm =
         new Farm(
             "named",
             List.of(
-                new Farm.Listener(
+                new Farm.SimulatedListener(
                     "127.0.0.1",
                     80,
                     List.of(
-                        new Farm.Service(
+                        new Farm.SimulatedService(
                             "c", SimulatorSessionType.COOKIE, "SID", 300, List.of(backend)),
-                        new Farm.Service(
+                        new Farm.SimulatedService(
                             "b", SimulatorSessionType.BASIC, "", 300, List.of(backend))))));
     Files.writeString(directory.resolve("other.cfg"), PoundCfgWriter.write(farm));
     try (Endpoint named = endpoints().open(Feed.farm("named"));

@@ -9,7 +9,7 @@ import io.ssyncd.node.WriteOrder;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgWriter;
 import io.ssyncd.pound.standin.PoundSimulator;
-import io.ssyncd.pound.standin.Session;
+import io.ssyncd.pound.standin.SimulatedSession;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
@@ -151,7 +151,7 @@ abstract class PoundFixture {
         (nowS.get() - agoS) * 1000);
   }
 
-  static HttpSession asSession(Session simulatorSession) {
+  static HttpSession asSession(SimulatedSession simulatorSession) {
     return new HttpSession(
         new HttpKey(
             FARM,
@@ -169,7 +169,7 @@ abstract class PoundFixture {
    */
   static Map<HttpKey, HttpSession> sessionsIn(PoundSimulator pound) {
     Map<HttpKey, HttpSession> all = new HashMap<>();
-    for (Session simulatorSession : pound.sessions()) {
+    for (SimulatedSession simulatorSession : pound.sessions()) {
       if (!simulatorSession.keyText().startsWith("\u0001ssyncd-canary-")) {
         HttpSession session = asSession(simulatorSession);
         all.put(session.key(), session);

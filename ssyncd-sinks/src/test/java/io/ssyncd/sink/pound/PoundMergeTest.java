@@ -5,8 +5,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.pound.standin.Farm.Backend;
-import io.ssyncd.pound.standin.Farm.Service;
+import io.ssyncd.pound.standin.Farm.SimulatedBackend;
+import io.ssyncd.pound.standin.Farm.SimulatedService;
 import io.ssyncd.pound.standin.SimulatorSessionType;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
@@ -43,9 +43,12 @@ class PoundMergeTest {
   private MergingCluster cluster;
 
   private void start(boolean standbySync, Adopt adopt) throws Exception {
-    List<Backend> backends = List.of(Backend.of("127.0.0.1", 0), Backend.of("127.0.0.2", 0));
-    Service service = new Service("s", SimulatorSessionType.HEADER, "X-User", 300, backends);
-    Farm farm = new Farm("f1", List.of(new Farm.Listener("127.0.0.1", 0, List.of(service))));
+    List<SimulatedBackend> backends =
+        List.of(SimulatedBackend.of("127.0.0.1", 0), SimulatedBackend.of("127.0.0.2", 0));
+    SimulatedService service =
+        new SimulatedService("s", SimulatorSessionType.HEADER, "X-User", 300, backends);
+    Farm farm =
+        new Farm("f1", List.of(new Farm.SimulatedListener("127.0.0.1", 0, List.of(service))));
     for (String name : MergingCluster.MEMBERS) {
       Path poundDirectory = directory.resolve("p" + name);
       boolean real = RealPound.unavailableReason().isEmpty();
@@ -56,10 +59,12 @@ class PoundMergeTest {
               : PoundProcess.startSimulator(poundDirectory, farm));
       // Replicated sessions identify their listener by port, so the next Pound must use the same
       // port on a different address.
-      Farm.Listener listener = pounds.get(name).farm().listeners().get(0);
+      Farm.SimulatedListener listener = pounds.get(name).farm().listeners().get(0);
       String address = "127.0.0." + (pounds.size() + 1);
       farm =
-          new Farm("f1", List.of(new Farm.Listener(address, listener.port(), listener.services())));
+          new Farm(
+              "f1",
+              List.of(new Farm.SimulatedListener(address, listener.port(), listener.services())));
     }
     cluster =
         new MergingCluster(directory, Feed.farm("f1"), standbySync, name -> open(name, adopt));
@@ -177,7 +182,7 @@ class PoundMergeTest {
   }
 
   @Test
-  void vipHolderCannotOverrideBackendOfSessionItsPoundNeverReceived() throws Exception {
+  void outOfSyncFollowerCannotMoveSessionToAnotherBackend() throws Exception {
     start(false, Adopt.NEWER);
     addSession("a", "established", 0);
     until("it is replicated", () -> replicatedBackends("c").containsKey("established"));
@@ -192,7 +197,7 @@ class PoundMergeTest {
   }
 
   @Test
-  void vipHolderCanOverrideBackendOfSessionItsPoundAlreadyHas() throws Exception {
+  void inSyncFollowerCanMoveSessionToAnotherBackend() throws Exception {
     start(true, Adopt.NEWER);
     addSession("a", "moved", 0);
     until("c has it", () -> backendsInPound("c").containsKey("moved"));

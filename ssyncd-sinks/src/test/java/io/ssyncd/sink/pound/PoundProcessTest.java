@@ -52,7 +52,7 @@ class PoundProcessTest extends PoundFixture {
   }
 
   @Test
-  void requestsSessionRestoreWhenPoundRestartsJustBeforeReplicationStarts() throws Exception {
+  void requestsRestoreIfPoundRestartsDuringPromotion() throws Exception {
     SimulatedPoundProcess first = startPoundProcess();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);

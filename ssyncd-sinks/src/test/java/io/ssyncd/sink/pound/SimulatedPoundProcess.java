@@ -3,7 +3,7 @@ package io.ssyncd.sink.pound;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.pound.standin.Main;
-import io.ssyncd.pound.standin.Session;
+import io.ssyncd.pound.standin.SimulatedSession;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import java.io.BufferedReader;
@@ -66,7 +66,7 @@ final class SimulatedPoundProcess implements AutoCloseable {
     in.println("dump");
     Map<HttpKey, HttpSession> all = new HashMap<>();
     for (String line = out.readLine(); !line.startsWith("ok"); line = out.readLine()) {
-      Session session = Session.parse(line);
+      SimulatedSession session = SimulatedSession.parse(line);
       if (!session.keyText().startsWith("\u0001ssyncd-canary-")) {
         HttpSession httpSession = PoundFixture.asSession(session);
         all.put(httpSession.key(), httpSession);

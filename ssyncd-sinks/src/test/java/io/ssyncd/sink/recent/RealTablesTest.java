@@ -128,7 +128,7 @@ class RealTablesTest extends RealTablesFixture {
   }
 
   @Test
-  void replicatesRowUpdateWhenTimestampRingWrapsToSameIndex() throws Exception {
+  void replicatesUpdateAfterTimestampRingBufferWrapsAround() throws Exception {
     leader.sendUdpPacketsToSelf(FIRST, 40);
     leaderEndpoint.source().start(cluster);
     await()

@@ -51,7 +51,7 @@ class RecentRowDeletionTest extends RecentSinkFixture {
   @EnumSource(
       value = RecentWriteFormat.class,
       names = {"STOCK", "RESTORE"})
-  void correctsTooRecentRowTimestampUnlessPacketRefreshedRow(RecentWriteFormat command)
+  void correctsTimestampsThatDaemonWroteWithWrongClockOffset(RecentWriteFormat command)
       throws Exception {
     setUpKernel(command, List.of());
     for (int i = 1; i <= 2; i++) {

@@ -130,7 +130,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void replayPolicyRestoresHitCountWithOneWritePerHit() throws Exception {
+  void restoresHitCountByReplayingEachHit() throws Exception {
     setUpKernel(
         RecentWriteFormat.STOCK,
         List.of(new TablePolicy("T*", Optional.empty(), TablePolicy.Hits.REPLAY)));
@@ -184,7 +184,7 @@ class RecentSinkTest extends RecentSinkFixture {
 
   /** Stray packets can reach a standby, for example while clients still have its MAC address. */
   @Test
-  void removesRowFromOldBackendTableIfReplicatedEntryIsNewer() throws Exception {
+  void removesStaleKernelRowThatMapsClientToAnotherBackend() throws Exception {
     kernel.createTable("_web_0x200_sessions");
     kernel.createTable("_web_0x201_sessions");
     kernel.simulatePacket("_web_0x200_sessions", v4(1), 10 * FakeKernel.HZ);

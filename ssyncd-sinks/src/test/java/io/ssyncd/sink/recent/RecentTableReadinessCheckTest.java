@@ -95,7 +95,7 @@ class RecentTableReadinessCheckTest extends RecentSinkFixture {
   }
 
   @Test
-  void staysReadyIfEvictionsFromLeadersFullTableReplicateLate() throws IOException {
+  void staysReadyWhenTableOverflowsOnlyTemporarily() throws IOException {
     for (int i = 0; i < 2000; i++) {
       replicateEntry("T", v4(i), 2000 - i);
       // Simulate a leader that replicates each eviction from its full table with a short delay.
@@ -115,17 +115,15 @@ class RecentTableReadinessCheckTest extends RecentSinkFixture {
     Path setting = Files.createDirectories(sysctls.resolve("ipv4/conf/all")).resolve("forwarding");
     Files.writeString(setting, "0\n");
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
-    assertThat(check.routingFeaturePresenceByDescription())
-        .as("T is not the table of a farm")
-        .isEmpty();
+    assertThat(check.presenceOfRoutingFeatures()).as("T is not the table of a farm").isEmpty();
 
     kernel.createTable("_web_0x200_sessions");
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
-    assertThat(check.routingFeaturePresenceByDescription()).containsEntry(part, false);
+    assertThat(check.presenceOfRoutingFeatures()).containsEntry(part, false);
 
     Files.writeString(setting, "1\n");
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
-    assertThat(check.routingFeaturePresenceByDescription()).containsEntry(part, true);
+    assertThat(check.presenceOfRoutingFeatures()).containsEntry(part, true);
     check.close();
   }
 }

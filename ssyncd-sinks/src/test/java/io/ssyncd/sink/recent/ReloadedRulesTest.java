@@ -18,7 +18,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class ReloadedRulesTest extends RealTablesFixture {
   @Test
-  void restoresTableRecreatedByRuleReloadWithoutDeletingEntries() throws Exception {
+  void entriesSurviveIptablesFlushAndReload() throws Exception {
     leader.sendUdpPacketsToSelf(FIRST, 2);
     leader.sendUdpPacketsToSelf(SECOND, 2);
     leaderEndpoint.source().start(cluster);

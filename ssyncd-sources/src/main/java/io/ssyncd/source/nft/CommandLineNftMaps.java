@@ -93,7 +93,7 @@ final class CommandLineNftMaps implements NftMaps {
     List<Element> found = new ArrayList<>();
     List<Bytes> wanted = List.copyOf(keys);
     for (int at = 0; at < wanted.size(); at += LOOKUP_BATCH_SIZE) {
-      lookUpElementsForBatchOfKeys(
+      lookUpElementBatch(
           map, wanted.subList(at, Math.min(wanted.size(), at + LOOKUP_BATCH_SIZE)), found);
     }
     return found;
@@ -104,7 +104,7 @@ final class CommandLineNftMaps implements NftMaps {
    * missing. First, a dry run ({@code nft -c}) of deleting all keys reports an error for each
    * missing key. Then {@code nft get element} reads the remaining keys.
    */
-  private void lookUpElementsForBatchOfKeys(MapShape map, List<Bytes> keys, List<Element> found)
+  private void lookUpElementBatch(MapShape map, List<Bytes> keys, List<Element> found)
       throws IOException {
     NftElementSyntax text = new NftElementSyntax(map);
     for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {

@@ -71,7 +71,7 @@ public final class NetfilterEvents implements Closeable {
     // The socket opens in the network namespace of the constructor's caller, because this thread
     // inherited that namespace.
     try (NetlinkSocket opened = new NetlinkSocket()) {
-      if (!registerSocketAndCheckStillOpen(opened)) {
+      if (!tryRegisterSocket(opened)) {
         return;
       }
       try {
@@ -126,14 +126,14 @@ public final class NetfilterEvents implements Closeable {
       if (messages.type() == FLOW) {
         listener.newFlow(Flow.fromConntrackEvent(messages.attributes()));
       } else if (messages.type() == RULES_CHANGED
-          && !NetlinkSocket.isPortIdOfSocketInThisProcess(messages.portId())) {
+          && !NetlinkSocket.isPortIdOwnedByThisProcess(messages.portId())) {
         listener.rulesChanged();
       }
     }
     return some;
   }
 
-  private synchronized boolean registerSocketAndCheckStillOpen(NetlinkSocket opened) {
+  private synchronized boolean tryRegisterSocket(NetlinkSocket opened) {
     socket = opened;
     return !closed;
   }

@@ -69,7 +69,7 @@ final class NetlinkMaps implements NftMaps {
 
   @Override
   public List<MapShape> all() throws IOException {
-    return readDeclarationsRetryingIfRulesetChanges(
+    return readMapDeclarationsWithRetry(
         "nftables",
         found -> {
           out.clear().beginMessage(GET_SET, NetlinkRequestBuilder.DUMP, 0, 0).endMessage();
@@ -84,13 +84,13 @@ final class NetlinkMaps implements NftMaps {
       return Optional.empty();
     }
     MapName map = parsed.get();
-    return readDeclarationsRetryingIfRulesetChanges(
+    return readMapDeclarationsWithRetry(
             name,
             found -> {
               out.clear().beginMessage(GET_SET, 0, map.family(), 0);
               out.putString(NftSetDeclaration.TABLE_ATTRIBUTE, map.table());
               out.putString(NftSetDeclaration.NAME_ATTRIBUTE, map.map()).endMessage();
-              boolean unused = tryLookUpAllRequestedObjects(name, found);
+              boolean unused = sendLookupRequests(name, found);
               return true;
             })
         .stream()
@@ -102,7 +102,7 @@ final class NetlinkMaps implements NftMaps {
     long[] id = {0};
     out.clear().beginMessage(GET_GENERATION, 0, 0, 0).endMessage();
     boolean found =
-        tryLookUpAllRequestedObjects(
+        sendLookupRequests(
             "nftables", message -> id[0] = message.attributes().readNumber(GENERATION_ID));
     return found ? OptionalLong.of(id[0]) : OptionalLong.empty();
   }
@@ -133,7 +133,7 @@ final class NetlinkMaps implements NftMaps {
 
   /** Queries map declarations, and returns false if the ruleset changed during the query. */
   private interface DeclarationQuery {
-    boolean run(NetlinkSocket.ResponseHandler responseHandler) throws IOException;
+    boolean run(NetlinkSocket.NetlinkMessageHandler responseHandler) throws IOException;
   }
 
   /**
@@ -141,8 +141,8 @@ final class NetlinkMaps implements NftMaps {
    * re-created meanwhile. A map's identity combines the kernel's IDs (handles) of the map and of
    * its table, so both IDs must come from the same version of the ruleset.
    */
-  private List<MapShape> readDeclarationsRetryingIfRulesetChanges(
-      String errorContext, DeclarationQuery query) throws IOException {
+  private List<MapShape> readMapDeclarationsWithRetry(String errorContext, DeclarationQuery query)
+      throws IOException {
     Map<MapName, Long> before = readTableHandles();
     for (int i = 0; i < MAX_ATTEMPTS; i++) {
       List<NftSetDeclaration> found = new ArrayList<>();
@@ -185,7 +185,7 @@ final class NetlinkMaps implements NftMaps {
         out.endNested(list).endMessage();
       }
       long nowMs = System.currentTimeMillis();
-      if (!tryLookUpAllRequestedObjects(
+      if (!sendLookupRequests(
               map.name(),
               message -> NftElementCodec.readElements(message.attributes(), nowMs, found::add))
           && find(map.name()).isEmpty()) {
@@ -291,8 +291,8 @@ final class NetlinkMaps implements NftMaps {
    * @param errorContext names what is being read, for error messages
    * @return whether all requested objects exist
    */
-  private boolean tryLookUpAllRequestedObjects(
-      String errorContext, NetlinkSocket.ResponseHandler responseHandler) throws IOException {
+  private boolean sendLookupRequests(
+      String errorContext, NetlinkSocket.NetlinkMessageHandler responseHandler) throws IOException {
     boolean[] all = {true};
     socket.sendAndReceive(
         errorContext,
@@ -316,7 +316,7 @@ final class NetlinkMaps implements NftMaps {
    * @return false if the ruleset changed during the dump
    */
   private boolean tryReadConsistentDump(
-      String errorContext, NetlinkSocket.ResponseHandler responseHandler) throws IOException {
+      String errorContext, NetlinkSocket.NetlinkMessageHandler responseHandler) throws IOException {
     boolean[] consistent = {true};
     socket.sendAndReceive(
         errorContext,

@@ -133,7 +133,7 @@ final class NetlinkSocket implements Closeable {
    */
   static void loadNativeLibrary() {}
 
-  static boolean isPortIdOfSocketInThisProcess(int port) {
+  static boolean isPortIdOwnedByThisProcess(int port) {
     return OWN_PORT_IDS.contains(port);
   }
 
@@ -182,7 +182,7 @@ final class NetlinkSocket implements Closeable {
   }
 
   /** Receives each message of a netlink response. */
-  interface ResponseHandler {
+  interface NetlinkMessageHandler {
     void onMessage(NetlinkMessages message) throws IOException;
   }
 
@@ -197,7 +197,7 @@ final class NetlinkSocket implements Closeable {
       String errorContext,
       NetlinkRequestBuilder requests,
       int lastSequenceNumber,
-      ResponseHandler handler)
+      NetlinkMessageHandler handler)
       throws IOException {
     send(requests.toBuffer());
     ByteBuffer datagram = receive(errorContext);
@@ -221,7 +221,10 @@ final class NetlinkSocket implements Closeable {
    * Returns whether the last response is complete.
    */
   private static boolean dispatchResponsesInDatagram(
-      ByteBuffer datagram, int firstSequenceNumber, int lastSequenceNumber, ResponseHandler handler)
+      ByteBuffer datagram,
+      int firstSequenceNumber,
+      int lastSequenceNumber,
+      NetlinkMessageHandler handler)
       throws IOException {
     NetlinkMessages messages = new NetlinkMessages(datagram);
     boolean complete = false;

@@ -85,7 +85,7 @@ final class NftCommandRunner {
         throw new IOException(
             program + " did not exit within " + TIMEOUT.toSeconds() + " s and was killed");
       }
-      child.disableKillOnTimeoutOrClose();
+      child.disableAutomaticKill();
       return exit == 0 || !errorLines.isEmpty()
           ? errorLines
           : List.of("nft exited with code " + exit);

@@ -63,7 +63,7 @@ final class NftElementCodec {
         case EXPIRES -> endMs = listedAtMs + from.readNumber();
         case EXPRESSION ->
             limit |=
-                NftElementLimits.readNameIfExpressionLimitsTraffic(from.nestedAttributes())
+                NftElementLimits.readTrafficLimitExpressionName(from.nestedAttributes())
                     .isPresent();
         case EXPRESSIONS ->
             limit |=

@@ -88,7 +88,7 @@ final class NftMapScan {
           "the scan of the nftables map was cancelled because this member stopped replicating its"
               + " changes");
     }
-    changed |= map.recordElementAndReplicateIfChanged(element, clockSetbackMs);
+    changed |= map.onElementRead(element, clockSetbackMs);
   }
 
   boolean hasSubmittedChangesForReplication() {

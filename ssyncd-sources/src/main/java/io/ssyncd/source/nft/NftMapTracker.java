@@ -185,7 +185,7 @@ final class NftMapTracker {
    * @param clockSetbackMs the sum of all backward steps of this host's wall clock
    * @return whether a change was submitted for replication
    */
-  synchronized boolean recordElementAndReplicateIfChanged(Element element, long clockSetbackMs) {
+  synchronized boolean onElementRead(Element element, long clockSetbackMs) {
     if (element.endMs() == 0) {
       // An element that never expires is static configuration and is not replicated. Do not set its
       // SEEN flag. The scan then treats the element as absent, and deletes any record that was
@@ -201,7 +201,7 @@ final class NftMapTracker {
       known.setExpiryMs(index, endMs);
     }
     boolean shouldReport;
-    if (isNew && staleCheckScansLeft > 0 && isStaleElementMissedByFirstScan(element, endMs)) {
+    if (isNew && staleCheckScansLeft > 0 && isStalePreexistingElement(element, endMs)) {
       shouldReport = skipReplicationOfOutdatedElement(index);
     } else if (compareWithCluster && !known.hasFlag(index, SEEN | OUTDATED)) {
       shouldReport = shouldReplaceReplicatedRecord(index, element, endMs);
@@ -243,7 +243,7 @@ final class NftMapTracker {
     return unreportedMs > EXPIRY_TOLERANCE_MS
         && (!moved && !earlier
             || unreportedMs
-                > minExpiryExtensionToReplicateMs(toNftEntryWithExpiry(element, expiryMs)));
+                > expiryReplicationThresholdMs(toNftEntryWithExpiry(element, expiryMs)));
   }
 
   /**
@@ -272,7 +272,7 @@ final class NftMapTracker {
     known.setLastReplicatedExpiryMs(index, replicatedEndMs);
     return !record.sameTarget(replicated)
         || later < -EXPIRY_TOLERANCE_MS
-        || later > minExpiryExtensionToReplicateMs(local);
+        || later > expiryReplicationThresholdMs(local);
   }
 
   /**
@@ -288,7 +288,7 @@ final class NftMapTracker {
    * <p>This check runs only for {@link #STALE_CHECK_SCANS} scans, because it would also reject an
    * element that an operator adds with an old expiry time.
    */
-  private boolean isStaleElementMissedByFirstScan(Element element, long expiryMs) {
+  private boolean isStalePreexistingElement(Element element, long expiryMs) {
     NftEntry local = toNftEntryWithExpiry(element, expiryMs);
     if (local.usedMs() + EXPIRY_TOLERANCE_MS >= firstScanEndMs) {
       return false;
@@ -346,7 +346,7 @@ final class NftMapTracker {
    * expiry time is replicated. This threshold limits the Raft log traffic that an active client
    * causes.
    */
-  private long minExpiryExtensionToReplicateMs(NftEntry localEntry) {
+  private long expiryReplicationThresholdMs(NftEntry localEntry) {
     return Math.max(EXPIRY_TOLERANCE_MS, localEntry.lifeMs() * refreshPercent / 100);
   }
 

@@ -86,7 +86,7 @@ final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable 
       }
       long behindMs = clock.behindMillis();
       for (Element element : from.get(map.mapShape(), keys)) {
-        boolean unused = map.recordElementAndReplicateIfChanged(element, behindMs);
+        boolean unused = map.onElementRead(element, behindMs);
       }
     } catch (IOException e) {
       log.debug(

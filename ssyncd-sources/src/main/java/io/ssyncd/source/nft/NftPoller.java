@@ -246,11 +246,11 @@ final class NftPoller implements Runnable {
     String name = map.mapShape().name();
     try {
       NftMaps from = openMapsIfNeeded();
-      long begin = readScanCostClockNanos(from);
+      long begin = cpuOrElapsedTimeNanos(from);
       NftMapScan scan = new NftMapScan(map, clock.behindMillis(), () -> stopped);
       boolean same =
           fullScan ? scan.tryScanAllElements(from) : scan.tryLookUpExpiringElements(from);
-      long cost = readScanCostClockNanos(from) - begin;
+      long cost = cpuOrElapsedTimeNanos(from) - begin;
       long now = System.nanoTime();
       map.scheduleExpiryCheck(now, cost);
       health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
@@ -288,7 +288,7 @@ final class NftPoller implements Runnable {
    * the external nft program does the scan, elapsed time is used, because the program's CPU time is
    * unavailable.
    */
-  private static long readScanCostClockNanos(NftMaps maps) {
+  private static long cpuOrElapsedTimeNanos(NftMaps maps) {
     return maps instanceof CommandLineNftMaps ? System.nanoTime() : ProcessorTime.nanos();
   }
 

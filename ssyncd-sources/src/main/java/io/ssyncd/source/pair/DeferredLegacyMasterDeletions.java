@@ -19,11 +19,11 @@ import java.util.Objects;
  */
 final class DeferredLegacyMasterDeletions {
   private final int capacity;
-  private final Map<SessionKey, PendingDeletion> pending = new LinkedHashMap<>();
+  private final Map<SessionKey, DeferredDeletion> pending = new LinkedHashMap<>();
   private final Map<PoundServiceOrRecentTableId, Integer> countByGroup = new LinkedHashMap<>();
   private long overflows;
 
-  private record PendingDeletion(long dueMs, long masterLastUsedMs) {}
+  private record DeferredDeletion(long dueMs, long masterLastUsedMs) {}
 
   DeferredLegacyMasterDeletions(int capacity) {
     this.capacity = capacity;
@@ -44,7 +44,7 @@ final class DeferredLegacyMasterDeletions {
       overflows++;
       return;
     }
-    pending.put(key, new PendingDeletion(dueMs, masterLastUsedMs));
+    pending.put(key, new DeferredDeletion(dueMs, masterLastUsedMs));
     countByGroup.merge(PoundServiceOrRecentTableId.of(key), 1, Integer::sum);
   }
 
@@ -58,7 +58,7 @@ final class DeferredLegacyMasterDeletions {
 
   /**
    * Returns the keys whose delay has elapsed. They stay pending until {@link
-   * #removeAppliedOrRejectedDeletion} or {@link #discardAllInServiceOrTable} is called.
+   * #removeProcessedDeletion} or {@link #discardAllInServiceOrTable} is called.
    */
   List<SessionKey> keysDueForDeletion(long nowMs) {
     List<SessionKey> now = new ArrayList<>();
@@ -81,7 +81,7 @@ final class DeferredLegacyMasterDeletions {
   }
 
   /** Removes a pending deletion that was applied or rejected. */
-  void removeAppliedOrRejectedDeletion(SessionKey key) {
+  void removeProcessedDeletion(SessionKey key) {
     boolean unused = remove(key);
   }
 

@@ -361,7 +361,7 @@ public final class ImportRun {
         importer.importedKeys().keyCountsPerFarmOrTable(),
         dump.howDumpEnded() == DumpEnd.How.NOT_YET
             ? 0
-            : importer.importedKeys().countKeysLastSentBeforeConnection(importer.connectionCount()),
+            : importer.importedKeys().countKeysNotResentSince(importer.connectionCount()),
         importer.receivedClearFrameCount(),
         importer.timestampConversionReport(),
         into.refused());

@@ -74,12 +74,12 @@ final class ImportedRecordKeyTracker {
    * Returns how many imported keys the legacy master has not sent again since the connection with
    * the given sequence number began. Each reconnect increments that number.
    */
-  long countKeysLastSentBeforeConnection(int connectionNumber) {
+  long countKeysNotResentSince(int connectionNumber) {
     return lastConnectionByKey.values().stream().filter(last -> last < connectionNumber).count();
   }
 
   /** Returns how often a key was not tracked because the capacity was reached. */
-  long keysIgnoredAtCapacityCount() {
+  long capacityOverflowCount() {
     return overflows;
   }
 }

@@ -150,11 +150,10 @@ final class LegacyFrameImporter {
     if (!isLiveUpdate && entries.tryDeferTimestampConversion(frame)) {
       return;
     }
-    replicateEntryOrTrackAsUnchanged(
-        frame.key(), entries.entryToReplicateOrNull(frame, isLiveUpdate));
+    replicateEntryIfChanged(frame.key(), entries.entryToReplicateOrNull(frame, isLiveUpdate));
   }
 
-  private void replicateEntryOrTrackAsUnchanged(RecentKey key, @Nullable RecentEntry entry)
+  private void replicateEntryIfChanged(RecentKey key, @Nullable RecentEntry entry)
       throws ImportOverException {
     if (entry != null) {
       submitMutationBlocking(new Mutation.Put(entry));
@@ -262,10 +261,10 @@ final class LegacyFrameImporter {
       if (waiting > 1 && importedKeys.count(part) <= waiting) {
         countersFor(key).kept += pendingDeletions.discardAllInServiceOrTable(part);
       } else if (isReplicatedCopyNewerThanDeletedCopy(key)) {
-        pendingDeletions.removeAppliedOrRejectedDeletion(key);
+        pendingDeletions.removeProcessedDeletion(key);
         countersFor(key).kept++;
       } else {
-        pendingDeletions.removeAppliedOrRejectedDeletion(key);
+        pendingDeletions.removeProcessedDeletion(key);
         deleteReplicatedRecord(key);
       }
     }
@@ -282,9 +281,9 @@ final class LegacyFrameImporter {
    */
   void replicatePendingXtRecentEntries() throws ImportOverException {
     for (RecentKey key : entries.keysAwaitingTimestampConversion()) {
-      replicateEntryOrTrackAsUnchanged(key, entries.convertDeferredEntryIfChanged(key));
+      replicateEntryIfChanged(key, entries.convertDeferredEntryIfChanged(key));
     }
-    for (RecentEntry entry : entries.recomputeTimestampsAndListChangedEntries()) {
+    for (RecentEntry entry : entries.recomputeEntryTimestamps()) {
       submitMutationBlocking(new Mutation.Put(entry));
     }
   }
@@ -318,7 +317,7 @@ final class LegacyFrameImporter {
     return new ImportReport.Time(
         jiffies.jiffiesPerSecond(),
         jiffies.measuredJiffiesPerSecond(),
-        jiffies.hasReceivedTimestampOutsideDump(),
+        jiffies.hasReceivedLiveUpdate(),
         sessions.estimatedLegacyMasterClockLagMs());
   }
 

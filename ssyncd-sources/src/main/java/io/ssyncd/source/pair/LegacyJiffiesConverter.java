@@ -196,8 +196,7 @@ final class LegacyJiffiesConverter {
   /** Returns the estimated wall-clock time at which the master's jiffies counter was zero. */
   private long estimateJiffiesOriginMs() {
     boolean contradicted =
-        hasReceivedTimestampOutsideDump()
-            && liveEstimate.zeroMs - overallEstimate.zeroMs > SLACK_MS;
+        hasReceivedLiveUpdate() && liveEstimate.zeroMs - overallEstimate.zeroMs > SLACK_MS;
     return contradicted ? liveEstimate.zeroMs : overallEstimate.zeroMs;
   }
 
@@ -206,7 +205,7 @@ final class LegacyJiffiesConverter {
    * its dump. Such a timestamp is fresh, so the conversion from jiffies to wall-clock time is then
    * accurate to 2 s.
    */
-  boolean hasReceivedTimestampOutsideDump() {
+  boolean hasReceivedLiveUpdate() {
     return firstLiveMs >= 0;
   }
 

@@ -87,11 +87,11 @@ public final class PairDecoder {
   private void parseHeader(Consumer<PairFrame> out) throws MalformedFrameException {
     if ((frame[0] & 0xff) != LegacyFrameFormat.MAGIC_0
         || (frame[1] & 0xff) != LegacyFrameFormat.MAGIC_1) {
-      throw createAndRememberFramingError("does not begin with the magic bytes ef ab");
+      throw recordFramingError("does not begin with the magic bytes ef ab");
     }
     int type = frame[2] & 0xff;
     if (type == 0 || type > LegacyFrameFormat.LAST_TYPE) {
-      throw createAndRememberFramingError("has the unknown type " + type);
+      throw recordFramingError("has the unknown type " + type);
     }
     int declaredLength = frame[3] & 0xff | (frame[4] & 0xff) << 8;
     boolean headerOnly =
@@ -99,7 +99,7 @@ public final class PairDecoder {
             || type == LegacyFrameFormat.TYPE_DISCONNECT
             || type == LegacyFrameFormat.TYPE_SYNC_REQUEST;
     if (declaredLength < HEADER_BYTES && !(headerOnly && declaredLength == 0)) {
-      throw createAndRememberFramingError("has the invalid length " + declaredLength);
+      throw recordFramingError("has the invalid length " + declaredLength);
     }
     length = Math.max(HEADER_BYTES, declaredLength);
     if (length == HEADER_BYTES) {
@@ -115,7 +115,7 @@ public final class PairDecoder {
     out.accept(decodedFrame);
   }
 
-  private MalformedFrameException createAndRememberFramingError(String problem) {
+  private MalformedFrameException recordFramingError(String problem) {
     MalformedFrameException made = new MalformedFrameException(offset, problem);
     fault = made;
     return made;

@@ -155,7 +155,7 @@ final class RecentEntryImporter {
    * Returns the entries to replicate again, because a better estimate of the master's jiffies
    * counter has changed their times.
    */
-  List<RecentEntry> recomputeTimestampsAndListChangedEntries() {
+  List<RecentEntry> recomputeEntryTimestamps() {
     long now = clock.millis();
     List<RecentEntry> again = new ArrayList<>();
     rawEntries.forEach(

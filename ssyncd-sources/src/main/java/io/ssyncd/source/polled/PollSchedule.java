@@ -108,14 +108,14 @@ public final class PollSchedule {
     for (String name : names) {
       TableScanState timing = tables.get(name);
       long slack =
-          timing == null || timing.hinted ? SHORTEST_NANOS : maxDelayForBatchingScansNanos(timing);
+          timing == null || timing.hinted ? SHORTEST_NANOS : maxScanBatchingDelayNanos(timing);
       idle = Math.min(idle, Math.max(slack, due(name, now) - now));
     }
     return idle;
   }
 
-  private long maxDelayForBatchingScansNanos(TableScanState tableState) {
-    long eighth = (long) scanIntervalIgnoringOtherTablesNanos(tableState) / 8;
+  private long maxScanBatchingDelayNanos(TableScanState tableState) {
+    long eighth = (long) desiredScanIntervalNanos(tableState) / 8;
     return Math.max(SHORTEST_NANOS, Math.min(LONGEST_SLACK_NANOS, eighth));
   }
 
@@ -245,15 +245,14 @@ public final class PollSchedule {
   private long scanIntervalNanos(TableScanState tableState) {
     double share = 0;
     for (TableScanState each : tables.values()) {
-      share += each.scanCostNanos() / scanIntervalIgnoringOtherTablesNanos(each);
+      share += each.scanCostNanos() / desiredScanIntervalNanos(each);
     }
-    long pause =
-        (long) (scanIntervalIgnoringOtherTablesNanos(tableState) * Math.max(1, share / maxShare));
+    long pause = (long) (desiredScanIntervalNanos(tableState) * Math.max(1, share / maxShare));
     long warmUp = Math.max(WARM_UP_NANOS, (long) (tableState.scanCostNanos() / WARM_UP_SHARE));
     return tableState.scans < LOOKS_WEIGHED ? Math.min(pause, warmUp) : pause;
   }
 
-  private double scanIntervalIgnoringOtherTablesNanos(TableScanState tableState) {
+  private double desiredScanIntervalNanos(TableScanState tableState) {
     long wanted =
         tableState.unchangedScans < QUIET_SCANS
             ? Math.max(SHORTEST_NANOS, intervalNanos / ACTIVE_SPEEDUP)

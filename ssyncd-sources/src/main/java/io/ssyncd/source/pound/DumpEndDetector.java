@@ -149,8 +149,8 @@ final class DumpEndDetector {
       remaining -= bytesRead;
     }
     switch (step) {
-      case REQUESTED -> sendEndMarkerOncePoundHasReadRequest(nowNanos, socket);
-      case MARKER_SENT -> startFinalPhaseIfPoundHasReadEndMarker(socket);
+      case REQUESTED -> sendEndMarkerWhenReady(nowNanos, socket);
+      case MARKER_SENT -> checkWhetherPoundHasReadEndMarker(socket);
       default -> {}
     }
     boolean drained = step == DumpPhase.DRAINING && remaining <= 0;
@@ -166,8 +166,7 @@ final class DumpEndDetector {
         nowNanos);
   }
 
-  private void sendEndMarkerOncePoundHasReadRequest(long nowNanos, DumpSocket socket)
-      throws IOException {
+  private void sendEndMarkerWhenReady(long nowNanos, DumpSocket socket) throws IOException {
     OptionalInt unsent = socket.sendQueueBytes();
     if (unsent.isEmpty()) {
       step = DumpPhase.AWAITING_SILENCE;
@@ -181,7 +180,7 @@ final class DumpEndDetector {
     }
   }
 
-  private void startFinalPhaseIfPoundHasReadEndMarker(DumpSocket socket) {
+  private void checkWhetherPoundHasReadEndMarker(DumpSocket socket) {
     OptionalInt unsent = socket.sendQueueBytes();
     // An empty send queue normally means that Pound has read the end marker. The kernel also
     // empties the queue if Pound dies, so check afterwards that the connection is still open.

@@ -45,7 +45,7 @@ final class ExpiredPoundSessionSweep {
    * Returns how many sessions were kept because a forward clock step may have made them look
    * expired.
    */
-  int expiriesSkippedDueToClockStepCount() {
+  int countSessionsKeptDueToClockJump() {
     return sparedByClockStep;
   }
 

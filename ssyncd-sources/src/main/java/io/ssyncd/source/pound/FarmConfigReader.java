@@ -128,7 +128,7 @@ final class FarmConfigReader {
     }
     requireDirective(!address.isEmpty(), block, "Address");
     requireDirective(port != 0, block, "Port");
-    digest.addListenerWithPendingServices(port);
+    digest.finishListener(port);
     String host = address.indexOf(':') < 0 ? address : "[" + address + "]";
     for (int s = 0; s < services.size(); s++) {
       ParsedService each = services.get(s);

@@ -217,10 +217,10 @@ public final class FarmFile {
     }
     return Optional.of(
         WarningCatalogue.CONFIGURATION_NEWER_THAN_PROCESS.createWarning(
-            configNewerThanPoundMessage(path.get(), now.peer())));
+            configChangedSincePoundStartedMessage(path.get(), now.peer())));
   }
 
-  private static String configNewerThanPoundMessage(Path file, Peer peer) {
+  private static String configChangedSincePoundStartedMessage(Path file, Peer peer) {
     return file
         + " was changed after Pound (pid "
         + peer.process().pid()
@@ -251,7 +251,7 @@ public final class FarmFile {
     return new Description(
         null,
         Reason.CONFIGURATION_NEWER_THAN_PROCESS,
-        configNewerThanPoundMessage(path.get(), peer));
+        configChangedSincePoundStartedMessage(path.get(), peer));
   }
 
   /**

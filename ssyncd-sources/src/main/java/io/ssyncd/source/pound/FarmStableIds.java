@@ -49,7 +49,7 @@ final class FarmStableIds {
    * @param lowPriority true if this service has a name, but matches the ID only by its request
    *     rules. An unnamed service with the same rules takes precedence.
    */
-  private record ServiceMatchingStableId(ServiceWithStableIds service, boolean lowPriority) {}
+  private record StableIdMatch(ServiceWithStableIds service, boolean lowPriority) {}
 
   /**
    * A service's positions in pound.cfg, with the labels (stable IDs) of the service and its
@@ -114,13 +114,11 @@ final class FarmStableIds {
   FarmStableIds(FarmConfig config, List<PoundServiceIdentity> services) {
     Map<String, Integer> equal = new HashMap<>();
     Map<ServiceWithStableIds, List<ServiceKey>> texts = new LinkedHashMap<>();
-    Map<ServiceKey, List<ServiceMatchingStableId>> owners = new HashMap<>();
+    Map<ServiceKey, List<StableIdMatch>> owners = new HashMap<>();
     for (PoundServiceIdentity names : services) {
       ServiceWithStableIds service =
           new ServiceWithStableIds(names, findServiceInConfig(config, names));
-      int number =
-          equal.merge(
-              names.port() + " " + names.joinAddressNameAndMatchingRules(), 1, Integer::sum);
+      int number = equal.merge(names.port() + " " + names.toIdentityString(), 1, Integer::sum);
       backendsByPort
           .computeIfAbsent(service.port, p -> new HashSet<>())
           .addAll(service.backendPositions.keySet());
@@ -130,7 +128,7 @@ final class FarmStableIds {
         own.add(label);
         owners
             .computeIfAbsent(label, l -> new ArrayList<>())
-            .add(new ServiceMatchingStableId(service, text.unnamedServiceTakesPrecedence()));
+            .add(new StableIdMatch(service, text.unnamedServiceTakesPrecedence()));
       }
     }
     owners.forEach(this::assignStableIdOrMarkAmbiguous);
@@ -142,10 +140,10 @@ final class FarmStableIds {
    * ambiguous if it matches several services.
    */
   private void assignStableIdOrMarkAmbiguous(
-      ServiceKey stableId, List<ServiceMatchingStableId> matchingServices) {
-    List<ServiceMatchingStableId> first =
+      ServiceKey stableId, List<StableIdMatch> matchingServices) {
+    List<StableIdMatch> first =
         matchingServices.stream().filter(owner -> !owner.lowPriority()).toList();
-    List<ServiceMatchingStableId> count = first.isEmpty() ? matchingServices : first;
+    List<StableIdMatch> count = first.isEmpty() ? matchingServices : first;
     if (count.size() == 1) {
       byLabel.put(stableId, count.get(0).service());
     } else {

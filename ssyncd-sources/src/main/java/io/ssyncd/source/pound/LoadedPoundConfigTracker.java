@@ -116,7 +116,7 @@ final class LoadedPoundConfigTracker {
             ? null
             : cache
                 .flatMap(copy -> copy.load(monitor))
-                .map(this::preferPoundCfgOverEquivalentCachedCopy)
+                .map(this::preferOriginalConfigOverCachedCopy)
                 .orElse(null);
     if (found == null) {
       boolean forked = monitor != null && !monitor.equals(peer.process());
@@ -134,7 +134,7 @@ final class LoadedPoundConfigTracker {
    * pound.cfg itself, so that messages show the path of pound.cfg instead of the cache file.
    * Returns the cached copy if no such version exists.
    */
-  private PoundFarm preferPoundCfgOverEquivalentCachedCopy(PoundFarm cachedConfig) {
+  private PoundFarm preferOriginalConfigOverCachedCopy(PoundFarm cachedConfig) {
     return versions.stream()
         .map(ConfigVersion::farm)
         .filter(cachedConfig::hasSameListenersServicesAndBackends)

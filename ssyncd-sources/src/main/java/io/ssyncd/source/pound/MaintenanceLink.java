@@ -32,14 +32,13 @@ public final class MaintenanceLink {
   private final Optional<Path> file;
   private volatile @Nullable Bytes overrides;
   private volatile @Nullable Warning failure;
-  private volatile @Nullable AppliedEnableDisableOverrides applied;
+  private volatile @Nullable AppliedPoundctlOverrides applied;
 
   /**
    * A Pound process, and the encoded list of its services and backends that operators have disabled
    * or enabled. ssyncd either applied this list to the process or read it from the process.
    */
-  private record AppliedEnableDisableOverrides(
-      @Nullable PeerProcess process, Bytes encodedOverrides) {}
+  private record AppliedPoundctlOverrides(@Nullable PeerProcess process, Bytes encodedOverrides) {}
 
   /**
    * Creates a replicator for the list of services and backends that operators have disabled or
@@ -116,7 +115,7 @@ public final class MaintenanceLink {
     if (farm == null || link.isUnwritten() || connection == null) {
       return;
     }
-    AppliedEnableDisableOverrides last = applied;
+    AppliedPoundctlOverrides last = applied;
     if (known().isPresent()
         && (last == null || !Objects.equals(last.process(), link.lastConnectedPoundProcess()))) {
       // The saved list of disabled and enabled services and backends has not been applied to this
@@ -134,7 +133,7 @@ public final class MaintenanceLink {
           // output may come from a restarted Pound.
           == connection) {
         learn(now.encode());
-        applied = new AppliedEnableDisableOverrides(link.lastConnectedPoundProcess(), now.encode());
+        applied = new AppliedPoundctlOverrides(link.lastConnectedPoundProcess(), now.encode());
       }
       failure = now.containsAllPoundctlChanges() ? null : tooManyPoundctlOverridesWarning();
     } catch (IOException e) {
@@ -154,8 +153,8 @@ public final class MaintenanceLink {
     if (encodedOverrides == null) {
       return List.of();
     }
-    AppliedEnableDisableOverrides now =
-        new AppliedEnableDisableOverrides(link.lastConnectedPoundProcess(), encodedOverrides);
+    AppliedPoundctlOverrides now =
+        new AppliedPoundctlOverrides(link.lastConnectedPoundProcess(), encodedOverrides);
     if (now.equals(applied)) {
       return List.of();
     }
@@ -183,7 +182,7 @@ public final class MaintenanceLink {
   public List<String> planned(PoundFarm farm) throws InterruptedException {
     Bytes encodedOverrides = known().orElse(null);
     if (encodedOverrides == null
-        || new AppliedEnableDisableOverrides(link.lastConnectedPoundProcess(), encodedOverrides)
+        || new AppliedPoundctlOverrides(link.lastConnectedPoundProcess(), encodedOverrides)
             .equals(applied)) {
       return List.of();
     }

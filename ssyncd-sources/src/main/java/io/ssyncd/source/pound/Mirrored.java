@@ -84,7 +84,7 @@ public final class Mirrored {
    * Mirror} does not store that version, so it is available only while a {@link PoundLinkListener}
    * handles the event.
    */
-  @Nullable HttpSession sessionBeforeLastPoundEvent() {
+  @Nullable HttpSession previousSessionVersion() {
     return previous;
   }
 
@@ -111,11 +111,11 @@ public final class Mirrored {
    * replicate. Returns null if there is none. The leader skips a version if the setting {@code
    * http.adopt} excludes it (see {@link Adopt}), or if the cluster has already deleted the session.
    */
-  @Nullable HttpSession versionNotAdoptedByLeader() {
+  @Nullable HttpSession versionExcludedFromReplication() {
     return notAdopted;
   }
 
-  void setVersionNotAdoptedByLeader(HttpSession skippedVersion) {
+  void setVersionExcludedFromReplication(HttpSession skippedVersion) {
     notAdopted = skippedVersion;
     mirror.updateStoredSessionIfPresent(session.key(), now -> now.notAdopted = skippedVersion);
   }

@@ -73,9 +73,7 @@ public record PeerProcess(long pid, long startTicks) {
     }
     long first = line.get(0).startTicks();
     long ticks =
-        line.size() == 1
-            ? first
-            : estimateConfigReadTimeInTicksSinceBoot(first, line.get(1).startTicks());
+        line.size() == 1 ? first : estimateConfigLoadTimeTicks(first, line.get(1).startTicks());
     return estimateBootTimeMs().map(boot -> boot + ticks * (1000 / TICKS_PER_SECOND));
   }
 
@@ -93,8 +91,7 @@ public record PeerProcess(long pid, long startTicks) {
    * @param monitorStartTicks the monitor's start time
    * @param workerStartTicks the worker's start time
    */
-  static long estimateConfigReadTimeInTicksSinceBoot(
-      long monitorStartTicks, long workerStartTicks) {
+  static long estimateConfigLoadTimeTicks(long monitorStartTicks, long workerStartTicks) {
     return workerStartTicks - monitorStartTicks <= FIRST_WORKER_TICKS
         ? workerStartTicks
         : monitorStartTicks;

@@ -23,7 +23,7 @@ final class PoundConfigDigest {
   private final List<String> pendingServices = new ArrayList<>();
 
   /** Adds a listener. Must be called after its services have been added. */
-  void addListenerWithPendingServices(int port) {
+  void finishListener(int port) {
     services.add("listener " + port);
     pendingServices.forEach(service -> services.add("port " + port + "\n" + service));
     pendingServices.clear();

@@ -104,7 +104,7 @@ public final class PoundConnection {
   }
 
   /** Returns whether Pound has stopped reading, or a requested dump makes no progress. */
-  boolean isSendingOrDumpStalled() {
+  boolean isStalled() {
     return sender.hasPoundStoppedReading() || isDumpStalled();
   }
 
@@ -283,7 +283,7 @@ public final class PoundConnection {
    * session to Pound, to test whether Pound still sends session events. The returned dump includes
    * the result of that test.
    */
-  public Dump dumpSessionsWithEventDeliveryCheck() throws IOException, InterruptedException {
+  public Dump dumpSessionsAndCheckEventDelivery() throws IOException, InterruptedException {
     return dump(/* prove= */ true);
   }
 

@@ -162,8 +162,7 @@ final class PoundFrameHandler {
     if (!CanarySession.isCanarySessionKey(key)) {
       Mirrored reported = mirror.remove(key);
       listener.onSessionDeleted(key, reported);
-      recordSessionRemovalForDumpSchedule(
-          reported == null ? null : reported.session(), sent.remove(key));
+      notifyDumpScheduleOfDeletion(reported == null ? null : reported.session(), sent.remove(key));
       notifySessionDeleted(key);
     }
   }
@@ -180,7 +179,7 @@ final class PoundFrameHandler {
    * @param reportedByPound the session as Pound last reported it, or null
    * @param writtenToPound the session as ssyncd last wrote it to Pound, or null
    */
-  private void recordSessionRemovalForDumpSchedule(
+  private void notifyDumpScheduleOfDeletion(
       @Nullable HttpSession reportedByPound, @Nullable HttpSession writtenToPound) {
     if (isUnexpired(reportedByPound) || isUnexpired(writtenToPound)) {
       readBack.onSessionDeletedBeforeExpiry();

@@ -90,8 +90,8 @@ final class PoundGracefulClose {
     long deadline = System.nanoTime() + config.closeTimeout().toNanos();
     long quietSince = 0;
     while (System.nanoTime() < deadline) {
-      int bytesOnFirst = discardInputAndReturnByteCount(connectionToClose, TICK_MS);
-      int bytesOnSecond = discardInputAndReturnByteCount(secondConnection, 0);
+      int bytesOnFirst = discardAvailableInput(connectionToClose, TICK_MS);
+      int bytesOnSecond = discardAvailableInput(secondConnection, 0);
       if (bytesOnFirst < 0 || bytesOnSecond < 0) {
         return; // Pound has closed the connection or exited.
       }
@@ -112,7 +112,7 @@ final class PoundGracefulClose {
     socket.shutdownOutput();
     long deadline = System.nanoTime() + config.closeTimeout().toNanos();
     while (System.nanoTime() < deadline) {
-      if (discardInputAndReturnByteCount(socket, TICK_MS) < 0) {
+      if (discardAvailableInput(socket, TICK_MS) < 0) {
         return;
       }
     }
@@ -125,7 +125,7 @@ final class PoundGracefulClose {
    * Reads and discards available input. Returns the number of bytes, or -1 at the end of the
    * stream.
    */
-  private int discardInputAndReturnByteCount(PoundSocket socket, int waitMs) throws IOException {
+  private int discardAvailableInput(PoundSocket socket, int waitMs) throws IOException {
     if (socket.queueInspectorForReaderThread().awaitReadable(waitMs) == 0) {
       return 0;
     }

@@ -45,7 +45,7 @@ public final class PoundLink implements AutoCloseable {
   private final Condition wake = backoffLock.newCondition();
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(PoundConnection.READ_BYTES);
   private final PoundLinkHealth health;
-  private final PoundEventRecheckScheduler eventStreamCheck;
+  private final EventDeliveryCheckScheduler eventStreamCheck;
   private volatile PoundLinkListener listener = PoundLinkListener.NONE;
   private volatile Path path;
   private volatile boolean closing;
@@ -65,7 +65,7 @@ public final class PoundLink implements AutoCloseable {
     this.path = config.socket();
     this.userCheck = new TrustedPoundUsers(config.user(), farm);
     this.health = new PoundLinkHealth(config);
-    this.eventStreamCheck = new PoundEventRecheckScheduler(config.deafCheck());
+    this.eventStreamCheck = new EventDeliveryCheckScheduler(config.deafCheck());
     this.mirror = new Mirror(config.farm(), config.maxSessions());
     this.time = new PoundTimestampConverter(config.clock(), farm);
     this.sent =
@@ -193,7 +193,7 @@ public final class PoundLink implements AutoCloseable {
     Dump last = on.lastDump();
     boolean isDeaf = last != null && last.liveness() == Dump.Liveness.DEAF;
     return isDeaf
-        ? eventStreamCheck.timeUntilNextSessionEventCheck(on.peer().process(), System.nanoTime())
+        ? eventStreamCheck.timeUntilNextCheck(on.peer().process(), System.nanoTime())
         : Duration.ZERO;
   }
 
@@ -213,7 +213,7 @@ public final class PoundLink implements AutoCloseable {
     }
     if (deafPause(now).isZero()) {
       try {
-        Dump unused = now.dumpSessionsWithEventDeliveryCheck();
+        Dump unused = now.dumpSessionsAndCheckEventDelivery();
       } catch (IOException e) {
         log.debug(
             "Farm {}: cannot check whether Pound has resumed sending session events.",
@@ -308,7 +308,7 @@ public final class PoundLink implements AutoCloseable {
    * occurred.
    */
   private boolean readFromPoundUntilDisconnected(PoundSocket socket) throws IOException {
-    PoundConnection now = setUpConnectionAndRequestInitialDump(socket);
+    PoundConnection now = initializeConnection(socket);
     Warning end = createPoundUnreachableWarning("Pound closed the connection");
     boolean frames = true;
     try {
@@ -332,8 +332,7 @@ public final class PoundLink implements AutoCloseable {
     return frames && now.lastDump() != null;
   }
 
-  private PoundConnection setUpConnectionAndRequestInitialDump(PoundSocket socket)
-      throws IOException {
+  private PoundConnection initializeConnection(PoundSocket socket) throws IOException {
     boolean begun = false;
     try {
       Peer peer = Peer.identifyPoundProcess(socket, path, userCheck);
@@ -364,8 +363,7 @@ public final class PoundLink implements AutoCloseable {
   private boolean onSessionDumpComplete(PoundConnection dumpedConnection, Dump dump) {
     PeerProcess process = dumpedConnection.peer().process();
     if (dump.liveness() == Dump.Liveness.DEAF) {
-      int consecutiveFailures =
-          eventStreamCheck.recordFailedSessionEventCheck(process, System.nanoTime());
+      int consecutiveFailures = eventStreamCheck.recordFailedCheck(process, System.nanoTime());
       if (consecutiveFailures
           // The check for session events repeats indefinitely, so log only its first two
           // consecutive failures to avoid flooding the log.
@@ -383,7 +381,7 @@ public final class PoundLink implements AutoCloseable {
       return consecutiveFailures > 1;
     }
     if (dump.proves()) {
-      eventStreamCheck.recordPoundSendsEvents();
+      eventStreamCheck.recordSuccessfulCheck();
     }
     log.info(
         "Farm {}: received a session dump from Pound (pid {}) with {} sessions; event stream state:"

@@ -99,7 +99,7 @@ final class PoundLinkHealth {
   }
 
   private void addConnectionWarnings(PoundConnection connection, List<Warning> warnings) {
-    if (connection.isSendingOrDumpStalled()) {
+    if (connection.isStalled()) {
       warnings.add(
           WarningCatalogue.POUND_STALLED.createWarning(
               config.socket()

@@ -42,7 +42,7 @@ public final class PoundMonitor {
   private final Duration pingTimeout;
   private final PoundReconnectRateLimiter reconnects = new PoundReconnectRateLimiter();
   private @Nullable PoundConnection watched;
-  private @Nullable OtherProgramConnectionDetector detector;
+  private @Nullable ThirdPartyConnectionDetector detector;
   private long connectedNanos;
   private long runningNanos;
   private long pingNanos;
@@ -72,9 +72,7 @@ public final class PoundMonitor {
     if (connection != watched) {
       watched = connection;
       detector =
-          process.pid() == 0
-              ? null
-              : OtherProgramConnectionDetector.startWatching(link.socketPath());
+          process.pid() == 0 ? null : ThirdPartyConnectionDetector.startWatching(link.socketPath());
       runningNanos = now;
       pingNanos = now;
     }
@@ -84,10 +82,10 @@ public final class PoundMonitor {
     } else if (now - runningNanos > GRACE.toNanos()) {
       return Readiness.unavailable("Pound (pid " + process.pid() + ") is stopped by a signal");
     }
-    if (connection.isSendingOrDumpStalled() || isPingOverdue(connection, now)) {
+    if (connection.isStalled() || isPingOverdue(connection, now)) {
       return Readiness.unavailable("Pound does not read its session socket");
     }
-    if (detector != null && detector.hasOtherProgramConnectedToSocket()) {
+    if (detector != null && detector.hasThirdPartyConnected()) {
       if (!reconnects.tryAcquireReconnectPermit(now)) {
         return Readiness.notReplicating(
             "another program keeps connecting to Pound's session socket");

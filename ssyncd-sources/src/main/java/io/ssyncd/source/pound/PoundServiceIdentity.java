@@ -41,7 +41,7 @@ record PoundServiceIdentity(
    *     refers to the unnamed service.
    */
   record StableIdCandidate(String text, boolean unnamedServiceTakesPrecedence) {
-    static StableIdCandidate withoutUnnamedServicePrecedence(String text) {
+    static StableIdCandidate withDefaultPrecedence(String text) {
       return new StableIdCandidate(text, /* unnamedServiceTakesPrecedence= */ false);
     }
   }
@@ -50,7 +50,7 @@ record PoundServiceIdentity(
    * Returns the listener's address, the service's name and its request matching rules as one
    * string. Two services have the same string only if all three are equal.
    */
-  String joinAddressNameAndMatchingRules() {
+  String toIdentityString() {
     return address + "|" + name + "|" + requests;
   }
 
@@ -60,21 +60,18 @@ record PoundServiceIdentity(
    * because replicated records contain their hashes.
    *
    * @param ordinalAmongIdenticalServices distinguishes services on one port that have the same
-   *     {@link #joinAddressNameAndMatchingRules}: 1 for the first such service, 2 for the second,
-   *     and so on
+   *     {@link #toIdentityString}: 1 for the first such service, 2 for the second, and so on
    */
   List<StableIdCandidate> stableIdCandidates(int ordinalAmongIdenticalServices) {
     List<StableIdCandidate> texts = new ArrayList<>();
     if (!name.isEmpty()) {
-      texts.add(StableIdCandidate.withoutUnnamedServicePrecedence("name " + name));
+      texts.add(StableIdCandidate.withDefaultPrecedence("name " + name));
     }
     texts.add(new StableIdCandidate("requests " + requests, !name.isEmpty()));
+    texts.add(StableIdCandidate.withDefaultPrecedence("all " + toIdentityString()));
     texts.add(
-        StableIdCandidate.withoutUnnamedServicePrecedence(
-            "all " + joinAddressNameAndMatchingRules()));
-    texts.add(
-        StableIdCandidate.withoutUnnamedServicePrecedence(
-            ordinalAmongIdenticalServices + " " + joinAddressNameAndMatchingRules()));
+        StableIdCandidate.withDefaultPrecedence(
+            ordinalAmongIdenticalServices + " " + toIdentityString()));
     return texts;
   }
 

@@ -79,7 +79,7 @@ public final class PoundSource implements SessionSource {
   public void start(Intake to) {
     PoundConnection now = link.currentConnection();
     synchronized (lock) {
-      publisher.restartOrStopPublishing(to);
+      publisher.resetPublishing(to);
       binding.chooseExpectedPoundProcess(now == null ? null : now.peer().process(), link.written());
     }
     runOnWorker(this::publishLocalSessionsNewerThanReplicated);
@@ -88,7 +88,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public void stop() {
     synchronized (lock) {
-      publisher.restartOrStopPublishing(null);
+      publisher.resetPublishing(null);
       standby = null;
     }
   }
@@ -109,7 +109,7 @@ public final class PoundSource implements SessionSource {
         new StandbyPoundSessionCollector(
             link, to, sinceMs, selectKeyScheme(to.allMembersSupportPoundServiceLabels()), created);
     synchronized (lock) {
-      publisher.restartOrStopPublishing(null);
+      publisher.resetPublishing(null);
       standby = next;
     }
   }
@@ -178,7 +178,8 @@ public final class PoundSource implements SessionSource {
     Intake to;
     synchronized (lock) {
       to = publisher.currentIngestQueue();
-      if (to == null || publisher.publishingState() == SessionChangePublisher.State.REPLACED) {
+      if (to == null
+          || publisher.publishingState() == SessionChangePublisher.PublisherState.REPLACED) {
         return false;
       }
       if (binding.verifyPoundHasNotRestarted(poundProcess)) {
@@ -255,7 +256,7 @@ public final class PoundSource implements SessionSource {
           to.table().records(scope),
           (from, here, now, isKnown) -> {
             synchronized (lock) {
-              return publisher.publishingState() == SessionChangePublisher.State.REPORTING
+              return publisher.publishingState() == SessionChangePublisher.PublisherState.REPORTING
                   && publisher.tryMoveReplicatedSessionToNewKey(from, here, now, isKnown);
             }
           });
@@ -297,7 +298,7 @@ public final class PoundSource implements SessionSource {
           found != null
               && keyScheme
                   .toReplicatedSession(found)
-                  .filter(table::wasLastUsedBeforeClearOrPurge)
+                  .filter(table::isStaleCopyOfDeletedRecord)
                   .isPresent();
       synchronized (lock) {
         if (!publisher.isPublishingRunActive(run)) {
@@ -394,7 +395,7 @@ public final class PoundSource implements SessionSource {
     boolean changed;
     synchronized (lock) {
       changed =
-          publisher.publishingState() == SessionChangePublisher.State.REPORTING
+          publisher.publishingState() == SessionChangePublisher.PublisherState.REPORTING
               && !publisher.keyScheme().equals(now);
     }
     if (changed) {
@@ -414,16 +415,16 @@ public final class PoundSource implements SessionSource {
     ExpiredPoundSessionSweep sweep =
         new ExpiredPoundSessionSweep(link.farm(), link.mirror(), config);
     List<HttpKey> expiredKeys = sweep.findExpiredKeys(to.table().records(scope));
-    if (sweep.expiriesSkippedDueToClockStepCount() > 0) {
+    if (sweep.countSessionsKeptDueToClockJump() > 0) {
       log.info(
           "Farm {}: postponed the expiry of {} sessions. This host's clock stepped forward, so they"
               + " may be younger than they appear.",
           config.farm(),
-          sweep.expiriesSkippedDueToClockStepCount());
+          sweep.countSessionsKeptDueToClockJump());
     }
     for (HttpKey key : expiredKeys) {
       synchronized (lock) {
-        if (publisher.publishingState() != SessionChangePublisher.State.REPORTING) {
+        if (publisher.publishingState() != SessionChangePublisher.PublisherState.REPORTING) {
           return;
         }
         if (sweep.isExpiredOrAbsentInLocalPound(key)) {
@@ -446,7 +447,7 @@ public final class PoundSource implements SessionSource {
       return null;
     }
     synchronized (lock) {
-      return publisher.publishingState() == SessionChangePublisher.State.REPORTING
+      return publisher.publishingState() == SessionChangePublisher.PublisherState.REPORTING
           ? publisher.currentIngestQueue()
           : null;
     }
@@ -470,7 +471,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public long notAdopted() {
     synchronized (lock) {
-      return publisher.sessionsSkippedByAdoptSettingCount();
+      return publisher.skippedPreexistingSessionCount();
     }
   }
 
@@ -485,7 +486,7 @@ public final class PoundSource implements SessionSource {
    */
   public boolean reporting() {
     synchronized (lock) {
-      return publisher.publishingState() == SessionChangePublisher.State.REPORTING;
+      return publisher.publishingState() == SessionChangePublisher.PublisherState.REPORTING;
     }
   }
 

@@ -41,16 +41,16 @@ public final class PoundTimestampConverter {
   PoundTimestampConverter(HostClock clock, FarmFile farm) {
     this.clock = clock;
     this.farm = farm;
-    this.lowestOffsetMs = clock.aheadOfClusterTimeMillis();
+    this.lowestOffsetMs = clock.offsetFromClusterTimeMillis();
     pastOffsetsMs.add(lowestOffsetMs);
   }
 
   /**
    * Returns the wall clock's current offset from the cluster's time ({@link
-   * HostClock#aheadOfClusterTimeMillis}), and remembers the offset for later conversions.
+   * HostClock#offsetFromClusterTimeMillis}), and remembers the offset for later conversions.
    */
   public synchronized long clockOffsetMs() {
-    long error = clock.aheadOfClusterTimeMillis();
+    long error = clock.offsetFromClusterTimeMillis();
     lowestOffsetMs = Math.min(lowestOffsetMs, error);
     if (pastOffsetsMs.add(error) && pastOffsetsMs.size() > MAX_PAST_OFFSETS) {
       pastOffsetsMs.pollFirst();
@@ -108,12 +108,12 @@ public final class PoundTimestampConverter {
   }
 
   private long significantForwardClockJumpMs() {
-    long stepMs = forwardClockJumpMsSinceSessionsWritten();
+    long stepMs = forwardClockJumpMs();
     PoundFarm known = stepMs == 0 ? null : farm.farm();
     return known != null && stepMs > known.shortestTtlMs() / 4 ? stepMs : 0;
   }
 
-  private synchronized long forwardClockJumpMsSinceSessionsWritten() {
+  private synchronized long forwardClockJumpMs() {
     long error = clockOffsetMs();
     return error - lowestOffsetMs;
   }

@@ -125,7 +125,7 @@ public final class Poundctl {
     try (ChildProcess child =
         new ProcessLauncher(line).readInputFromDevNull().trackDescendantsForLaterKill().start()) {
       T result = parseOutputWithTimeout(child.process(), output);
-      child.disableKillOnTimeoutOrClose();
+      child.disableAutomaticKill();
       return result;
     }
   }

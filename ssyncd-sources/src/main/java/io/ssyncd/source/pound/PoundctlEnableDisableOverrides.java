@@ -40,7 +40,7 @@ final class PoundctlEnableDisableOverrides {
     this.complete = complete;
   }
 
-  private static PoundctlEnableDisableOverrides fromUntruncatedChanges(
+  private static PoundctlEnableDisableOverrides fromCompleteChangeSet(
       Map<StableComponentId, Boolean> changes) {
     return new PoundctlEnableDisableOverrides(changes, /* complete= */ true);
   }
@@ -158,7 +158,7 @@ final class PoundctlEnableDisableOverrides {
               from.getInt() & HttpKey.MAX_ID);
       changes.put(label, from.get() != 0);
     }
-    return fromUntruncatedChanges(changes);
+    return fromCompleteChangeSet(changes);
   }
 
   /**

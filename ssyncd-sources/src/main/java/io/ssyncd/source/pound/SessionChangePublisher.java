@@ -20,7 +20,7 @@ final class SessionChangePublisher {
   private static final Logger log = LoggerFactory.getLogger(SessionChangePublisher.class);
 
   /** The publisher's lifecycle state. */
-  enum State {
+  enum PublisherState {
     /** The {@link PoundSource} is stopped, so no session changes are published. */
     STOPPED,
     /** Publishing is paused until Pound has sent a dump of all its sessions. */
@@ -43,7 +43,7 @@ final class SessionChangePublisher {
   private @Nullable Intake intake;
   private @Nullable Intake lastIntake;
   private boolean skippingExistingSessions;
-  private State state = State.STOPPED;
+  private PublisherState state = PublisherState.STOPPED;
   private PoundKeyScheme keyScheme = new PoundKeyScheme.PositionBasedKeyScheme();
   private long runId;
   private long publishedCount;
@@ -69,7 +69,7 @@ final class SessionChangePublisher {
    *
    * @param ingestQueue the ingest queue to publish to, or null to stop
    */
-  void restartOrStopPublishing(@Nullable Intake ingestQueue) {
+  void resetPublishing(@Nullable Intake ingestQueue) {
     runId++;
     if (ingestQueue != null && ingestQueue != lastIntake) {
       skippingExistingSessions = config.adopt() == Adopt.NEVER;
@@ -77,13 +77,13 @@ final class SessionChangePublisher {
       lastIntake = ingestQueue;
     }
     intake = ingestQueue;
-    state = ingestQueue == null ? State.STOPPED : State.WAITING;
+    state = ingestQueue == null ? PublisherState.STOPPED : PublisherState.WAITING;
     delayedDeletes.clear();
   }
 
   /** Suspends publishing because Pound was restarted. */
   void onPoundRestarted() {
-    state = State.REPLACED;
+    state = PublisherState.REPLACED;
     delayedDeletes.clear();
   }
 
@@ -93,8 +93,8 @@ final class SessionChangePublisher {
    * resubmission.
    */
   void onIngestQueueCapacityAvailable() {
-    if (state == State.OVERFLOWED) {
-      state = State.WAITING;
+    if (state == PublisherState.OVERFLOWED) {
+      state = PublisherState.WAITING;
     }
     delayedDeletes.markSubmittedDeletionsForRetry();
   }
@@ -110,11 +110,11 @@ final class SessionChangePublisher {
    *     queue is full or Pound was restarted.
    */
   @Nullable Long startPublishingRun(PoundKeyScheme newKeyScheme) {
-    if (state != State.WAITING && state != State.REPORTING) {
+    if (state != PublisherState.WAITING && state != PublisherState.REPORTING) {
       return null;
     }
     keyScheme = newKeyScheme;
-    state = State.REPORTING;
+    state = PublisherState.REPORTING;
     return runId;
   }
 
@@ -128,15 +128,15 @@ final class SessionChangePublisher {
 
   /**
    * Returns whether the publishing that the caller started is still active. Returns false once
-   * {@link #restartOrStopPublishing} has been called, even if publishing has started again since.
+   * {@link #resetPublishing} has been called, even if publishing has started again since.
    *
    * @param expectedRunId the ID that {@link #startPublishingRun} returned to the caller
    */
   boolean isPublishingRunActive(long expectedRunId) {
-    return runId == expectedRunId && state == State.REPORTING;
+    return runId == expectedRunId && state == PublisherState.REPORTING;
   }
 
-  State publishingState() {
+  PublisherState publishingState() {
     return state;
   }
 
@@ -161,13 +161,13 @@ final class SessionChangePublisher {
    *
    * @param replicatedVersion the replicated version, or null if there is none
    * @param deletedByCluster whether the cluster has deleted the session although Pound still holds
-   *     it; see {@link io.ssyncd.table.TableView#wasLastUsedBeforeClearOrPurge}
+   *     it; see {@link io.ssyncd.table.TableView#isStaleCopyOfDeletedRecord}
    */
   void publishIfNewerThanReplicated(
       Mirrored session, @Nullable HttpSession replicatedVersion, boolean deletedByCluster) {
     HttpSession now = session.session();
     if (deletedByCluster) {
-      session.setVersionNotAdoptedByLeader(now);
+      session.setVersionExcludedFromReplication(now);
     }
     boolean newer =
         replicatedVersion == null || now.lastAccessMs() > replicatedVersion.lastAccessMs();
@@ -181,10 +181,10 @@ final class SessionChangePublisher {
   private void publishOrSkipPreexistingSession(
       Mirrored session, @Nullable HttpSession replicatedVersion) {
     if (skippingExistingSessions) {
-      session.setVersionNotAdoptedByLeader(session.session());
+      session.setVersionExcludedFromReplication(session.session());
       notAdopted++;
     }
-    if (session.session().equals(session.versionNotAdoptedByLeader())) {
+    if (session.session().equals(session.versionExcludedFromReplication())) {
       session.setLastVersionSubmittedToCluster(replicatedVersion);
     } else {
       publishSession(session);
@@ -208,7 +208,7 @@ final class SessionChangePublisher {
    * Returns how many existing sessions were skipped because of {@code http.adopt = never} when this
    * member became leader.
    */
-  long sessionsSkippedByAdoptSettingCount() {
+  long skippedPreexistingSessionCount() {
     return intake == null ? 0 : notAdopted;
   }
 
@@ -231,8 +231,8 @@ final class SessionChangePublisher {
    */
   boolean publishOrDeferReportedSession(Mirrored session, boolean duringSessionDump) {
     delayedDeletes.cancelDeletionIfPending(session.session().key());
-    if (state != State.REPORTING) {
-      return state == State.OVERFLOWED;
+    if (state != PublisherState.REPORTING) {
+      return state == PublisherState.OVERFLOWED;
     }
     // Pound is sending a dump, and no version of this session is known to have been replicated. Do
     // not publish the session yet, because the cluster may hold a newer version. After the dump,
@@ -296,7 +296,7 @@ final class SessionChangePublisher {
    * @return true if the deletion was delayed
    */
   private boolean publishOrDelayDeletion(HttpKey key, @Nullable Mirrored lastKnownSession) {
-    if (intake == null || state == State.REPLACED || link.mirror().containsSession(key)) {
+    if (intake == null || state == PublisherState.REPLACED || link.mirror().containsSession(key)) {
       return false;
     }
     if (deletes.onSessionDeletedByPound(
@@ -379,7 +379,7 @@ final class SessionChangePublisher {
   }
 
   private void publishDeletion(HttpKey key) {
-    if (state != State.REPORTING) {
+    if (state != PublisherState.REPORTING) {
       return;
     }
     if (link.mirror().containsSession(key)) {
@@ -403,7 +403,7 @@ final class SessionChangePublisher {
       return true;
     }
     overflows++;
-    state = State.OVERFLOWED;
+    state = PublisherState.OVERFLOWED;
     log.warn(
         "Farm {}: the queue of session changes waiting for the Raft log is full. A full resync will"
             + " follow when the queue drains.",
@@ -419,7 +419,7 @@ final class SessionChangePublisher {
         expired,
         delayedDeletes.size(),
         config.maxSessions(),
-        delayedDeletes.deletionsIgnoredAtCapacityCount(),
+        delayedDeletes.capacityOverflowCount(),
         delayedDeletes.cancelledDeletionCount(),
         delayedDeletes.discardedDeletionCount());
   }

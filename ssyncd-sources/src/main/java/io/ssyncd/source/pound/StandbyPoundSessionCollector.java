@@ -51,7 +51,7 @@ final class StandbyPoundSessionCollector {
   void onSessionReportedByPound(Mirrored mirrored, boolean duringSessionDump) {
     HttpSession session = mirrored.session();
     if (duringSessionDump
-        && (isRedundantSessionUpdate(session, mirrored.sessionBeforeLastPoundEvent())
+        && (isRedundantSessionUpdate(session, mirrored.previousSessionVersion())
             || !wasUsedSinceBecomingStandby(session))) {
       return;
     }
@@ -60,7 +60,7 @@ final class StandbyPoundSessionCollector {
     if (replicatedForm == null || (duringSessionDump && isRedundantSessionUpdate(session, sent))) {
       return;
     }
-    if (mirrored.sessionBeforeLastPoundEvent() == null && sent == null) {
+    if (mirrored.previousSessionVersion() == null && sent == null) {
       created.onRecordCreatedLocally(replicatedForm.key(), session.lastAccessMs());
     }
     // Submit every update of a session that a client recently created on this standby. Throttling

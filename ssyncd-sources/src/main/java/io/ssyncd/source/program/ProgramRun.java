@@ -68,19 +68,19 @@ public final class ProgramRun {
   public End run() throws InterruptedException {
     String objection = ProgramFile.objection(command.get(0)).orElse(null);
     if (objection != null) {
-      return buildEndWithProgramOutput(Result.NOT_STARTED, objection);
+      return buildOutcome(Result.NOT_STARTED, objection);
     }
     ChildProcess child;
     try {
       child = launch();
     } catch (IOException e) {
-      return buildEndWithProgramOutput(Result.NOT_STARTED, String.valueOf(e.getMessage()));
+      return buildOutcome(Result.NOT_STARTED, String.valueOf(e.getMessage()));
     }
     try (InputStream from = child.process().getInputStream()) {
       return awaitExit(child, from);
     } catch (IOException e) {
       kill(child);
-      return buildEndWithProgramOutput(Result.FAILED, "cannot read the program's output: " + e);
+      return buildOutcome(Result.FAILED, "cannot read the program's output: " + e);
     } catch (InterruptedException e) {
       kill(child);
       throw e;
@@ -111,7 +111,7 @@ public final class ProgramRun {
       producedOutput = output.readAvailableBytes(programOutput);
       if (System.nanoTime() - until >= 0) {
         kill(child);
-        return buildEndWithProgramOutput(
+        return buildOutcome(
             Result.TIMEOUT,
             "the program timed out after "
                 + timeout.toMillis()
@@ -121,8 +121,8 @@ public final class ProgramRun {
     boolean unused = output.readAvailableBytes(programOutput);
     int exit = child.process().exitValue();
     return exit == 0
-        ? buildEndWithProgramOutput(Result.OK, "")
-        : buildEndWithProgramOutput(Result.FAILED, describeExitCode(exit));
+        ? buildOutcome(Result.OK, "")
+        : buildOutcome(Result.FAILED, describeExitCode(exit));
   }
 
   /** Describes an exit code. Like a shell, the JVM reports death by signal N as code 128 + N. */
@@ -132,7 +132,7 @@ public final class ProgramRun {
         : "the program exited with code " + exitCode;
   }
 
-  private End buildEndWithProgramOutput(Result result, String failureReason) {
+  private End buildOutcome(Result result, String failureReason) {
     return new End(result, failureReason, output.lines());
   }
 

@@ -54,7 +54,7 @@ final class CachedRecentRow {
    * stamped the row with the time of the restore. The row therefore looks newer than the client's
    * last packet.
    */
-  void markStampedWithRestoreTime(RecentEntry entry) {
+  void markTimestampResetByRestore(RecentEntry entry) {
     written = entry;
     writtenUntil = row.lastSeen();
     hasWriteTimestamp = true;
@@ -75,7 +75,7 @@ final class CachedRecentRow {
    * <p>ssyncd normally deletes a restored row itself, because the stock xt_recent module stamps the
    * row with the time of the restore. The row would otherwise expire too late.
    */
-  void stopExpiringWithReplicatedEntry() {
+  void leaveExpiryToKernel() {
     hasWriteTimestamp = false;
   }
 
@@ -84,7 +84,7 @@ final class CachedRecentRow {
    * the row with the time of that write. Returns null if the row has the entry's original
    * timestamp, or if a client packet has since refreshed the row.
    */
-  @Nullable RecentEntry replicatedEntryIfStampedWithRestoreTime(JiffiesWidth width) {
+  @Nullable RecentEntry originalEntryIfTimestampWasReset(JiffiesWidth width) {
     return hasWriteTimestamp && hasNoPacketsSinceRestore(width) ? written : null;
   }
 

@@ -116,7 +116,7 @@ final class ConntrackEvents {
    * Returns whether conntrack is running, is past its startup period, and has never reported a
    * flow.
    */
-  synchronized boolean isRunningButHasNeverReportedEvent() {
+  synchronized boolean isRunningButSilent() {
     Supervisor run = current;
     return run != null
         && !receivedEvent

@@ -34,7 +34,7 @@ final class ExpiredRecentEntryDeleter {
   }
 
   /** Deletes the expired entries of the given tables, at most once per second. */
-  void deleteExpiredEntriesAtMostOncePerSecond(Set<String> tableNames, long nowNanos) {
+  void deleteExpiredEntriesIfDue(Set<String> tableNames, long nowNanos) {
     if (hasRun && nowNanos - lastRunNanos < SCAN_INTERVAL_NANOS) {
       return;
     }

@@ -50,7 +50,7 @@ final class JiffyLengthEstimator {
     if (width == JiffiesWidth.BITS_32 || Math.abs(seconds) < NEAR_WRAP_SECONDS) {
       return OptionalLong.empty();
     }
-    return tickNanosIfKnownKernelHz((reading.jiffies() - (1L << 32)) / seconds, 0);
+    return matchStandardTickLengthNanos((reading.jiffies() - (1L << 32)) / seconds, 0);
   }
 
   /**
@@ -64,7 +64,7 @@ final class JiffyLengthEstimator {
       throws IOException {
     double seconds = (second.sampledAtNanos() - first.sampledAtNanos()) / 1e9;
     double measured = width.since(second.jiffies(), first.jiffies()) / seconds;
-    return tickNanosIfKnownKernelHz(measured, 1.5 / seconds)
+    return matchStandardTickLengthNanos(measured, 1.5 / seconds)
         .orElseThrow(
             () ->
                 new IOException(
@@ -73,7 +73,8 @@ final class JiffyLengthEstimator {
                         + " Hz, which is not a known kernel tick rate"));
   }
 
-  private static OptionalLong tickNanosIfKnownKernelHz(double measuredHz, double extraToleranceHz) {
+  private static OptionalLong matchStandardTickLengthNanos(
+      double measuredHz, double extraToleranceHz) {
     for (int hz : HZ) {
       if (Math.abs(measuredHz - hz) <= extraToleranceHz + hz * TOLERANCE) {
         return OptionalLong.of(1_000_000_000L / hz);

@@ -168,7 +168,7 @@ public final class KernelTable {
    */
   public void stamped(RecentRow row, RecentEntry entry) {
     CachedRecentRow known = new CachedRecentRow(row, null, 0);
-    known.markStampedWithRestoreTime(entry);
+    known.markTimestampResetByRestore(entry);
     rows.put(row.address(), known);
   }
 
@@ -183,7 +183,7 @@ public final class KernelTable {
   public List<RecentEntry> stampedUntil(long untilMs, JiffiesWidth width) {
     List<RecentEntry> entries = new ArrayList<>();
     for (CachedRecentRow known : rows.values()) {
-      RecentEntry entry = known.replicatedEntryIfStampedWithRestoreTime(width);
+      RecentEntry entry = known.originalEntryIfTimestampWasReset(width);
       if (entry != null && entry.lastSeenMs() <= untilMs) {
         entries.add(entry);
       }
@@ -216,7 +216,7 @@ public final class KernelTable {
   public void settled(RecentAddress address) {
     CachedRecentRow known = rows.get(address);
     if (known != null) {
-      known.stopExpiringWithReplicatedEntry();
+      known.leaveExpiryToKernel();
     }
   }
 

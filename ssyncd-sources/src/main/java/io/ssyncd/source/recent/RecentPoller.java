@@ -107,7 +107,7 @@ final class RecentPoller implements Runnable {
   }
 
   /** Signals that any table may have changed. May be called from any thread. */
-  void requestScanAheadOfSchedule() {
+  void requestEarlyScan() {
     if (!earlyScanRequested) {
       earlyScanRequested = true;
       wake.release();
@@ -118,7 +118,7 @@ final class RecentPoller implements Runnable {
    * Returns the scan cost and interval of the table that is most expensive to scan. May be called
    * from any thread.
    */
-  PollSchedule.Pace scanCostAndIntervalOfSlowestTable() {
+  PollSchedule.Pace scanStatsOfMostExpensiveTable() {
     return latestScanStats;
   }
 
@@ -185,7 +185,7 @@ final class RecentPoller implements Runnable {
 
   private void pollTablesThatAreDueForScan() throws InterruptedException {
     hasPolled = true;
-    if (tableTracker.refreshTableListAndReturnWhetherChanged(System.nanoTime())) {
+    if (tableTracker.refreshTableListIfDue(System.nanoTime())) {
       scannedTables.retainAll(tableTracker.existingTables());
       tablesToResync.retainAll(tableTracker.existingTables());
       schedule.retain(tableTracker.existingTables());
@@ -193,11 +193,11 @@ final class RecentPoller implements Runnable {
       health.retain(WarningCatalogue.TABLE_SLOW.code(), tableTracker.existingTables());
       health.retain(WarningCatalogue.TABLE_HITS.code(), tableTracker.existingTables());
     }
-    boolean unused = consumeRequestToScanAheadOfSchedule();
+    boolean unused = consumeEarlyScanRequest();
     for (String name : List.copyOf(tableTracker.existingTables())) {
       if (isTableScanDue(name)) {
         lastNestedScanNanos = System.nanoTime();
-        scanTable(tables.table(name), () -> scanOtherSmallTablesIfDue(name));
+        scanTable(tables.table(name), () -> interleaveSmallTableScans(name));
       }
     }
     if (earlyScanRequestedDuringScan) {
@@ -208,7 +208,7 @@ final class RecentPoller implements Runnable {
     newClients = 0;
     latestScanStats = schedule.pace();
     if (!reporter.isStandby()) {
-      expiry.deleteExpiredEntriesAtMostOncePerSecond(scannedTables, System.nanoTime());
+      expiry.deleteExpiredEntriesIfDue(scannedTables, System.nanoTime());
     }
     reporter.confirm();
     writeBackWanted |= tableTracker.hasNewTableAppearedSinceLastCall();
@@ -218,7 +218,7 @@ final class RecentPoller implements Runnable {
     }
   }
 
-  private boolean consumeRequestToScanAheadOfSchedule() {
+  private boolean consumeEarlyScanRequest() {
     boolean taken = earlyScanRequested;
     if (taken) {
       earlyScanRequested = false;
@@ -236,13 +236,13 @@ final class RecentPoller implements Runnable {
    * Scans the small tables that are due, between two chunks of another table's scan. A table with
    * 100,000 rows takes seconds to read, and must not delay the others.
    */
-  private void scanOtherSmallTablesIfDue(String currentTable) {
+  private void interleaveSmallTableScans(String currentTable) {
     long now = System.nanoTime();
     if (now - lastNestedScanNanos < PollSchedule.SHORTEST_NANOS) {
       return;
     }
     lastNestedScanNanos = now;
-    earlyScanRequestedDuringScan |= consumeRequestToScanAheadOfSchedule();
+    earlyScanRequestedDuringScan |= consumeEarlyScanRequest();
     long begin = ProcessorTime.nanos();
     for (String name : tableTracker.existingTables()) {
       if (!name.equals(currentTable) && schedule.isCheap(name) && isTableScanDue(name)) {
@@ -287,7 +287,7 @@ final class RecentPoller implements Runnable {
       boolean changed = publishChanges(table, reading, compare);
       schedule.read(name, System.nanoTime(), cost, changed);
       health.pause(name, schedule.pauseNanos(name));
-      reading.updateWarningAboutUnreplicatedHits(health);
+      reading.updateHitCountLimitWarning(health);
     } catch (NoSuchFileException e) {
       tableTracker.markTableListStale();
       schedule.skip(name, System.nanoTime());
@@ -355,7 +355,7 @@ final class RecentPoller implements Runnable {
   private void onTableRecreated(KernelTable table) {
     int rows = table.knownRows();
     List<RecentAddress> before = table.clearCacheAndReturnDeletedAddresses();
-    RecentTableChangePublisher.publishFinalDeletionsOfDestroyedTable(table, before, reporter);
+    RecentTableChangePublisher.publishPendingRowDeletions(table, before, reporter);
     if (rows > before.size()) {
       String text =
           "The xt_recent table "

@@ -46,9 +46,7 @@ public final class RecentSource implements SessionSource {
     this.newFlows = new ConntrackEvents(tables.config().conntrack(), health);
     this.conntrackCheck =
         new MissingConntrackEventsCheck(
-            newFlows::isRunningButHasNeverReportedEvent,
-            health,
-            MissingConntrackEventsCheck.EVENTS_SYSCTL);
+            newFlows::isRunningButSilent, health, MissingConntrackEventsCheck.EVENTS_SYSCTL);
   }
 
   @Override
@@ -86,7 +84,7 @@ public final class RecentSource implements SessionSource {
     standby = mode == PollingMode.STANDBY;
     poller = newPoller;
     Threads.startDaemon("recent-source", newPoller);
-    newFlows.start(newPoller::requestScanAheadOfSchedule);
+    newFlows.start(newPoller::requestEarlyScan);
   }
 
   @Override
@@ -160,7 +158,7 @@ public final class RecentSource implements SessionSource {
             newFlows.restartCount()));
     RecentPoller current = poller;
     PollSchedule.Pace pace =
-        current == null ? PollSchedule.Pace.NONE : current.scanCostAndIntervalOfSlowestTable();
+        current == null ? PollSchedule.Pace.NONE : current.scanStatsOfMostExpensiveTable();
     all.add(
         Figure.counter(
             "recent_looks",

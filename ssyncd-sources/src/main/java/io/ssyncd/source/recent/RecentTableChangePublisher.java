@@ -41,7 +41,7 @@ final class RecentTableChangePublisher {
    * @param addressesDeletedBeforeTableRemoval the addresses of the rows to delete. Leave out the
    *     rows that still existed when the table was destroyed, because ssyncd restores those.
    */
-  static void publishFinalDeletionsOfDestroyedTable(
+  static void publishPendingRowDeletions(
       KernelTable table,
       List<RecentAddress> addressesDeletedBeforeTableRemoval,
       Reporter reporter) {
@@ -89,7 +89,7 @@ final class RecentTableChangePublisher {
         // An IP TTL of 0 means that no packet created the row. An operator, or this daemon before a
         // restart, wrote it through /proc. Treat the row as a restored copy of the replicated
         // entry, and do not replicate it.
-        cacheRow(row).markStampedWithRestoreTime(entry);
+        cacheRow(row).markTimestampResetByRestore(entry);
         continue;
       }
       RecentEntry entry = toEntry(known, row);

@@ -75,7 +75,7 @@ final class RecentTableScan implements RowHandler {
    * Warns if an entry has more packet timestamps (hits) than the {@link RecentEntry#MAX_STAMPS}
    * that can be replicated. Clears the warning otherwise.
    */
-  void updateWarningAboutUnreplicatedHits(SourceHealth health) {
+  void updateHitCountLimitWarning(SourceHealth health) {
     int most = RecentEntry.MAX_STAMPS;
     if (maxHits <= most) {
       health.clear(HITS, table.name());

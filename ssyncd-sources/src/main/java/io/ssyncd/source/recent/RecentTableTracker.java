@@ -44,8 +44,8 @@ final class RecentTableTracker {
   }
 
   /**
-   * Forces the next {@link #refreshTableListAndReturnWhetherChanged} to list the xt_recent
-   * directory again. Called when a table's file was not found.
+   * Forces the next {@link #refreshTableListIfDue} to list the xt_recent directory again. Called
+   * when a table's file was not found.
    */
   void markTableListStale() {
     stale = true;
@@ -55,7 +55,7 @@ final class RecentTableTracker {
    * Lists the xt_recent tables again if the scan interval has passed or {@link #markTableListStale}
    * was called. Returns whether the set of tables changed.
    */
-  boolean refreshTableListAndReturnWhetherChanged(long now) {
+  boolean refreshTableListIfDue(long now) {
     if (!stale && now - listedAt < tables.config().interval().toNanos()) {
       return false;
     }
@@ -93,7 +93,7 @@ final class RecentTableTracker {
       return names;
     } catch (IOException e) {
       health.connected(false);
-      if (areAllTablesStoredOutsideXtRecent()) {
+      if (isXtRecentUnneededOnThisHost()) {
         health.clear(WarningCatalogue.XT_RECENT_MISSING.code());
         return List.of();
       }
@@ -111,7 +111,7 @@ final class RecentTableTracker {
    * replicated table in another form, such as an nftables map. Returns false if no table is
    * replicated.
    */
-  private boolean areAllTablesStoredOutsideXtRecent() {
+  private boolean isXtRecentUnneededOnThisHost() {
     List<String> held =
         reporter.table().counts().keySet().stream()
             .filter(scope -> scope.kind() == Kind.RECENT)
@@ -129,7 +129,7 @@ final class RecentTableTracker {
       try {
         int rows = table.knownRows();
         List<RecentAddress> before = table.clearCacheAndReturnDeletedAddresses();
-        RecentTableChangePublisher.publishFinalDeletionsOfDestroyedTable(table, before, reporter);
+        RecentTableChangePublisher.publishPendingRowDeletions(table, before, reporter);
         log.warn(
             "The xt_recent table {} has disappeared. Its {} entries stay in the replicated state.",
             name,

@@ -38,7 +38,7 @@ final class ScratchTableJiffiesReader implements JiffiesReader {
     try (TableFiles.Commands commands = files.open(table)) {
       commands.write(ByteBuffer.wrap(ADD));
     }
-    TestEntryJiffiesFinder lastSeen = new TestEntryJiffiesFinder();
+    ProbeEntryTimestampCollector lastSeen = new ProbeEntryTimestampCollector();
     RecentTableParser parser = new RecentTableParser(table, width, lastSeen);
     files.read(table, parser::feed);
     parser.end();
@@ -57,7 +57,7 @@ final class ScratchTableJiffiesReader implements JiffiesReader {
     return new Reading(after, jiffies);
   }
 
-  private static final class TestEntryJiffiesFinder implements RowHandler {
+  private static final class ProbeEntryTimestampCollector implements RowHandler {
     @Nullable Long jiffies;
 
     @Override

@@ -71,14 +71,14 @@ class HostMapsTest {
 
   @Test
   void reportsMissingCapNetAdmin() {
-    ExternalCommand.Result result =
+    ExternalCommand.ExitCodeAndOutput result =
         runProbe(List.of("setpriv", "--bounding-set", "-net_admin"), "-Dsome=thing", "events");
     assertThat(result.exitCode()).isNotZero();
     assertThat(result.stdout()).contains("EPERM");
     assertThat(result.stderr()).contains("nftables: ", "CAP_NET_ADMIN");
   }
 
-  private static ExternalCommand.Result runProbe(
+  private static ExternalCommand.ExitCodeAndOutput runProbe(
       List<String> before, String option, String... words) {
     List<String> command = new ArrayList<>(before);
     command.addAll(List.of(JAVA, option, "-cp", System.getProperty("java.class.path")));

@@ -51,8 +51,7 @@ class NftMapTrackerTest {
   private List<Mutation> poll(Bytes data, long leftMs) {
     intake.clearAcceptedMutations();
     map.beginScan();
-    boolean reported =
-        map.recordElementAndReplicateIfChanged(element(data, leftMs), clock.behindMillis());
+    boolean reported = map.onElementRead(element(data, leftMs), clock.behindMillis());
     map.endScan();
     assertThat(intake.acceptedMutations()).hasSize(reported ? 1 : 0);
     return intake.acceptedMutations();
@@ -122,7 +121,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void replicatesShortenedElementExpiryOnlyAfterSecondPollConfirmsIt() {
+  void replicatesShortenedExpiryOnlyAfterSeeingItTwice() {
     poll(ONE, LIFE);
 
     assertThat(poll(ONE, 20_000)).isEmpty();
@@ -167,7 +166,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void doesNotReplicateDeletedElementStillInKernelAtStartup() {
+  void doesNotResurrectDeletedElementAtStartup() {
     // Use the real time, because the replicated state timestamps deletions with the system clock.
     steadyMs = System.currentTimeMillis();
     replicate(ONE, LIFE - 10_000);
@@ -181,7 +180,7 @@ class NftMapTrackerTest {
 
   @Test
   void doesNotReplicateElementThatClusterPurgedWhileDaemonWasDown() {
-    intake.simulateClearOrPurgeKnownOnlyFromSnapshot(key().scope(), steadyMs);
+    intake.recordClearOrPurgeTime(key().scope(), steadyMs);
 
     assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
     assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
@@ -201,8 +200,8 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void doesNotReplicatePurgedElementThatFirstAppearsInSecondPoll() {
-    intake.simulateClearOrPurgeKnownOnlyFromSnapshot(key().scope(), steadyMs);
+  void doesNotResurrectPurgedElementMissedByFirstPoll() {
+    intake.recordClearOrPurgeTime(key().scope(), steadyMs);
     pollWithoutTheElement();
     assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
     steadyMs += 1_000;
@@ -230,7 +229,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void replicatesOldElementThatFirstAppearsInSecondPoll() {
+  void replicatesElementMissedByFirstPoll() {
     pollWithoutTheElement();
     assertThat(poll(ONE, LIFE - 30_000)).as("no record").hasSize(1);
 
@@ -240,7 +239,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void replicatesDeletedElementThatAppearsAfterStartupStalenessChecksEnd() {
+  void stopsFilteringStaleElementsAfterTheFirstFewPolls() {
     replicate(ONE, LIFE);
     steadyMs = deleteRecord() + 1_000;
     for (int i = 0; i <= NftMapTracker.STALE_CHECK_SCANS; i++) {
@@ -295,7 +294,7 @@ class NftMapTrackerTest {
     intake.clearAcceptedMutations();
     map.beginScan();
     assertThat(map.keysNotSeenInThisScan(10, Long.MAX_VALUE)).containsExactly(CLIENT);
-    boolean unused = map.recordElementAndReplicateIfChanged(element(ONE, LIFE), 0);
+    boolean unused = map.onElementRead(element(ONE, LIFE), 0);
     assertThat(map.replicateDeletionOfVanishedElements(List.of(CLIENT))).isFalse();
     assertThat(intake.acceptedMutations()).isEmpty();
 
@@ -316,7 +315,7 @@ class NftMapTrackerTest {
     poll(ONE, LIFE);
     intake.setQueueFull(true);
     steadyMs += 60_000;
-    boolean unused = map.recordElementAndReplicateIfChanged(element(TWO, LIFE), 0);
+    boolean unused = map.onElementRead(element(TWO, LIFE), 0);
     intake.setQueueFull(false);
     map.compareWithReplicatedStateOnNextScan();
 
@@ -327,7 +326,7 @@ class NftMapTrackerTest {
 
   @Test
   void elementsWithoutAnExpiryAreNotReplicated() {
-    assertThat(map.recordElementAndReplicateIfChanged(new Element(CLIENT, ONE, 0, 0), 0)).isFalse();
+    assertThat(map.onElementRead(new Element(CLIENT, ONE, 0, 0), 0)).isFalse();
     assertThat(map.keysNotSeenInThisScan(10, Long.MAX_VALUE)).isEmpty();
     assertThat(Optional.ofNullable(intake.table().get(key()))).isEmpty();
   }

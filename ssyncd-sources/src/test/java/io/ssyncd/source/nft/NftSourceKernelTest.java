@@ -149,7 +149,7 @@ class NftSourceKernelTest {
         new NftMapTracker(shape, new Reporter(intake, new SourceHealth()), HostClock.system(), 10);
     // Look up every key, because any listing may be incomplete.
     for (Element element : maps.get(shape, clients(0, 20_000))) {
-      boolean unused = map.recordElementAndReplicateIfChanged(element, 0);
+      boolean unused = map.onElementRead(element, 0);
     }
     assertThat(replicatedCount()).isEqualTo(20_000);
 

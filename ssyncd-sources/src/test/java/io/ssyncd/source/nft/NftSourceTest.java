@@ -96,7 +96,7 @@ class NftSourceTest {
   }
 
   @Test
-  void deletesRecordOfUnlistedElementOnlyIfKernelReallyLacksIt() {
+  void confirmsElementIsGoneFromKernelBeforeDeletingItsRecord() {
     startWith(9);
     kernel.setHidden(client(1), true);
     kernel.setHidden(client(2), true);

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 class NftTableRuleSummaryTest {
   @Test
-  void netlinkAndNftProgramBothIgnoreUnreachableChainsAndDormantTables() throws Exception {
+  void ignoresUnreachableChainsAndDormantTables() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
     try (NetworkNamespace host = NetworkNamespace.create();
         NftMaps netlink = host.callInNamespace(NetlinkMaps::new);

@@ -57,7 +57,7 @@ class UserNamespaceTest {
     String java = ProcessHandle.current().info().command().orElseThrow();
     String classPath = System.getProperty("java.class.path");
 
-    ExternalCommand.Result result =
+    ExternalCommand.ExitCodeAndOutput result =
         ExternalCommand.run(
             List.of("unshare", "-Urn", java, "-cp", classPath, Container.class.getName()));
 

@@ -165,7 +165,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void ignoresDeletionsWhenLegacyMasterDeletesEverySessionOfAService() throws Exception {
+  void keepsSessionsWhenLegacyMasterEmptiesAService() throws Exception {
     for (int i = 0; i < 5; i++) {
       receiveSession(0, "k" + i, T0);
       receiveSession(1, "k" + i, T0);
@@ -208,7 +208,7 @@ class LegacyFrameImporterTest {
     receiveSession(0, "a", T0);
     assertThat(importer.importedKeys().keyCountsPerFarmOrTable())
         .containsEntry(Scope.farm("f1"), 2);
-    assertThat(importer.importedKeys().countKeysLastSentBeforeConnection(2)).isEqualTo(1);
+    assertThat(importer.importedKeys().countKeysNotResentSince(2)).isEqualTo(1);
     assertThat(http().added()).isEqualTo(2);
     assertThat(http().unchanged()).isEqualTo(1);
   }
@@ -274,7 +274,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void correctsAgesOfDumpedEntriesUsingTimestampOfFirstLiveUpdate() throws Exception {
+  void firstLiveUpdateCorrectsAgesOfImportedEntries() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
     importer.onFrame(new PairFrame.Entry(client(2), 64, 1, counter - 10 * HZ), false);
@@ -378,7 +378,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void liveUpdateCorrectsEntryAgesDistortedByAFutureTimestamp() throws Exception {
+  void recoversFromFutureTimestampInInitialDump() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     long year = 365L * 86_400 * HZ;
     importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
@@ -403,7 +403,7 @@ class LegacyFrameImporterTest {
    * in the meantime.
    */
   @Test
-  void ignoresDeletionFromLegacyMasterIfClientUsedRecordOnNewCluster() throws Exception {
+  void legacyMasterCannotDeleteRecordInUseOnNewCluster() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     for (String key : new String[] {"used", "unused", "other"}) {
       receiveSession(0, key, T0);

@@ -27,7 +27,7 @@ class LocalRecordCreationTimesTest {
   }
 
   @Test
-  void recreatedSessionCountsAsNewIfItExpiredRatherThanWasDeleted() {
+  void sessionRecreatedAfterExpiryCountsAsNew() {
     created.onRecordDeletedBeforeExpiry(KEY, 0);
     assertThat(recordCreationAndCheckIfRecent(1_000)).isFalse();
     created.onRecordExpired(KEY);

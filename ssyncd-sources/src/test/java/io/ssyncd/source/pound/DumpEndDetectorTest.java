@@ -81,7 +81,7 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void sendingTheEndMarkerIsRetriedIfTheSocketIsBusyWithSessionWrites() throws IOException {
+  void retriesSendingEndMarkerWhenSocketIsBusy() throws IOException {
     wire.unsent = OptionalInt.of(0);
     wire.busy = true;
     dump.onCanarySessionReported(CANARY);
@@ -103,12 +103,12 @@ class DumpEndDetectorTest {
   }
 
   @Test
-  void concludesThatPoundSendsNoEventsIfDumpOmitsCanarySession() throws IOException {
+  void missingCanarySessionMeansPoundSendsNoEvents() throws IOException {
     assertThat(runDumpToCompletion().liveness()).isEqualTo(Dump.Liveness.DEAF);
   }
 
   @Test
-  void canarySessionOfEarlierDumpDoesNotProvePoundSendsEvents() throws IOException {
+  void staleCanarySessionDoesNotProvePoundIsLive() throws IOException {
     dump.onCanarySessionReported(OLDER);
     Dump done = runDumpToCompletion();
     assertThat(done.liveness()).isEqualTo(Dump.Liveness.UNPROVEN);

@@ -56,7 +56,7 @@ class FarmConfigAgainstSimulatorTest {
     assertThat(config.name()).isEqualTo(farm.name());
     assertThat(config.listeners()).hasSameSizeAs(farm.listeners());
     for (int l = 0; l < farm.listeners().size(); l++) {
-      List<Farm.Service> services = farm.listeners().get(l).services();
+      List<Farm.SimulatedService> services = farm.listeners().get(l).services();
       assertThat(config.listeners().get(l).services()).hasSameSizeAs(services);
       for (int s = 0; s < services.size(); s++) {
         FarmConfig.Service service = config.listeners().get(l).services().get(s);
@@ -76,7 +76,7 @@ class FarmConfigAgainstSimulatorTest {
    * service has no sticky sessions.
    */
   private static void assertAgreement(
-      FarmConfig config, int l, int s, int b, Farm.Backend backend) {
+      FarmConfig config, int l, int s, int b, Farm.SimulatedBackend backend) {
     HttpKey key = new HttpKey("f1", l, s, Bytes.utf8("k"));
     HttpSession session = new HttpSession(key, b, Bytes.utf8(backend.address()), 1000);
 
@@ -88,22 +88,22 @@ class FarmConfigAgainstSimulatorTest {
     assertThat(config.refusal(session, 1000)).isEqualTo(expected);
   }
 
-  private static Farm.Listener listener(Random random) {
-    return new Farm.Listener(randomElement(random, ADDRESSES), 80, services(random, 4));
+  private static Farm.SimulatedListener listener(Random random) {
+    return new Farm.SimulatedListener(randomElement(random, ADDRESSES), 80, services(random, 4));
   }
 
-  private static List<Farm.Service> services(Random random, int most) {
+  private static List<Farm.SimulatedService> services(Random random, int most) {
     return randomList(random, most, s -> service(random, s));
   }
 
-  private static Farm.Service service(Random random, int position) {
+  private static Farm.SimulatedService service(Random random, int position) {
     SimulatorSessionType type = randomElement(random, List.of(SimulatorSessionType.values()));
     boolean kept = type != SimulatorSessionType.NONE;
     boolean named =
         type == SimulatorSessionType.COOKIE
             || type == SimulatorSessionType.URL
             || type == SimulatorSessionType.HEADER;
-    return new Farm.Service(
+    return new Farm.SimulatedService(
         random.nextBoolean() ? "" : "service " + position,
         type,
         named ? "id" : "",
@@ -112,14 +112,14 @@ class FarmConfigAgainstSimulatorTest {
         random.nextInt(4) == 0 ? backend(randomElement(random, ADDRESSES), random) : null);
   }
 
-  private static Farm.Backend backend(Random random) {
+  private static Farm.SimulatedBackend backend(Random random) {
     return random.nextInt(6) == 0
-        ? Farm.Backend.of(Farm.Backend.REDIRECT, 0)
+        ? Farm.SimulatedBackend.of(Farm.SimulatedBackend.REDIRECT, 0)
         : backend(randomElement(random, ADDRESSES), random);
   }
 
-  private static Farm.Backend backend(String address, Random random) {
-    return new Farm.Backend(
+  private static Farm.SimulatedBackend backend(String address, Random random) {
+    return new Farm.SimulatedBackend(
         address, 1 + random.nextInt(65535), 1 + random.nextInt(9), random.nextInt(4) == 0);
   }
 

@@ -21,7 +21,7 @@ class PeerProcessTest {
   }
 
   @Test
-  void estimatesThatPoundReadItsConfigWhenItsProcessStarted() {
+  void estimatesConfigLoadTimeFromProcessStartTime() {
     ProcessHandle self = ProcessHandle.current();
     Instant start = self.info().startInstant().orElseThrow();
     long configured =
@@ -35,8 +35,8 @@ class PeerProcessTest {
 
   @Test
   void estimatesWhenPoundWorkerLoadedItsConfig() {
-    assertThat(PeerProcess.estimateConfigReadTimeInTicksSinceBoot(1000, 1040)).isEqualTo(1040);
-    assertThat(PeerProcess.estimateConfigReadTimeInTicksSinceBoot(1000, 90_000))
+    assertThat(PeerProcess.estimateConfigLoadTimeTicks(1000, 1040)).isEqualTo(1040);
+    assertThat(PeerProcess.estimateConfigLoadTimeTicks(1000, 90_000))
         .as("a later one")
         .isEqualTo(1000);
   }

@@ -15,7 +15,7 @@ class PoundDeafWarningAdviceTest {
   private static final Path SOCKET = Path.of("/tmp/shop.sock");
 
   @Test
-  void advisesKillingPoundWorkerOnlyIfAMonitorWouldRestartIt() throws Exception {
+  void advisesKillingPoundWorkerOnlyIfItIsSupervised() throws Exception {
     // A subshell has its parent's name and command line, as Pound's worker does.
     Process monitor = new ProcessBuilder("sh", "-c", "( echo up; read y; exit 0 ); exit 0").start();
     try {

@@ -26,13 +26,13 @@ class PoundRestartDetectorTest {
   }
 
   @Test
-  void reportsNoRestartForSameProcessIfSessionsWereNeverRestored() {
+  void reportsNoRestartIfPoundProcessIsUnchanged() {
     binding.chooseExpectedPoundProcess(FIRST, null);
     assertThat(binding.verifyPoundHasNotRestarted(FIRST)).isTrue();
   }
 
   @Test
-  void treatsPoundAsRestartedIfItFirstConnectsAfterReplicationStarts() {
+  void assumesRestartIfNoEarlierPoundProcessIsKnown() {
     binding.chooseExpectedPoundProcess(null, null);
     assertThat(binding.verifyPoundHasNotRestarted(FIRST)).isFalse();
   }

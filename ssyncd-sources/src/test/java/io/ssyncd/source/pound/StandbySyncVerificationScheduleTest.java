@@ -10,7 +10,7 @@ class StandbySyncVerificationScheduleTest {
   private final StandbySyncVerificationSchedule schedule = new StandbySyncVerificationSchedule();
 
   @Test
-  void dumpIsDueOnceAQuarterOfSmallFarmsSessionsAreWritten() {
+  void verificationIsDueAfterAQuarterOfSessionsAreWritten() {
     assertThat(schedule.isDumpDue(500, 1, 0)).isTrue();
     assertThat(schedule.isDumpDue(10_000, 100, 0)).isFalse();
     assertThat(schedule.isDumpDue(10_000, 2_500, 0)).isTrue();
@@ -20,7 +20,7 @@ class StandbySyncVerificationScheduleTest {
   }
 
   @Test
-  void dumpIsDueEvenInLargeFarmIfPoundDeletesUnexpiredSession() {
+  void verificationIsDueWhenPoundDeletesUnexpiredSession() {
     assertThat(schedule.isDumpDue(1_000, 500_000, 0)).isFalse();
     schedule.onSessionDeletedBeforeExpiry();
     assertThat(schedule.isDumpDue(100_000, 1, 0)).isTrue();

@@ -64,7 +64,7 @@ class MissingRowsTest extends RecentSourceFixture {
 
   /** The source is stopped and restarted within one term when the leader rewrites another table. */
   @Test
-  void replicatesDeletionMadeWhilePollingWasStoppedOnlyIfStillLeader() {
+  void leaderReplicatesDeletionMadeWhilePollingWasPaused() {
     startWith(ParsedRecentRows.formatRow(A, 0, then), ParsedRecentRows.formatRow(B, 0, then));
     boolean[] leaderTerm = {true};
     KernelTable table = tables.table("T");
@@ -102,7 +102,7 @@ class MissingRowsTest extends RecentSourceFixture {
 
   @Test
   void doesNotReplicateRowThatClusterPurgedWhileDaemonWasDown() {
-    intake.simulateClearOrPurgeKnownOnlyFromSnapshot(key(A).scope(), System.currentTimeMillis());
+    intake.recordClearOrPurgeTime(key(A).scope(), System.currentTimeMillis());
     files.set(
         "T",
         ParsedRecentRows.formatRow(A, 0, then),

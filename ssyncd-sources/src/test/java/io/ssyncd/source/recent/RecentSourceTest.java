@@ -46,7 +46,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void detectsNewPacketsEvenIfRowsRingBufferIndexIsUnchanged() {
+  void detectsNewPacketsAfterTimestampRingBufferWrapsAround() {
     long[] ring = LongStream.range(then, then + 32).toArray();
     startWith(ParsedRecentRows.formatRingRow(A, 64, then + 31, 32, ring));
 
@@ -348,7 +348,7 @@ class RecentSourceTest extends RecentSourceFixture {
       files.set(
           "T", ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
       int pieces = files.chunksDelivered();
-      poller.requestScanAheadOfSchedule();
+      poller.requestEarlyScan();
       await().until(() -> files.chunksDelivered() > pieces + 30);
       assertThat(replicatedEntry(B)).isNull();
       files.makeReadEndless(null);
@@ -363,7 +363,7 @@ class RecentSourceTest extends RecentSourceFixture {
 
   private static boolean requestScanUnlessDone(RecentPoller poller, boolean enough) {
     if (!enough) {
-      poller.requestScanAheadOfSchedule();
+      poller.requestEarlyScan();
     }
     return enough;
   }

@@ -58,7 +58,7 @@ class RecentTableParserTest {
   }
 
   @Test
-  void takes256thTimestampFromLastSeenWhenKernelPrintsOnly255() {
+  void recoversTimestampThatKernelOmitsFromFullRingBuffer() {
     long[] printed = new long[255];
     Arrays.setAll(printed, i -> 1000 + i);
     ParsedRecentRows read =

@@ -156,7 +156,7 @@ final class BalancerDaemon {
    *     if there is none
    * @return the reason why the command failed; empty if it exited with 0
    */
-  Optional<String> runControlCommandAndReturnError(String commandName, String argument) {
+  Optional<String> tryRunControlCommand(String commandName, String argument) {
     ObjectNode request = ControlCall.newRequest(commandName);
     if (!argument.isEmpty()) {
       request.put("to", argument);

@@ -54,7 +54,7 @@ final class BulkSessionGenerator {
     try {
       return clientHost.callInNamespace(
           () -> {
-            Callable<Void> sender = load::sendRequestsUntilCountOrTimeLimit;
+            Callable<Void> sender = load::sendRequestsUntilLimitReached;
             for (Future<Void> each : threads.invokeAll(Collections.nCopies(CONNECTIONS, sender))) {
               each.get();
             }
@@ -65,7 +65,7 @@ final class BulkSessionGenerator {
     }
   }
 
-  private @Nullable Void sendRequestsUntilCountOrTimeLimit() throws InterruptedException {
+  private @Nullable Void sendRequestsUntilLimitReached() throws InterruptedException {
     while (isWithinRequestAndTimeLimits()) {
       try (Socket socket = new Socket()) {
         socket.setSoTimeout(TIMEOUT_MILLIS);

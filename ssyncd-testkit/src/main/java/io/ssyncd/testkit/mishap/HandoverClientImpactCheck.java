@@ -59,11 +59,11 @@ final class HandoverClientImpactCheck {
     Thread.sleep(MARGIN.toMillis());
     traffic.interruptionTracker().reset();
     handover
-        .startHandoverAndReturnError(leader, roles.get(1 + random.nextInt(2)))
+        .tryStartHandover(leader, roles.get(1 + random.nextInt(2)))
         .ifPresent(round::recordFailure);
     if (!Wait.until(
         TAKEOVER_LIMIT,
-        () -> testbed.fetchAllStatuses().stream().anyMatch(Status::isIngestingLeaderWithVip))) {
+        () -> testbed.fetchAllStatuses().stream().anyMatch(Status::isActiveLeaderHoldingVip))) {
       round.recordFailure(
           "No leader held the VIP within " + Wait.formatSeconds(TAKEOVER_LIMIT) + ".");
     }

@@ -24,12 +24,12 @@ enum HandoverMethod {
    * @param standby the balancer that requests leadership; used only by {@link #SWITCH}
    * @return why the command failed; empty if it succeeded
    */
-  Optional<String> startHandoverAndReturnError(Balancer leader, Balancer standby)
+  Optional<String> tryStartHandover(Balancer leader, Balancer standby)
       throws IOException, InterruptedException {
     return switch (this) {
-      case SWITCH -> standby.daemon().runControlCommandAndReturnError("switch", "master");
-      case DRAIN -> leader.daemon().runControlCommandAndReturnError("drain", "");
-      case MAINTENANCE -> leader.daemon().runControlCommandAndReturnError("maintenance", "on");
+      case SWITCH -> standby.daemon().tryRunControlCommand("switch", "master");
+      case DRAIN -> leader.daemon().tryRunControlCommand("drain", "");
+      case MAINTENANCE -> leader.daemon().tryRunControlCommand("maintenance", "on");
       case CRASH -> {
         leader.simulatePowerLoss();
         yield Optional.empty();
@@ -50,8 +50,7 @@ enum HandoverMethod {
       case DRAIN -> leader.daemon().restart();
       case CRASH -> leader.setUpNetworkAndStartServices();
       case MAINTENANCE -> {
-        Optional<String> failure =
-            leader.daemon().runControlCommandAndReturnError("maintenance", "off");
+        Optional<String> failure = leader.daemon().tryRunControlCommand("maintenance", "off");
         if (failure.isPresent()) {
           throw new IOException(failure.get());
         }

@@ -40,14 +40,14 @@ final class KeepalivedConfig {
     Path example = distribution.home().resolve("deploy/keepalived/vip-follows-leader.conf");
     String text = new KeepalivedExample(Files.readString(example)).configText();
     text = text.replaceAll("(?m)^ *#.*\n", "");
-    text = replaceAllOrThrowIfNoMatch(text, "router_id lb1", "router_id lb" + balancerNumber);
+    text = replaceRequiredPattern(text, "router_id lb1", "router_id lb" + balancerNumber);
     text =
-        replaceAllOrThrowIfNoMatch(
+        replaceRequiredPattern(
             text,
             " priority \\d+\n",
             " priority " + (KeepalivedExample.EXAMPLE_PRIORITY + 1 - balancerNumber) + "\n");
-    text = replaceAllOrThrowIfNoMatch(text, "10\\.0\\.0\\.100/", MishapFarms.VIP + "/");
-    text = replaceAllOrThrowIfNoMatch(text, "/run/ssyncd/", balancerDirectory.resolve("run") + "/");
+    text = replaceRequiredPattern(text, "10\\.0\\.0\\.100/", MishapFarms.VIP + "/");
+    text = replaceRequiredPattern(text, "/run/ssyncd/", balancerDirectory.resolve("run") + "/");
     Path scripts = Files.createDirectories(balancerDirectory.resolve("keepalived"));
     for (MatchResult script : SCRIPT.matcher(text).results().toList()) {
       Path copy =
@@ -56,14 +56,14 @@ final class KeepalivedConfig {
       text = text.replace(script.group(), copy.toString());
     }
     boolean strict = gate == PromotionGateMode.STRICT;
-    text = replaceAllOrThrowIfNoMatch(text, "init_file -?\\d+", "init_file " + (strict ? -254 : 0));
-    return replaceAllOrThrowIfNoMatch(
+    text = replaceRequiredPattern(text, "init_file -?\\d+", "init_file " + (strict ? -254 : 0));
+    return replaceRequiredPattern(
         text,
         "process ssyncd\n *weight -?\\d+",
         "process " + daemonProcessName + "\n    weight " + (strict ? 0 : -150));
   }
 
-  private static String replaceAllOrThrowIfNoMatch(String text, String regex, String replacement)
+  private static String replaceRequiredPattern(String text, String regex, String replacement)
       throws IOException {
     Matcher matcher = Pattern.compile(regex).matcher(text);
     if (!matcher.find()) {

@@ -44,7 +44,7 @@ record Mishap(String name, boolean lastsUntilUndone, FaultAction apply, FaultAct
 
     /** Sends a command to the daemon's control socket. A failure is only noted in the report. */
     void runControlCommand(String commandName, String argument) {
-      daemon().runControlCommandAndReturnError(commandName, argument).ifPresent(reportNoteConsumer);
+      daemon().tryRunControlCommand(commandName, argument).ifPresent(reportNoteConsumer);
     }
   }
 

@@ -56,19 +56,16 @@ final class MishapCatalog {
             "nft-ruleset-flushed", target -> target.runShell("nft flush ruleset"), loadNft),
         // "nft flush table" deletes the table's rules but keeps its maps.
         persistentFault(
-            "nft-rules-deleted",
-            target -> runNftFlushIfFarmTableExists(target, "table inet shop"),
-            loadNft),
+            "nft-rules-deleted", target -> flushFarmNftObject(target, "table inet shop"), loadNft),
         selfHealingFault(
-            "nft-map-flushed",
-            target -> runNftFlushIfFarmTableExists(target, "map inet shop clients4")),
+            "nft-map-flushed", target -> flushFarmNftObject(target, "map inet shop clients4")),
         persistentFault(
             "nft-backends-flushed",
-            target -> runNftFlushIfFarmTableExists(target, "set inet shop backends"),
+            target -> flushFarmNftObject(target, "set inet shop backends"),
             loadNft),
         persistentFault(
             "nft-masquerade-deleted",
-            target -> runNftFlushIfFarmTableExists(target, "chain inet shop answers"),
+            target -> flushFarmNftObject(target, "chain inet shop answers"),
             loadNft),
         selfHealingFault("nft-rules-reloaded", loadNft),
         selfHealingFault(
@@ -105,8 +102,8 @@ final class MishapCatalog {
             target -> target.balancer().setIpForwarding(true)));
   }
 
-  private static void runNftFlushIfFarmTableExists(
-      Mishap.Target target, String nftObjectTypeAndName) throws IOException, InterruptedException {
+  private static void flushFarmNftObject(Mishap.Target target, String nftObjectTypeAndName)
+      throws IOException, InterruptedException {
     target.runShell(
         "if nft list tables | grep -q shop; then nft flush " + nftObjectTypeAndName + "; fi");
   }
@@ -342,7 +339,7 @@ final class MishapCatalog {
     target.daemon().start();
     if (!Wait.until(
         Duration.ofSeconds(60),
-        () -> target.daemon().runControlCommandAndReturnError("maintenance", "off").isEmpty())) {
+        () -> target.daemon().tryRunControlCommand("maintenance", "off").isEmpty())) {
       target.runControlCommand("maintenance", "off");
     }
   }

@@ -54,12 +54,12 @@ final class MishapCheck {
     round.addNote("leader " + roles.get(0));
     MishapClientTraffic traffic = testbed.traffic();
     traffic.startCreatingTemporaryClients(NEW_CLIENTS_PER_SECOND);
-    for (Scenario.Step step : scenario.steps()) {
+    for (Scenario.FaultInjection step : scenario.steps()) {
       step.mishap().apply().run(resolveFaultTarget(step, testbed, roles, round));
     }
     Thread.sleep(DETECTION_TIME.toMillis());
     if (ciMode) {
-      awaitAllMembersUnhealthyOrRecovery(scenario, testbed);
+      awaitFaultDetectionOrRecovery(scenario, testbed);
     }
     Optional<Balancer> killed = verifyHealthyStatusByForcingFailover(testbed, round);
     traffic.stopCreatingTemporaryClients();
@@ -68,7 +68,7 @@ final class MishapCheck {
       killed.get().setUpNetworkAndStartServices();
     }
     for (int i = scenario.steps().size() - 1; i >= 0; i--) {
-      Scenario.Step step = scenario.steps().get(i);
+      Scenario.FaultInjection step = scenario.steps().get(i);
       step.mishap().undo().run(resolveFaultTarget(step, testbed, roles, round));
     }
     checkClusterBecomesHealthyAgain(testbed, round);
@@ -90,7 +90,7 @@ final class MishapCheck {
    * <p>A timeout does not fail the test. After a timeout, some member still claims to be healthy,
    * and {@link #verifyHealthyStatusByForcingFailover} tests that claim by forcing a failover.
    */
-  private static void awaitAllMembersUnhealthyOrRecovery(Scenario scenario, MishapTestbed testbed)
+  private static void awaitFaultDetectionOrRecovery(Scenario scenario, MishapTestbed testbed)
       throws IOException, InterruptedException {
     Wait.Condition anyHealthy =
         () -> testbed.fetchAllStatuses().stream().anyMatch(Status::reportsHealthy);
@@ -107,7 +107,7 @@ final class MishapCheck {
   }
 
   private static Mishap.Target resolveFaultTarget(
-      Scenario.Step step,
+      Scenario.FaultInjection step,
       MishapTestbed testbed,
       List<Balancer> leaderThenStandbys,
       FaultInjectionRoundReport round) {
@@ -186,7 +186,7 @@ final class MishapCheck {
         Wait.until(
             ciMode ? CONDITION_LIMIT : FAILOVER_LIMIT,
             () ->
-                testbed.fetchAllStatuses().stream().anyMatch(Status::isIngestingLeaderWithVip)
+                testbed.fetchAllStatuses().stream().anyMatch(Status::isActiveLeaderHoldingVip)
                     && traffic.probeClientsAndReturnFirstError().isEmpty());
     Optional<String> failure =
         tookOver ? Optional.empty() : traffic.probeClientsAndReturnFirstError();

@@ -59,7 +59,7 @@ public final class MishapDrill {
     TestRoundPlan plan =
         switch (options.mode()) {
           case HANDOVERS -> planHandoverRounds(options);
-          case QUIET -> planRoundThatChecksForFalseAlarms(options);
+          case QUIET -> planFalseAlarmTestRound(options);
           default -> planFaultInjectionRounds(options);
         };
     boolean realPound = !System.getenv().getOrDefault(PoundProcess.REAL_POUND, "").isBlank();
@@ -163,7 +163,7 @@ public final class MishapDrill {
     };
   }
 
-  private static TestRoundPlan planRoundThatChecksForFalseAlarms(Options options) {
+  private static TestRoundPlan planFalseAlarmTestRound(Options options) {
     return rounds ->
         rounds.runRoundAndPrintResult(
             "quiet",

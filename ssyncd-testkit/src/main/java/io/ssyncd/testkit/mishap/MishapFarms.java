@@ -73,23 +73,26 @@ final class MishapFarms {
    * backends, in the given order.
    */
   static Farm poundFarm(List<String> backendAddresses) {
-    List<Farm.Backend> backends =
-        backendAddresses.stream().map(address -> Farm.Backend.of(address, BACKEND_PORT)).toList();
+    List<Farm.SimulatedBackend> backends =
+        backendAddresses.stream()
+            .map(address -> Farm.SimulatedBackend.of(address, BACKEND_PORT))
+            .toList();
     // Give the service for bulk load only one backend, so that Pound reuses its backend
     // connections. With several backends, Pound would open a connection per request, which costs
     // the test machine a third of a CPU core.
-    List<Farm.Backend> bulk =
-        List.of(Farm.Backend.of(BACKENDS.get(BACKENDS.size() - 1), BACKEND_PORT));
-    List<Farm.Service> services =
+    List<Farm.SimulatedBackend> bulk =
+        List.of(Farm.SimulatedBackend.of(BACKENDS.get(BACKENDS.size() - 1), BACKEND_PORT));
+    List<Farm.SimulatedService> services =
         List.of(
             service("web", TRACKED_PATH, TTL_SECONDS, backends),
             service("bulk", BULK_PATH, BULK_TTL_SECONDS, bulk));
-    return new Farm(NAME, List.of(new Farm.Listener("0.0.0.0", FarmKind.HTTP.port(), services)));
+    return new Farm(
+        NAME, List.of(new Farm.SimulatedListener("0.0.0.0", FarmKind.HTTP.port(), services)));
   }
 
-  private static Farm.Service service(
-      String name, String path, int ttlSeconds, List<Farm.Backend> backends) {
-    return new Farm.Service(
+  private static Farm.SimulatedService service(
+      String name, String path, int ttlSeconds, List<Farm.SimulatedBackend> backends) {
+    return new Farm.SimulatedService(
         name, SimulatorSessionType.COOKIE, HttpMessages.COOKIE, ttlSeconds, backends, null, path);
   }
 

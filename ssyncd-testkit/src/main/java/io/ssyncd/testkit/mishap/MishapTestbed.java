@@ -132,7 +132,7 @@ final class MishapTestbed implements AutoCloseable {
             () -> {
               List<Status> statuses = fetchAllStatuses();
               return statuses.stream().allMatch(Status::reportsHealthy)
-                  && statuses.stream().anyMatch(Status::isIngestingLeaderWithVip)
+                  && statuses.stream().anyMatch(Status::isActiveLeaderHoldingVip)
                   && traffic.probeClientsAndReturnFirstError().isEmpty();
             });
     traffic.start();

@@ -10,7 +10,7 @@ import java.util.stream.Collectors;
  * The faults to inject in one round, in order. The text form, such as {@code
  * pound-killed@standby1+reboot@leader}, can be passed to {@code --only} to repeat the round.
  */
-record Scenario(List<Step> steps) {
+record Scenario(List<FaultInjection> steps) {
   /**
    * Roles at the start of the round, in the order of {@link
    * MishapTestbed#fetchBalancersWithLeaderFirst}.
@@ -24,7 +24,7 @@ record Scenario(List<Step> steps) {
    *
    * @param balancerIndex an index into {@link MishapTestbed#fetchBalancersWithLeaderFirst}
    */
-  record Step(Mishap mishap, int balancerIndex) {
+  record FaultInjection(Mishap mishap, int balancerIndex) {
     @Override
     public String toString() {
       return mishap.name() + "@" + ROLES.get(balancerIndex);
@@ -44,9 +44,9 @@ record Scenario(List<Step> steps) {
         deck.addAll(MishapCatalog.ALL);
         Collections.shuffle(deck, random);
       }
-      Step first = new Step(deck.remove(0), pickRandomBalancerIndex(random));
-      Step second =
-          new Step(
+      FaultInjection first = new FaultInjection(deck.remove(0), pickRandomBalancerIndex(random));
+      FaultInjection second =
+          new FaultInjection(
               MishapCatalog.ALL.get(random.nextInt(MishapCatalog.ALL.size())),
               pickRandomBalancerIndex(random));
       // Never inject the same fault twice in a round. For example, erasing the data directories of
@@ -63,7 +63,7 @@ record Scenario(List<Step> steps) {
    * gets a random role.
    */
   static Scenario parse(String text, Random random) {
-    List<Step> steps = new ArrayList<>();
+    List<FaultInjection> steps = new ArrayList<>();
     for (String step : text.split("\\+", -1)) {
       String[] parts = step.split("@", 2);
       int role = parts.length == 1 ? pickRandomBalancerIndex(random) : ROLES.indexOf(parts[1]);
@@ -71,7 +71,7 @@ record Scenario(List<Step> steps) {
         throw new IllegalArgumentException(
             "The role in " + step + " must be one of " + ROLES + ".");
       }
-      steps.add(new Step(MishapCatalog.findByName(parts[0]), role));
+      steps.add(new FaultInjection(MishapCatalog.findByName(parts[0]), role));
     }
     return new Scenario(steps);
   }
@@ -90,6 +90,6 @@ record Scenario(List<Step> steps) {
 
   @Override
   public String toString() {
-    return steps.stream().map(Step::toString).collect(Collectors.joining("+"));
+    return steps.stream().map(FaultInjection::toString).collect(Collectors.joining("+"));
   }
 }

@@ -19,7 +19,7 @@ final class Signals {
   }
 
   private static void send(String signal, ProcessHandle process) {
-    ExternalCommand.Result result =
+    ExternalCommand.ExitCodeAndOutput result =
         ExternalCommand.run(List.of("kill", signal, Long.toString(process.pid())));
     if (process.isAlive()) {
       result.assertSuccess();

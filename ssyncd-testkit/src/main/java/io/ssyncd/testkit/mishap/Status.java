@@ -45,7 +45,7 @@ record Status(Balancer balancer, int exitCode, JsonNode json, @Nullable String e
   }
 
   /** Returns whether this member is the leader, holds the VIP and replicates its sessions. */
-  boolean isIngestingLeaderWithVip() {
+  boolean isActiveLeaderHoldingVip() {
     return json.path("state").asText().equals("INGESTING")
         && json.path("keepalived").path("vip").asText().equals("here");
   }

@@ -44,7 +44,7 @@ final class TmpfsDisk implements AutoCloseable {
       throw new IOException("The file system at " + path + " could not be shrunk.");
     }
     // Ignore the exit code, because dd fails as intended when no space is left.
-    ExternalCommand.Result unused =
+    ExternalCommand.ExitCodeAndOutput unused =
         ExternalCommand.run(List.of("dd", "if=/dev/zero", "bs=4096", "of=" + fillerFile()));
   }
 
@@ -67,7 +67,7 @@ final class TmpfsDisk implements AutoCloseable {
     return path.resolve("filler");
   }
 
-  private ExternalCommand.Result resize(long size) {
+  private ExternalCommand.ExitCodeAndOutput resize(long size) {
     return ExternalCommand.run(List.of("mount", "-o", "remount,size=" + size, path.toString()));
   }
 

@@ -43,17 +43,16 @@ final class RecentTableRecordStore implements RecordStore {
   @Override
   public Set<String> addTestRecords(DaemonMember member, int round) {
     return Set.of(
-        simulatePacketsAndFormatEntry(member, IPV4_TABLE, "203.0.113." + round, 1),
-        simulatePacketsAndFormatEntry(member, IPV4_TABLE, "203.0.113." + (100 + round), 3),
-        simulatePacketsAndFormatEntry(member, IPV6_TABLE, "2001:db8::" + round, 1));
+        simulateClientPackets(member, IPV4_TABLE, "203.0.113." + round, 1),
+        simulateClientPackets(member, IPV4_TABLE, "203.0.113." + (100 + round), 3),
+        simulateClientPackets(member, IPV6_TABLE, "2001:db8::" + round, 1));
   }
 
   /**
    * Adds timestamps to an xt_recent entry, as packets from the address would. Returns the entry as
    * {@code TABLE ADDRESS}.
    */
-  String simulatePacketsAndFormatEntry(
-      DaemonMember member, String table, String address, int packetCount) {
+  String simulateClientPackets(DaemonMember member, String table, String address, int packetCount) {
     try {
       for (int i = 0; i < packetCount; i++) {
         Files.writeString(

@@ -46,7 +46,7 @@ public final class ReleaseTestbed implements AutoCloseable {
   private static final List<String> MEMBERS = List.of("lb1", "lb2", "lb3");
 
   private final Path directory;
-  private final List<RecordStore> stores = new ArrayList<>(List.of(new PoundStore()));
+  private final List<RecordStore> stores = new ArrayList<>(List.of(new PoundSessionRecordStore()));
   private final Map<String, SimulatedDatasetHost> disks = new HashMap<>();
   private @Nullable BalancerNetwork network;
   private @Nullable DaemonCluster cluster;
@@ -143,7 +143,7 @@ public final class ReleaseTestbed implements AutoCloseable {
     }
     return spec.onHosts(
         features.contains(OptionalReplicationFeature.DATASET)
-            ? setUpDatasetDisksAndReturnHosts(spec, hosts, diskFactory)
+            ? setUpDatasetHosts(spec, hosts, diskFactory)
             : hosts);
   }
 
@@ -157,9 +157,9 @@ public final class ReleaseTestbed implements AutoCloseable {
       spec.enableXtRecentReplication();
     }
     if (features.contains(OptionalReplicationFeature.NFT)) {
-      stores.add(new NftStore(balancers.hosts()));
+      stores.add(new NftMapRecordStore(balancers.hosts()));
       spec.addConfigLine(
-          "nft { enabled = true, interval = 100 ms, maps = [\"" + NftStore.MAPS + "\"] }");
+          "nft { enabled = true, interval = 100 ms, maps = [\"" + NftMapRecordStore.MAPS + "\"] }");
     }
     return balancers.hosts();
   }
@@ -181,7 +181,7 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Creates a btrfs disk for each member and configures the dataset on it. Returns hosts whose
    * commands run in the mount namespace of their disk.
    */
-  private List<Host> setUpDatasetDisksAndReturnHosts(
+  private List<Host> setUpDatasetHosts(
       ClusterSpec spec, List<Host> hosts, Function<String, SimulatedDatasetHost> diskFactory) {
     // Use a long snapshot interval, so that only the test creates dataset snapshots. Retain many
     // snapshots, so that none is pruned during the test.

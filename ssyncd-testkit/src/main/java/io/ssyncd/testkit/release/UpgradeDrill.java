@@ -94,10 +94,9 @@ public final class UpgradeDrill implements AutoCloseable {
     Path directory = Files.createTempDirectory("upgrade");
     try {
       boolean fromFirstRelease = isFirstSsyncdRelease(old, directory);
-      ApiCompatibilityPrograms.checkSampleProgramsRunOnNewRelease(
+      ApiCompatibilityCheck.checkSampleProgramsRunOnNewRelease(
           directory, old, next, !fromFirstRelease);
-      Set<OptionalReplicationFeature> features =
-          featuresSupportedByOldReleaseAndMachine(fromFirstRelease);
+      Set<OptionalReplicationFeature> features = findTestableFeatures(fromFirstRelease);
       try (ReleaseTestbed testbed = ReleaseTestbed.create(directory, features);
           UpgradeDrill drill = new UpgradeDrill(testbed, features, old, next)) {
         drill.runRollingUpgradeAndDowngrade(directory.resolve("saved.table"));
@@ -117,7 +116,7 @@ public final class UpgradeDrill implements AutoCloseable {
   private static boolean isFirstSsyncdRelease(UnpackedDistribution release, Path directory)
       throws IOException {
     Path config = Files.writeString(directory.resolve("probe.conf"), "ssyncd { nft {} }");
-    ExternalCommand.Result check =
+    ExternalCommand.ExitCodeAndOutput check =
         ExternalCommand.run(
             List.of(release.ssyncdPath().toString(), "--check", "--config", config.toString()));
     return (check.stdout() + check.stderr()).contains("ssyncd.nft is unknown");
@@ -127,7 +126,7 @@ public final class UpgradeDrill implements AutoCloseable {
    * Returns the features that both the old release and this machine support. Prints the reason for
    * each omitted feature.
    */
-  private static Set<OptionalReplicationFeature> featuresSupportedByOldReleaseAndMachine(
+  private static Set<OptionalReplicationFeature> findTestableFeatures(
       boolean upgradingFromFirstRelease) {
     Set<OptionalReplicationFeature> features = EnumSet.noneOf(OptionalReplicationFeature.class);
     for (OptionalReplicationFeature feature : OptionalReplicationFeature.values()) {
@@ -186,7 +185,7 @@ public final class UpgradeDrill implements AutoCloseable {
     DaemonMember leader = cluster.awaitLeader();
     // While the member is stopped, change all replicated state except the file set. The file set is
     // skipped because publishing a new version would wait 10 s for the stopped member.
-    applyWorkloadChangesExceptFileSet(leader);
+    runWorkloadsExceptFileSet(leader);
     install(member, release);
     member.start();
     transferLeadershipAndVerifyReplication(member);
@@ -204,11 +203,11 @@ public final class UpgradeDrill implements AutoCloseable {
     testbed.transferLeadershipTo(leader);
     sessions.startCollectingCommittedKeys(cluster);
     clients.start();
-    applyWorkloadChangesExceptFileSet(leader);
+    runWorkloadsExceptFileSet(leader);
     cluster.awaitThat(
         CLIENTS_PER_STEP + " clients of " + leader.name() + " are acknowledged",
         () ->
-            sessions.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader))
+            sessions.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader))
                 >= CLIENTS_PER_STEP);
     clients.stop();
     // Change the file set only after the clients have stopped. File replication yields the CPU to
@@ -218,7 +217,7 @@ public final class UpgradeDrill implements AutoCloseable {
     // commits after that wait may not have reached the followers yet, and would wrongly count as
     // lost.
     Set<String> acknowledged = sessions.sessionKeys();
-    cluster.awaitSameReplicatedStateOnRunningMembers();
+    cluster.awaitReplicatedStateConvergence();
     for (DaemonMember member : cluster.members()) {
       assertThat(sessions.findKeysMissingOnMember(member, ReleaseTestbed.FARM))
           .as("acknowledged client sessions that %s has lost", member.name())
@@ -230,7 +229,7 @@ public final class UpgradeDrill implements AutoCloseable {
             .formatted(describeInstalledReleases(), leader.name(), sessions.sessionKeyCount()));
   }
 
-  private void applyWorkloadChangesExceptFileSet(DaemonMember leader) {
+  private void runWorkloadsExceptFileSet(DaemonMember leader) {
     round++;
     workloads.stream()
         .filter(workload -> !(workload instanceof FileSetWorkload))
@@ -255,7 +254,7 @@ public final class UpgradeDrill implements AutoCloseable {
 
   private void verifyReplicatedDataOnAllMembers(
       DaemonMember leader, String completedStepDescription) {
-    cluster.awaitSameReplicatedStateOnRunningMembers();
+    cluster.awaitReplicatedStateConvergence();
     workloads.forEach(workload -> workload.verifyAcknowledgedChangesAreOnAllMembers(leader));
     ControlCall.Reply digests =
         cluster.await(

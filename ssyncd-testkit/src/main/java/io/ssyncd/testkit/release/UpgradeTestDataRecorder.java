@@ -75,8 +75,7 @@ public final class UpgradeTestDataRecorder {
     try (ReleaseTestbed testbed =
         ReleaseTestbed.create(directory, Set.of(OptionalReplicationFeature.values()))) {
       JsonNode expected =
-          new UpgradeTestDataRecorder(testbed)
-              .runWorkloadsAndBuildExpectedDataJson(stored.resolve("saved.table"));
+          new UpgradeTestDataRecorder(testbed).recordTestData(stored.resolve("saved.table"));
       testbed.moveDataOfAllMembersTo(stored);
       Files.writeString(output.resolve("expected.json"), expected.toPrettyString() + "\n");
     }
@@ -86,7 +85,7 @@ public final class UpgradeTestDataRecorder {
     ExternalCommand.run(List.of("rm", "-r", directory.toString())).assertSuccess();
   }
 
-  private JsonNode runWorkloadsAndBuildExpectedDataJson(Path snapshotFile) {
+  private JsonNode recordTestData(Path snapshotFile) {
     ObjectNode expected = JSON.createObjectNode();
     cluster.startPounds().start();
     transferLeadershipAndRunWorkloads("lb1");
@@ -110,7 +109,7 @@ public final class UpgradeTestDataRecorder {
     // Run the digest command only as a barrier: it commits a log entry and waits for all members,
     // so every member's Raft log then contains all earlier changes.
     TestbedRequests.sendExpectingSuccess(leader, newRequest("digest"));
-    JsonNode status = cluster.awaitSameReplicatedStateOnRunningMembers();
+    JsonNode status = cluster.awaitReplicatedStateConvergence();
     expected.set("digest", status.path("digest"));
     expected.set("sessions", status.path("sessions"));
     // Kill the daemons, because a graceful stop would hand over leadership and the dataset, and so
@@ -124,7 +123,7 @@ public final class UpgradeTestDataRecorder {
     testbed.transferLeadershipTo(leader);
     round++;
     workloads.forEach(workload -> workload.applyChangeAndAwaitCommit(leader, round));
-    cluster.awaitSameReplicatedStateOnRunningMembers();
+    cluster.awaitReplicatedStateConvergence();
     workloads.forEach(workload -> workload.verifyAcknowledgedChangesAreOnAllMembers(leader));
     return leader;
   }
@@ -133,7 +132,7 @@ public final class UpgradeTestDataRecorder {
     for (RecordStore store : testbed.recordStores()) {
       if (store instanceof RecentTableRecordStore recent) {
         String line =
-            recent.simulatePacketsAndFormatEntry(
+            recent.simulateClientPackets(
                 leader, RecentTableRecordStore.IPV4_TABLE, PURGED_ADDRESS, 1);
         cluster.awaitThat(
             leader.name() + " commits " + line,

@@ -42,7 +42,7 @@ record StoredLog(LogConfig config) {
     HeapBuffer from = HeapBuffer.wrap(bytes);
     from.position(begin);
     assertThat(SnapshotFrame.readHeader(from).hasMemberList()).isTrue();
-    DataInputStream in = new DataInputStream(new SnapshotFrame.Reader(from));
+    DataInputStream in = new DataInputStream(new SnapshotFrame.ChunkReader(from));
     in.skipNBytes(in.readInt());
     table.readSnapshot(in);
   }

@@ -169,7 +169,7 @@ class BadInputTest {
           "the new Pound is connected",
           () -> FarmStatusJson.of(leader, "odd").path("connected").asBoolean());
 
-      ExternalCommand.Result write = leader.runCtl("write", "--force", "http", "odd");
+      ExternalCommand.ExitCodeAndOutput write = leader.runCtl("write", "--force", "http", "odd");
 
       assertThat(write.exitCode()).isEqualTo(65);
       assertThat(write.stdout()).isEqualTo("error writing http session data\n");

@@ -80,7 +80,7 @@ class CheckCommandTest {
    * Runs {@code ssyncd --check} and asserts exit code 0, because all problems in these tests are
    * only warnings.
    */
-  private ExternalCommand.Result check(String... wrapper) {
+  private ExternalCommand.ExitCodeAndOutput check(String... wrapper) {
     List<String> command = new ArrayList<>(inHost());
     command.addAll(List.of(wrapper));
     command.addAll(
@@ -107,7 +107,7 @@ class CheckCommandTest {
         .doesNotContain("lacks");
 
     host.run("sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1");
-    ExternalCommand.Result fixed = check();
+    ExternalCommand.ExitCodeAndOutput fixed = check();
     assertThat(fixed.stderr().lines()).singleElement().asString().contains("plain text");
     assertThat(fixed.stdout().lines())
         .containsExactly(
@@ -122,7 +122,7 @@ class CheckCommandTest {
     // resolution hang.
     ExternalCommand.run(List.of("mkfifo", hosts.toString())).assertSuccess();
 
-    ExternalCommand.Result result = check("setpriv", "--bounding-set", "-net_admin");
+    ExternalCommand.ExitCodeAndOutput result = check("setpriv", "--bounding-set", "-net_admin");
 
     assertThat(result.stderr())
         .contains("note: The address of lb1 could not be checked")

@@ -74,16 +74,16 @@ class ControlCommandsTest {
 
   /** Returns a farm with HTTP basic authentication sessions, whose keys contain passwords. */
   private static Farm basicAuthFarm() throws PoundCfgException {
-    Farm.Listener listener = Farm.ofSpec("basic", Farms.ONE_SERVICE).listeners().get(0);
-    Farm.Service service = listener.services().get(0);
+    Farm.SimulatedListener listener = Farm.ofSpec("basic", Farms.ONE_SERVICE).listeners().get(0);
+    Farm.SimulatedService service = listener.services().get(0);
     return new Farm(
         "basic",
         List.of(
-            new Farm.Listener(
+            new Farm.SimulatedListener(
                 listener.address(),
                 listener.port(),
                 List.of(
-                    new Farm.Service(
+                    new Farm.SimulatedService(
                         service.name(),
                         SimulatorSessionType.BASIC,
                         "",
@@ -96,7 +96,7 @@ class ControlCommandsTest {
     cluster.close();
   }
 
-  private static JsonNode json(ExternalCommand.Result result) throws IOException {
+  private static JsonNode json(ExternalCommand.ExitCodeAndOutput result) throws IOException {
     assertThat(result.stdout()).as("%s", result).endsWith("}\n");
     return JSON.readTree(result.stdout());
   }
@@ -106,7 +106,7 @@ class ControlCommandsTest {
       throws IOException {
     List<String> arguments = new ArrayList<>(List.of("-o", "json"));
     arguments.addAll(List.of(subcommand));
-    ExternalCommand.Result result = follower.runCtl(arguments.toArray(String[]::new));
+    ExternalCommand.ExitCodeAndOutput result = follower.runCtl(arguments.toArray(String[]::new));
     assertThat(result.exitCode()).as("%s", result).isEqualTo(exit);
     JsonNode document = json(result);
     JsonSchema.of(section).assertValid(document);
@@ -186,7 +186,7 @@ class ControlCommandsTest {
   @Test
   @Order(4)
   void findCommandShowsMatchingSessionAndItsRaftLogIndex() throws IOException {
-    ExternalCommand.Result text = follower.runCtl("find", "client-7");
+    ExternalCommand.ExitCodeAndOutput text = follower.runCtl("find", "client-7");
     assertThat(text.assertSuccess().stdout())
         .contains("http f1, port ", "key client-7", "backend ", "at log index ");
     JsonNode entry = json(follower.runCtl("-o", "json", "find", "192.0.2.1")).at("/matches/0");
@@ -194,7 +194,7 @@ class ControlCommandsTest {
     assertThat(entry.path("scope").asText()).isEqualTo("T1");
     assertThat(entry.at("/since/index").asLong()).isPositive();
 
-    ExternalCommand.Result none = follower.runCtl("find", "--kind", "http", "192.0.2.1");
+    ExternalCommand.ExitCodeAndOutput none = follower.runCtl("find", "--kind", "http", "192.0.2.1");
     assertThat(none.exitCode()).isEqualTo(1);
     assertThat(none.stderr()).contains("No record matches");
     assertThat(follower.runCtl("find", "--scope", "basic", "client-7").exitCode()).isEqualTo(1);
@@ -224,7 +224,8 @@ class ControlCommandsTest {
   void findAndHistoryHideBasicAuthPasswords() throws IOException {
     for (String subcommand : List.of("find", "history")) {
       for (String format : List.of("text", "json")) {
-        ExternalCommand.Result result = follower.runCtl("-o", format, subcommand, SECRET);
+        ExternalCommand.ExitCodeAndOutput result =
+            follower.runCtl("-o", format, subcommand, SECRET);
         assertThat(result.assertSuccess().stdout())
             .as(subcommand)
             .contains("basic")
@@ -302,14 +303,14 @@ class ControlCommandsTest {
     DaemonMember third = cluster.followers().get(1);
     third.kill();
     cluster.awaitThat("the leader misses it", () -> leader.hasWarning("member-unreachable"));
-    ExternalCommand.Result refused = leader.runCtl("drain");
+    ExternalCommand.ExitCodeAndOutput refused = leader.runCtl("drain");
     assertThat(refused.exitCode()).as("%s", refused).isEqualTo(75);
     assertThat(refused.stderr()).contains("break the quorum", "--force");
     assertThat(leader.isAlive()).isTrue();
 
     third.start();
     cluster.awaitThat("all are back", () -> leader.runCtl("health").exitCode() == 0);
-    ExternalCommand.Result drained = leader.runCtl("drain");
+    ExternalCommand.ExitCodeAndOutput drained = leader.runCtl("drain");
     assertThat(drained.assertSuccess().stdout()).contains(" is serving.");
     assertThat(leader.daemonProcess().awaitExit()).isZero();
     DaemonMember next = cluster.awaitLeader();

@@ -38,7 +38,7 @@ class DigestTest {
       DaemonMember follower = cluster.followers().get(0);
       DaemonMember other = cluster.followers().get(1);
 
-      ExternalCommand.Result text = follower.runCtl("digest").assertSuccess();
+      ExternalCommand.ExitCodeAndOutput text = follower.runCtl("digest").assertSuccess();
       assertThat(text.stdout()).contains("lb1").contains("lb2").contains("lb3").contains("http");
       JsonNode report =
           JSON.readTree(leader.runCtl("-o", "json", "digest").assertSuccess().stdout());

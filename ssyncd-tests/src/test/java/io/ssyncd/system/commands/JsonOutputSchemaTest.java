@@ -128,7 +128,7 @@ class JsonOutputSchemaTest {
   }
 
   @Test
-  void writeCommandJsonOnFollowerHasAllFieldsOfSchemaVersion1() throws IOException {
+  void writeCommandJsonHasAllVersion1Fields() throws IOException {
     DaemonMember follower = cluster.followers().get(1);
 
     JsonNode dry =
@@ -162,12 +162,12 @@ class JsonOutputSchemaTest {
 
   @Test
   void leaderRefusesWriteCommandUnlessForced() throws IOException {
-    ExternalCommand.Result refused = leader.runCtl("-o", "json", "write", "http");
+    ExternalCommand.ExitCodeAndOutput refused = leader.runCtl("-o", "json", "write", "http");
 
     assertThat(refused.exitCode()).isEqualTo(75);
     assertThat(refused.stdout()).contains("--force");
     assertThat(JSON.readTree(refused.stdout()).path("result").asText()).isEqualTo("refused");
-    ExternalCommand.Result text = leader.runCtl("write", "http");
+    ExternalCommand.ExitCodeAndOutput text = leader.runCtl("write", "http");
     assertThat(text.exitCode()).isEqualTo(75);
     assertThat(text.stderr()).startsWith("refused: log index ").contains("http f1: ", "--force");
     assertThat(leader.runCtl("write", "--force", "http").assertSuccess().stdout())
@@ -188,7 +188,7 @@ class JsonOutputSchemaTest {
     return report.path("scopes").path(0);
   }
 
-  private static JsonNode json(ExternalCommand.Result result) throws IOException {
+  private static JsonNode json(ExternalCommand.ExitCodeAndOutput result) throws IOException {
     assertThat(result.stdout()).endsWith("}\n").hasLineCount(1);
     return JSON.readTree(result.stdout());
   }

@@ -31,7 +31,7 @@ class MaintenanceTest {
       out.pound("shop").simulateClientRequests("client-", 20);
       cluster.awaitSessionCount("shop", 20);
 
-      ExternalCommand.Result taken = out.runCtl("maintenance", "on").assertSuccess();
+      ExternalCommand.ExitCodeAndOutput taken = out.runCtl("maintenance", "on").assertSuccess();
       DaemonMember next = cluster.awaitLeader();
       assertThat(next).isNotSameAs(out);
       assertThat(taken.stdout()).startsWith(next.name() + " is serving.");

@@ -67,12 +67,12 @@ class MemberDiffTest {
       Files.delete(garble);
 
       for (DaemonMember queried : cluster.members()) {
-        ExternalCommand.Result text = queried.runCtl("diff", leader.name(), bad.name());
+        ExternalCommand.ExitCodeAndOutput text = queried.runCtl("diff", leader.name(), bad.name());
         assertThat(text.exitCode()).as("%s", text).isEqualTo(65);
         assertThat(text.stdout()).contains("http f1", "differs-", "last access", "502");
         assertThat(text.stdout()).doesNotContain("client-");
       }
-      ExternalCommand.Result json =
+      ExternalCommand.ExitCodeAndOutput json =
           good.runCtl("-o", "json", "diff", "--limit", "1", leader.name(), bad.name());
       JsonNode diff = JSON.readTree(json.stdout());
       assertThat(diff.path("result").asText()).isEqualTo("differs");
@@ -83,7 +83,7 @@ class MemberDiffTest {
           .isEqualTo(record.at("/first/lastAccessMs").asLong() + 1000);
 
       assertThat(bad.runCtl("diff", leader.name(), good.name()).exitCode()).isZero();
-      ExternalCommand.Result digest = good.runCtl("digest");
+      ExternalCommand.ExitCodeAndOutput digest = good.runCtl("digest");
       assertThat(digest.exitCode()).isEqualTo(65);
       assertThat(digest.stdout().lines())
           .anyMatch(line -> line.startsWith("http") && line.contains("differs"));
@@ -92,7 +92,7 @@ class MemberDiffTest {
 
       assertThat(good.runCtl("diff", leader.name(), "nobody").exitCode()).isEqualTo(64);
       bad.kill();
-      ExternalCommand.Result away = good.runCtl("diff", leader.name(), bad.name());
+      ExternalCommand.ExitCodeAndOutput away = good.runCtl("diff", leader.name(), bad.name());
       assertThat(away.exitCode()).as("%s", away).isEqualTo(75);
       assertThat(away.stderr()).contains(bad.name());
     }

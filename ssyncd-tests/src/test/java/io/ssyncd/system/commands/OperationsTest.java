@@ -84,7 +84,7 @@ class OperationsTest {
       cluster.awaitThat(
           line + " succeeds",
           () -> {
-            ExternalCommand.Result result = member.runCtl(words.toArray(String[]::new));
+            ExternalCommand.ExitCodeAndOutput result = member.runCtl(words.toArray(String[]::new));
             log.info("{}: {}", line, result);
             return isAcceptableExit(result, words.get(0));
           });
@@ -99,7 +99,8 @@ class OperationsTest {
    * Accepts exit code 0, and also 1 (degraded) for {@code status}, because the cluster may be
    * degraded during a procedure.
    */
-  private static boolean isAcceptableExit(ExternalCommand.Result result, String subcommand) {
+  private static boolean isAcceptableExit(
+      ExternalCommand.ExitCodeAndOutput result, String subcommand) {
     return result.exitCode() == 0 || subcommand.equals("status") && result.exitCode() == 1;
   }
 }

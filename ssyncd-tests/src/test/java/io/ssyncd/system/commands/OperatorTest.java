@@ -73,15 +73,15 @@ class OperatorTest {
     follower.runCtl("quit").assertSuccess();
 
     assertThat(follower.daemonProcess().awaitExit()).isZero();
-    ExternalCommand.Result text = follower.runCtl("status");
-    ExternalCommand.Result json = follower.runCtl("-o", "json", "status");
+    ExternalCommand.ExitCodeAndOutput text = follower.runCtl("status");
+    ExternalCommand.ExitCodeAndOutput json = follower.runCtl("-o", "json", "status");
     assertThat(text.exitCode()).isEqualTo(3);
     assertThat(text.stderr()).contains("not running");
     assertThat(json.exitCode()).isEqualTo(3);
     assertThat(json.stdout()).isEqualTo("{\"version\":1,\"error\":\"not-running\"}\n");
     assertThat(follower.runCtl("show", "mode").exitCode()).isEqualTo(69);
     follower.start();
-    cluster.awaitSameReplicatedStateOnRunningMembers();
+    cluster.awaitReplicatedStateConvergence();
   }
 
   @Test
@@ -93,7 +93,7 @@ class OperatorTest {
     assertThat(leader.daemonProcess().awaitExit()).isZero();
     assertThat(cluster.awaitLeader()).isNotSameAs(leader);
     leader.start();
-    cluster.awaitSameReplicatedStateOnRunningMembers();
+    cluster.awaitReplicatedStateConvergence();
   }
 
   @Test
@@ -109,7 +109,7 @@ class OperatorTest {
     leader.pound("f2").simulateClientRequests("unseen-", 50);
     leader.runCtl("switch", "backup").assertSuccess();
     DaemonMember next = cluster.awaitLeader();
-    cluster.awaitSameReplicatedStateOnRunningMembers();
+    cluster.awaitReplicatedStateConvergence();
 
     assertThat(ingests(next, "f2")).as("the next leader leaves f2 alone too").isFalse();
     assertThat(sessions(next, "f2")).isEqualTo(held);
@@ -126,7 +126,7 @@ class OperatorTest {
     cluster.awaitThat("both are held", () -> sessions(leader, "f2") >= 10);
     cluster.followers().get(0).runCtl("stop", "http", "f2").assertSuccess();
 
-    ExternalCommand.Result result =
+    ExternalCommand.ExitCodeAndOutput result =
         cluster.followers().get(0).runCtl("clear", "http", "f2").assertSuccess();
 
     assertThat(result.stdout()).isEmpty();
@@ -143,7 +143,7 @@ class OperatorTest {
     DaemonMember follower = cluster.followers().get(0);
 
     for (String command : new String[] {"stop", "clear"}) {
-      ExternalCommand.Result result = follower.runCtl(command, "http", "f11");
+      ExternalCommand.ExitCodeAndOutput result = follower.runCtl(command, "http", "f11");
 
       assertThat(result.exitCode()).as(command).isEqualTo(65);
       assertThat(result.stdout()).as(command).isEmpty();

@@ -60,9 +60,10 @@ class PurgeTest {
       assertThat(filesWith(KEY, member)).as(member.name() + " before").isNotEmpty();
     }
 
-    ExternalCommand.Result dry = leader.runCtl("purge", "--key", KEY, "--dry-run").assertSuccess();
+    ExternalCommand.ExitCodeAndOutput dry =
+        leader.runCtl("purge", "--key", KEY, "--dry-run").assertSuccess();
     assertThat(dry.stdout()).isEqualTo("would purge 1 record: http f1 1\n");
-    ExternalCommand.Result first = stays.runCtl("-o", "json", "purge", "--key", KEY);
+    ExternalCommand.ExitCodeAndOutput first = stays.runCtl("-o", "json", "purge", "--key", KEY);
     assertThat(first.exitCode()).as(first.stdout() + first.stderr()).isEqualTo(75);
     JsonNode report = JSON.readTree(first.stdout());
     JsonSchema.of("purge").assertValid(report);

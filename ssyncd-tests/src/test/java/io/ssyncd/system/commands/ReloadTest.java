@@ -53,7 +53,8 @@ class ReloadTest {
             "recent { enabled = false }\nhooks { any = \""
                 + hook
                 + "\" }\nhttp.thinning.fraction = 10\npromotion.deadline = 7 s");
-        ExternalCommand.Result result = each.runCtl("-o", "json", "reload").assertSuccess();
+        ExternalCommand.ExitCodeAndOutput result =
+            each.runCtl("-o", "json", "reload").assertSuccess();
         JsonSchema.of("reload").assertValid(new ObjectMapper().readTree(result.stdout()));
         assertThat(result.stdout())
             .contains("hooks.any", "http.farms.f2", "http.thinning.fraction");
@@ -69,7 +70,7 @@ class ReloadTest {
       cluster.awaitSessionCount("f1", 50);
 
       next.replaceInConfigFile("promotion.deadline = 7 s", "promotion.deadline = soon");
-      ExternalCommand.Result refused = next.runCtl("reload");
+      ExternalCommand.ExitCodeAndOutput refused = next.runCtl("reload");
       assertThat(refused.exitCode()).isEqualTo(78);
       assertThat(refused.stderr()).contains("ssyncd.conf:", "promotion.deadline");
     }

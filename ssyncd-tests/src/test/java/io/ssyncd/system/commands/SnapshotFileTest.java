@@ -65,7 +65,7 @@ class SnapshotFileTest {
     try (Stream<Path> files = Files.list(dir)) {
       assertThat(files.map(Path::toString)).noneMatch(name -> name.endsWith(".part"));
     }
-    ExternalCommand.Result again = follower.runCtl("snapshot", "save", file.toString());
+    ExternalCommand.ExitCodeAndOutput again = follower.runCtl("snapshot", "save", file.toString());
     assertThat(again.exitCode()).isEqualTo(73);
     assertThat(again.stderr()).contains("--force");
     JsonNode saved =
@@ -85,7 +85,8 @@ class SnapshotFileTest {
     bytes[bytes.length / 2] ^= 1;
     Path damaged = Files.write(dir.resolve("damaged.saved"), bytes);
 
-    ExternalCommand.Result refused = follower.runCtl("snapshot", "restore", damaged.toString());
+    ExternalCommand.ExitCodeAndOutput refused =
+        follower.runCtl("snapshot", "restore", damaged.toString());
 
     assertThat(refused.exitCode()).isEqualTo(65);
     assertThat(refused.stderr()).contains("before byte ");
@@ -95,7 +96,7 @@ class SnapshotFileTest {
   }
 
   @Test
-  void snapshotRestoreRecoversDeletedSessionsOnAllMembersAndInLeadersPound() {
+  void restoringSnapshotRecoversClearedSessions() {
     DaemonMember leader = cluster.awaitLeader();
     DaemonMember follower = cluster.followers().get(1);
     Path file = save(leader, "third.saved");
@@ -107,7 +108,7 @@ class SnapshotFileTest {
             cluster.statuses().stream()
                 .allMatch(s -> s.path("sessions").path("http").path("f1").asInt() == 0));
 
-    ExternalCommand.Result restored =
+    ExternalCommand.ExitCodeAndOutput restored =
         follower.runCtl("snapshot", "restore", file.toString()).assertSuccess();
 
     assertThat(restored.stderr()).contains("restored " + SESSIONS + " HTTP sessions");

@@ -78,7 +78,7 @@ class WriteTest {
     cluster.awaitThat(
         "it is connected", () -> FarmStatusJson.of(follower, "f1").path("connected").asBoolean());
 
-    ExternalCommand.Result text = follower.runCtl("write", "http");
+    ExternalCommand.ExitCodeAndOutput text = follower.runCtl("write", "http");
     JsonNode report = JSON.readTree(follower.runCtl("-o", "json", "write", "http").stdout());
 
     assertThat(text.exitCode()).isEqualTo(65);
@@ -104,18 +104,19 @@ class WriteTest {
   }
 
   private static Farm withChangedBackends(Farm farm) {
-    Farm.Listener listener = farm.listeners().get(0);
-    Farm.Service second = listener.services().get(1);
-    List<Farm.Backend> backends = new ArrayList<>(second.backends());
-    Farm.Backend one = backends.get(1);
-    backends.set(1, new Farm.Backend(one.address(), one.port(), one.priority(), true));
-    backends.set(2, Farm.Backend.of("10.9.9.9", 80));
-    Farm.Service replaced =
-        new Farm.Service(second.name(), second.type(), second.id(), second.ttlSeconds(), backends);
+    Farm.SimulatedListener listener = farm.listeners().get(0);
+    Farm.SimulatedService second = listener.services().get(1);
+    List<Farm.SimulatedBackend> backends = new ArrayList<>(second.backends());
+    Farm.SimulatedBackend one = backends.get(1);
+    backends.set(1, new Farm.SimulatedBackend(one.address(), one.port(), one.priority(), true));
+    backends.set(2, Farm.SimulatedBackend.of("10.9.9.9", 80));
+    Farm.SimulatedService replaced =
+        new Farm.SimulatedService(
+            second.name(), second.type(), second.id(), second.ttlSeconds(), backends);
     return new Farm(
         farm.name(),
         List.of(
-            new Farm.Listener(
+            new Farm.SimulatedListener(
                 listener.address(),
                 listener.port(),
                 List.of(listener.services().get(0), replaced))));
@@ -160,7 +161,7 @@ class WriteTest {
     alone.start();
     cluster.awaitThat("it answers", () -> alone.runCtl("status").exitCode() == 2);
 
-    ExternalCommand.Result text = alone.runCtl("write", "--last-known", "http");
+    ExternalCommand.ExitCodeAndOutput text = alone.runCtl("write", "--last-known", "http");
     JsonNode report =
         JSON.readTree(alone.runCtl("-o", "json", "write", "--last-known", "http").stdout());
 

@@ -53,7 +53,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
   }
 
   @Test
-  void reportsUnrelatedFileSystemMountedAtStandbysDatasetPath() {
+  void standbyWarnsIfAnotherFileSystemOccupiesDatasetPath() {
     DaemonMember standby = data.otherBalancer(data.awaitServing());
     data.disk(standby)
         .runShell("mount --mkdir -t tmpfs none www; echo own > www/file")

@@ -153,7 +153,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
 
   @ParameterizedTest
   @CsvSource({"AFTER,SNAPSHOT", "AMID,SEND", "AMID,RECEIVE", "AFTER,GO_LIVE", "AFTER,STEP_DOWN"})
-  void killDuringSnapshotReplicationOrHandoverLosesNoData(String moment, DatasetTestDisk.Step step)
+  void crashDuringReplicationOrHandoverLosesNoData(String moment, DatasetTestDisk.Step step)
       throws IOException {
     Set<String> copied = data.expectedContents();
     DaemonMember successor = data.otherBalancer(data.awaitServing());
@@ -201,9 +201,9 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
     "BEFORE,GO_LIVE",
     "BEFORE,STEP_DOWN"
   })
-  void killBetweenReplicationOrHandoverStepsLosesNoData(String moment, DatasetTestDisk.Step step)
+  void crashBetweenReplicationOrHandoverStepsLosesNoData(String moment, DatasetTestDisk.Step step)
       throws IOException {
-    killDuringSnapshotReplicationOrHandoverLosesNoData(moment, step);
+    crashDuringReplicationOrHandoverLosesNoData(moment, step);
   }
 
   @Tag("soak")

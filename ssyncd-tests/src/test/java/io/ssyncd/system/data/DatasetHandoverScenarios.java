@@ -91,7 +91,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   }
 
   @Test
-  void formerLeaderKeepsWriteMadeAfterHandoverInAPreservedCopy() throws IOException {
+  void formerLeaderPreservesDataWrittenAfterHandover() throws IOException {
     data.write("open", SMALL_FILE_BYTES);
     DaemonMember old = data.awaitServing();
     DatasetTestDisk disk = data.disk(old);

@@ -294,7 +294,7 @@ final class DatasetTestCluster implements AutoCloseable {
    */
   boolean tryWrite(DaemonMember on, String file, int bytes) {
     DatasetTestDisk disk = disk(on);
-    ExternalCommand.Result result =
+    ExternalCommand.ExitCodeAndOutput result =
         disk.host.run(
             flagFile(on, "program").toString(),
             disk.livePath().toString(),

@@ -83,7 +83,7 @@ abstract class DatasetTestDisk {
   }
 
   /** Runs a shell command in the root directory of this file system. */
-  final ExternalCommand.Result runShell(String line) {
+  final ExternalCommand.ExitCodeAndOutput runShell(String line) {
     return host.run("sh", "-ec", "cd \"$0\"; " + line, host.mountPoint().toString());
   }
 }

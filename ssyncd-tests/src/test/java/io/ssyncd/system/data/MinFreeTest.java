@@ -23,7 +23,7 @@ class MinFreeTest {
 
   /** Without a new snapshot, the old snapshot would hold the space of deleted files forever. */
   @Test
-  void nearlyFullDiskStillPrunesSnapshotsThatHoldDeletedFiles() throws IOException {
+  void prunesOldSnapshotsEvenIfDiskIsNearlyFull() throws IOException {
     SimulatedDatasetHost.unavailableReason().ifPresent(Assumptions::abort);
     try (DatasetTestCluster data = new DatasetTestCluster(dir, BtrfsDisk::new, "lb1", "lb2")) {
       data.cluster

@@ -3,13 +3,13 @@ package io.ssyncd.system.failover;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.pound.standin.Session;
+import io.ssyncd.pound.standin.SimulatedSession;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.BackendServers;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.FarmChange;
+import io.ssyncd.testkit.FarmConfigChangeTestCase;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.PoundProcess;
 import io.ssyncd.testkit.PoundTraffic;
@@ -86,27 +86,30 @@ class ChangedFarmTest {
       network = hosts.get(0).address().replaceAll("[0-9]+$", "");
       ClusterSpec spec = ClusterSpec.inDirectory(dir).setMemberNames("lb1", "lb2").onHosts(hosts);
       try (BackendServers servers = new BackendServers();
-          DaemonCluster cluster = spec.addFarm(farm(hosts.get(0), FarmChange::before)).build()) {
-        for (Farm.Backend backend : backends(hosts.get(0))) {
+          DaemonCluster cluster =
+              spec.addFarm(farm(hosts.get(0), FarmConfigChangeTestCase::before)).build()) {
+        for (Farm.SimulatedBackend backend : backends(hosts.get(0))) {
           servers.start(backend);
         }
         for (DaemonMember member : cluster.members()) {
           Path directory = member.poundSocket(FARM).getParent();
-          pounds.put(member.name(), start(directory, farm(member.host(), FarmChange::before)));
+          pounds.put(
+              member.name(),
+              start(directory, farm(member.host(), FarmConfigChangeTestCase::before)));
         }
         DaemonMember first = cluster.start().awaitLeader();
         DaemonMember second = cluster.followers().get(0);
         Map<Client, String> originalBackends = sendClientRequests(pound(first));
         cluster.awaitSessionCount(FARM, originalBackends.size());
 
-        pound(second).writeConfigFile(farm(second.host(), FarmChange::before));
+        pound(second).writeConfigFile(farm(second.host(), FarmConfigChangeTestCase::before));
         transferLeadershipTo(cluster, second);
         assertThat(reassignedClients(originalBackends, second))
             .as("pound.cfg was touched on the standby")
             .isEmpty();
 
         for (DaemonMember member : cluster.members()) {
-          pound(member).writeConfigFile(farm(member.host(), FarmChange::after));
+          pound(member).writeConfigFile(farm(member.host(), FarmConfigChangeTestCase::after));
         }
         pound(first).restartAllProcessesAndRereadConfig();
         transferLeadershipTo(cluster, first);
@@ -114,7 +117,7 @@ class ChangedFarmTest {
             .as("the standby has the changed file")
             .isEmpty();
 
-        pound(first).writeConfigFile(farm(first.host(), FarmChange::before));
+        pound(first).writeConfigFile(farm(first.host(), FarmConfigChangeTestCase::before));
         pound(first).restartAllProcessesAndRereadConfig();
         cluster.awaitThat(
             "the leader's Pound read another file: it is written, or another member leads",
@@ -135,13 +138,16 @@ class ChangedFarmTest {
       ClusterSpec spec =
           ClusterSpec.inDirectory(dir).setMemberNames("lb1", "lb2", "lb3").onHosts(hosts);
       try (BackendServers servers = new BackendServers();
-          DaemonCluster cluster = spec.addFarm(farm(hosts.get(0), FarmChange::before)).build()) {
-        for (Farm.Backend backend : backends(hosts.get(0))) {
+          DaemonCluster cluster =
+              spec.addFarm(farm(hosts.get(0), FarmConfigChangeTestCase::before)).build()) {
+        for (Farm.SimulatedBackend backend : backends(hosts.get(0))) {
           servers.start(backend);
         }
         for (DaemonMember member : cluster.members()) {
           Path directory = member.poundSocket(FARM).getParent();
-          pounds.put(member.name(), start(directory, farm(member.host(), FarmChange::before)));
+          pounds.put(
+              member.name(),
+              start(directory, farm(member.host(), FarmConfigChangeTestCase::before)));
         }
         DaemonMember leader = cluster.start().awaitLeader();
         DaemonMember renamed = cluster.followers().get(0);
@@ -150,7 +156,8 @@ class ChangedFarmTest {
         cluster.awaitSessionCount(FARM, originalBackends.size());
 
         pound(renamed)
-            .writeConfigFile(withRenamedServices(farm(renamed.host(), FarmChange::before)));
+            .writeConfigFile(
+                withRenamedServices(farm(renamed.host(), FarmConfigChangeTestCase::before)));
         pound(renamed).restartAllProcessesAndRereadConfig();
         cluster.awaitThat(
             "the leader names who is not prepared",
@@ -172,7 +179,7 @@ class ChangedFarmTest {
           farm.listeners().stream()
               .map(
                   at ->
-                      new Farm.Listener(
+                      new Farm.SimulatedListener(
                           at.address(),
                           at.port(),
                           at.services().stream().map(Contract::withRenamedService).toList()))
@@ -180,8 +187,8 @@ class ChangedFarmTest {
           farm.globalServices());
     }
 
-    private static Farm.Service withRenamedService(Farm.Service service) {
-      return new Farm.Service(
+    private static Farm.SimulatedService withRenamedService(Farm.SimulatedService service) {
+      return new Farm.SimulatedService(
           service.name().isEmpty() ? "" : service.name() + "-new",
           service.type(),
           service.id(),
@@ -191,15 +198,15 @@ class ChangedFarmTest {
           service.path());
     }
 
-    private List<FarmChange> changes(Host host) {
-      return FarmChange.allTestCases(host.address(), FIRST_PORT, network);
+    private List<FarmConfigChangeTestCase> changes(Host host) {
+      return FarmConfigChangeTestCase.allTestCases(host.address(), FIRST_PORT, network);
     }
 
     /**
      * Returns one farm that combines the listeners and global services of all configuration
      * changes, in the given state (before or after).
      */
-    private Farm farm(Host host, Function<FarmChange, Farm> state) {
+    private Farm farm(Host host, Function<FarmConfigChangeTestCase, Farm> state) {
       List<Farm> farms = changes(host).stream().map(state).toList();
       return new Farm(
           FARM,
@@ -207,10 +214,12 @@ class ChangedFarmTest {
           farms.stream().flatMap(farm -> farm.globalServices().stream()).toList());
     }
 
-    private Set<Farm.Backend> backends(Host host) {
-      Set<Farm.Backend> all =
-          new HashSet<>(FarmChange.allBackendsOf(farm(host, FarmChange::before)));
-      all.addAll(FarmChange.allBackendsOf(farm(host, FarmChange::after)));
+    private Set<Farm.SimulatedBackend> backends(Host host) {
+      Set<Farm.SimulatedBackend> all =
+          new HashSet<>(
+              FarmConfigChangeTestCase.allBackendsOf(farm(host, FarmConfigChangeTestCase::before)));
+      all.addAll(
+          FarmConfigChangeTestCase.allBackendsOf(farm(host, FarmConfigChangeTestCase::after)));
       return all;
     }
 
@@ -231,7 +240,7 @@ class ChangedFarmTest {
       Farm farm = pound.farm();
       for (int i = 0; i < CLIENTS; i++) {
         for (int l = 0; l < farm.listeners().size(); l++) {
-          List<Farm.Service> services = farm.listeners().get(l).services();
+          List<Farm.SimulatedService> services = farm.listeners().get(l).services();
           for (int s = 0; s < services.size(); s++) {
             pound.sendClientRequest(l, s, key(services.get(s), i));
           }
@@ -243,7 +252,7 @@ class ChangedFarmTest {
       return backendsByClient(pound);
     }
 
-    private byte[] key(Farm.Service service, int client) {
+    private byte[] key(Farm.SimulatedService service, int client) {
       return PoundProcess.encodeSessionKeyAsLatin1(
           PoundTraffic.sessionKey(service.type(), "client" + client, network + (100 + client)));
     }
@@ -252,15 +261,16 @@ class ChangedFarmTest {
     private static Map<Client, String> backendsByClient(PoundProcess pound) {
       Map<Client, String> all = new HashMap<>();
       try {
-        for (Session session : pound.sessions()) {
-          Farm.Listener listener = pound.farm().listeners().get(session.listener());
-          Farm.Service service = listener.services().get(session.service());
+        for (SimulatedSession session : pound.sessions()) {
+          Farm.SimulatedListener listener = pound.farm().listeners().get(session.listener());
+          Farm.SimulatedService service = listener.services().get(session.service());
           String key = new String(session.key(), StandardCharsets.ISO_8859_1);
           // The keys of ssyncd's own probe sessions begin with a control character and are skipped.
           if (key.charAt(0) >= ' ') {
             all.put(
                 new Client(listener.port(), service.path(), key),
-                FarmChange.backendAddressAndPort(service.backends().get(session.backend())));
+                FarmConfigChangeTestCase.backendAddressAndPort(
+                    service.backends().get(session.backend())));
           }
         }
         return all;
@@ -279,7 +289,8 @@ class ChangedFarmTest {
       List<String> moved = new ArrayList<>();
       originalBackends.forEach(
           (client, backend) -> {
-            FarmChange change = changes(member.host()).get(client.port() - FIRST_PORT);
+            FarmConfigChangeTestCase change =
+                changes(member.host()).get(client.port() - FIRST_PORT);
             if (change.backendExistsAfterChange(client.path(), backend)
                 && !backend.equals(now.get(client))) {
               moved.add(change.name() + ": " + client + " had " + backend + ", " + now.get(client));

@@ -76,11 +76,11 @@ class ClockJumpTest {
   }
 
   private void awaitMoreAcknowledgedSessions() {
-    long before = acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader));
+    long before = acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader));
     cluster.awaitThat(
         "more clients of " + leader.name() + " acknowledged",
         () ->
-            acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader))
+            acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader))
                 >= before + SESSIONS_PER_STEP);
   }
 

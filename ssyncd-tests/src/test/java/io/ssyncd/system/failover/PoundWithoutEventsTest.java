@@ -61,7 +61,7 @@ class PoundWithoutEventsTest {
     cluster.awaitThat("it has heard of the leader", this::leaderIsKnown);
 
     // The simulated Pound is a single process, so status must advise a restart instead of kill -9.
-    ExternalCommand.Result refused = affectedMember.runCtl("switch", "master");
+    ExternalCommand.ExitCodeAndOutput refused = affectedMember.runCtl("switch", "master");
     assertThat(refused.exitCode()).as(refused.stderr()).isEqualTo(75);
     assertThat(refused.stderr().replaceAll("\\s+", " ")).contains("(pound-deaf)", "--force");
     assertThat(affectedMember.runCtl("status").stdout())

@@ -36,7 +36,7 @@ class RepeatedLeaderKillsTest {
       for (int round = 0; round < ROUNDS; round++) {
         DaemonMember leader = cluster.awaitLeader();
         leader.pound("f1").simulateClientRequests("round-" + round + "-", SESSIONS);
-        cluster.awaitSameReplicatedStateOnRunningMembers();
+        cluster.awaitReplicatedStateConvergence();
         cluster.awaitThat(
             "all of this round is held",
             () ->
@@ -54,7 +54,7 @@ class RepeatedLeaderKillsTest {
         assertThat(lost).as("sessions lost in round %d", round).isEmpty();
         leader.pound("f1").start();
         leader.start();
-        cluster.awaitSameReplicatedStateOnRunningMembers();
+        cluster.awaitReplicatedStateConvergence();
       }
     }
   }

@@ -79,7 +79,7 @@ class RepeatedMemberKillsTest extends LoadedClusterFixture {
     cluster.awaitThat(
         SESSIONS_PER_STEP + " more clients of " + leader.name() + " acknowledged",
         () ->
-            acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader))
+            acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader))
                 >= baseline + SESSIONS_PER_STEP);
   }
 
@@ -100,12 +100,10 @@ class RepeatedMemberKillsTest extends LoadedClusterFixture {
     DaemonMember follower = cluster.followers().get(0);
     long killed = System.nanoTime();
     follower.simulatePowerLoss();
-    long before = acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader));
+    long before = acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader));
     cluster.awaitThat(
         "another client acknowledged",
-        () ->
-            acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader))
-                > before);
+        () -> acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader)) > before);
     followerLossPauses.add(killed, System.nanoTime());
     awaitMoreAcknowledged(leader, before);
   }
@@ -114,7 +112,7 @@ class RepeatedMemberKillsTest extends LoadedClusterFixture {
     List<DaemonMember> followers = cluster.followers();
     followers.get(0).simulatePowerLoss();
     awaitMoreAcknowledged(
-        leader, acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader)));
+        leader, acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader)));
     followers.get(1).simulatePowerLoss();
     cluster.await(
         "the leader says that it is alone and does not ingest",

@@ -51,7 +51,7 @@ class SuspendedFollowerTest {
           .atMost(3 * SUSPENDED_SECONDS, SECONDS)
           .until(
               () ->
-                  acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(leader))
+                  acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader))
                       >= CLIENTS_PER_SECOND * SUSPENDED_SECONDS);
 
       long resumed = System.nanoTime();

@@ -57,9 +57,7 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
     clients.start();
     cluster.awaitThat(
         "clients acknowledged",
-        () ->
-            acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(oldLeader))
-                >= 50);
+        () -> acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(oldLeader)) >= 50);
     List<DaemonMember> followers = cluster.followers();
 
     long suspended = System.nanoTime();

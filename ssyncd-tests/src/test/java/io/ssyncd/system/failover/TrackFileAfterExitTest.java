@@ -17,7 +17,7 @@ class TrackFileAfterExitTest {
   @TempDir Path dir;
 
   @Test
-  void execStopPostLeavesTrackFileUnchangedIfItAlreadyBlocksVip() throws IOException {
+  void systemdStopHookKeepsTrackFileThatAlreadyBlocksVip() throws IOException {
     Path ready = Files.writeString(dir.resolve("ready"), "-254\n");
 
     VipCluster.runExecStopPostOnTrackFile(ready);
@@ -26,7 +26,7 @@ class TrackFileAfterExitTest {
   }
 
   @Test
-  void execStopPostResetsKilledLeadersTrackFileToStoppedValue() throws IOException {
+  void systemdStopHookResetsTrackFileOfKilledLeader() throws IOException {
     Path ready = Files.writeString(dir.resolve("ready"), "100\n");
     Files.writeString(dir.resolve("ready.stopped"), "0\n");
 

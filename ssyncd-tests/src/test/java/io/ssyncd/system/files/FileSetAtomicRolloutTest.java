@@ -86,7 +86,7 @@ class FileSetAtomicRolloutTest {
   void versionRejectedByOneMemberChangesNoFileOnAnyMember() throws Exception {
     sets.scriptControl(members.get(2)).setFlag("refuses");
 
-    ExternalCommand.Result refused =
+    ExternalCommand.ExitCodeAndOutput refused =
         sets.publish(members.get(0), "--from", createSourceDirectory());
 
     assertThat(refused.exitCode()).isEqualTo(REFUSED);
@@ -102,7 +102,8 @@ class FileSetAtomicRolloutTest {
   @Test
   void dryRunValidatesFilesOnAllMembersAndChangesNothing() throws Exception {
     String from = createSourceDirectory();
-    ExternalCommand.Result dry = sets.publish(members.get(0), "--dry-run", "--from", from);
+    ExternalCommand.ExitCodeAndOutput dry =
+        sets.publish(members.get(0), "--dry-run", "--from", from);
     assertThat(dry.assertSuccess().stdout()).contains("\"result\":\"dry-run\"");
     sets.scriptControl(members.get(1)).setFlag("refuses");
     assertThat(sets.publish(members.get(0), "--dry-run", "--from", from).exitCode())
@@ -145,7 +146,7 @@ class FileSetAtomicRolloutTest {
     DaemonMember other = members.get(1);
     sets.scriptControl(one).setFlag("hold-reloads");
     sets.scriptControl(other).setFlag("hold-reloads");
-    CompletableFuture<ExternalCommand.Result> written =
+    CompletableFuture<ExternalCommand.ExitCodeAndOutput> written =
         CompletableFuture.supplyAsync(
             () -> {
               try {
@@ -217,7 +218,7 @@ class FileSetAtomicRolloutTest {
     sets.cluster.awaitThat(
         "all report it",
         () -> members.stream().allMatch(member -> member.hasWarning("files-displaced")));
-    ExternalCommand.Result status = vipHolder.runCtl("status");
+    ExternalCommand.ExitCodeAndOutput status = vipHolder.runCtl("status");
     assertThat(status.exitCode()).isEqualTo(1);
     assertThat(status.stdout().replaceAll("\\s+", " "))
         .contains("on " + loser.name() + ", the edit of main ", "/.ssyncd/aside/");
@@ -258,7 +259,7 @@ class FileSetAtomicRolloutTest {
    * first edit.
    */
   @Test
-  void secondEditCausesNoConflictAfterAllMembersMadeTheSameEdit() throws Exception {
+  void followUpEditDuringRolloutCausesNoConflict() throws Exception {
     DaemonMember author = members.get(0);
     DaemonMember ahead = members.get(1);
     sets.scriptControl(ahead).setFlag("hold-checks");

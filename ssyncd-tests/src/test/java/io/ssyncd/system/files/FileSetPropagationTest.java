@@ -139,7 +139,7 @@ class FileSetPropagationTest {
     Path elsewhere = Files.createDirectory(dir.resolve("elsewhere"));
     Files.writeString(elsewhere.resolve("main"), "x");
     Files.writeString(elsewhere.resolve("names"), sets.path().resolve("none").toString());
-    ExternalCommand.Result refused =
+    ExternalCommand.ExitCodeAndOutput refused =
         sets.publish(author, "--force", "--from", elsewhere.toString());
     assertThat(refused.exitCode()).isEqualTo(REFUSED);
     assertThat(refused.stdout()).contains("it names nothing right");
@@ -164,7 +164,7 @@ class FileSetPropagationTest {
             .start();
     try {
       sets.cluster.awaitThat("half is written", () -> sets.readFile(author, "slow").equals("half"));
-      ExternalCommand.Result now = sets.publish(author);
+      ExternalCommand.ExitCodeAndOutput now = sets.publish(author);
       assertThat(now.exitCode()).as("%s", now).isEqualTo(EXIT_TEMPORARY_FAILURE);
       assertThat(now.stdout()).contains("slow");
       assertThat(members.subList(1, 3))
@@ -231,7 +231,7 @@ class FileSetPropagationTest {
 
   private static void assertPublishRejected(DaemonMember author, Path file, String named)
       throws IOException {
-    ExternalCommand.Result result = sets.publish(author);
+    ExternalCommand.ExitCodeAndOutput result = sets.publish(author);
     assertThat(result.exitCode()).as("%s", result).isEqualTo(REFUSED);
     assertThat(result.stdout()).contains(named);
     Files.delete(file);

@@ -110,7 +110,7 @@ class FileSetRecoveryTest {
   }
 
   @Test
-  void publishingFromAnotherDirectoryReplacesEditThatFailedValidation() throws Exception {
+  void publishingACorrectedCopyReplacesRejectedEdit() throws Exception {
     DaemonMember author = members.get(0);
     sets.edit(author, "main", "right");
     sets.awaitEverywhere("main", "right");
@@ -139,7 +139,7 @@ class FileSetRecoveryTest {
     String file = sets.fileSetDirectory(members.get(1)).resolve("main").toString();
     assumeTrue(
         ExternalCommand.run(List.of("chattr", "+i", file)).exitCode() == 0, "ext4 has such a flag");
-    ExternalCommand.Result back;
+    ExternalCommand.ExitCodeAndOutput back;
     try {
       back = sets.publish(author, "--from", from.toString());
     } finally {

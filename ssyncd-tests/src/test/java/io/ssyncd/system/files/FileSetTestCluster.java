@@ -76,9 +76,9 @@ final class FileSetTestCluster implements AutoCloseable {
         NetworkNamespace balancer = network.namespaces().get(i);
         Path own = Files.createDirectory(dir.resolve(names.get(i) + "." + SET));
         Files.setPosixFilePermissions(own, PosixFilePermissions.fromString("rwxr-xr-x"));
-        balancer.bindMountAndReturnCommandPrefix(own, path);
+        balancer.createPrivateBindMount(own, path);
         List<String> enter =
-            balancer.bindMountAndReturnCommandPrefix(
+            balancer.createPrivateBindMount(
                 CheckAndReloadControl.controlDirectoryOf(dir, names.get(i)),
                 CheckAndReloadControl.controlMountPoint(dir));
         hosts.add(new Host(network.hosts().get(i).address(), enter));
@@ -159,10 +159,7 @@ final class FileSetTestCluster implements AutoCloseable {
   /** Bind-mounts a file over the path {@code at}, visible only to the given member. */
   void bindMountOn(DaemonMember member, Path file, Path at)
       throws IOException, InterruptedException {
-    network
-        .namespaces()
-        .get(cluster.members().indexOf(member))
-        .bindMountAndReturnCommandPrefix(file, at);
+    network.namespaces().get(cluster.members().indexOf(member)).createPrivateBindMount(file, at);
   }
 
   void setConnected(DaemonMember member, boolean connected)
@@ -193,7 +190,7 @@ final class FileSetTestCluster implements AutoCloseable {
   /**
    * Publishes the member's files with {@code ssyncdctl files write} and the given extra arguments.
    */
-  ExternalCommand.Result publish(DaemonMember member, String... more) {
+  ExternalCommand.ExitCodeAndOutput publish(DaemonMember member, String... more) {
     List<String> words = new ArrayList<>(List.of("-o", "json", "files", "write", SET));
     words.addAll(List.of(more));
     return member.runCtl(words.toArray(String[]::new));
@@ -290,7 +287,7 @@ final class FileSetTestCluster implements AutoCloseable {
     }
   }
 
-  static JsonNode parseJsonOutput(ExternalCommand.Result result) {
+  static JsonNode parseJsonOutput(ExternalCommand.ExitCodeAndOutput result) {
     try {
       assertThat(result.stdout()).as("%s", result).startsWith("{");
       return JSON.readTree(result.stdout());

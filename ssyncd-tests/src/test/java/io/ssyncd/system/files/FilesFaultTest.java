@@ -220,7 +220,7 @@ class FilesFaultTest {
     deleteAllExcept(sets.fileSetDirectory(emptied), ".ssyncd");
     sets.cluster.awaitThat("it says so", () -> emptied.hasWarning("files-shrunk"));
     assertThat(members.get(0)).matches(other -> sets.readTree(other).equals(tree));
-    ExternalCommand.Result refused = sets.publish(emptied);
+    ExternalCommand.ExitCodeAndOutput refused = sets.publish(emptied);
     assertThat(refused.exitCode()).isEqualTo(65);
     sets.publish(emptied, "--force").assertSuccess();
     sets.cluster.awaitThat(
@@ -283,7 +283,7 @@ class FilesFaultTest {
   }
 
   @Test
-  void withoutQuorumPublishingFailsButLastKnownVersionCanBeRestored() throws Exception {
+  void filesCanBeRestoredButNotPublishedWithoutQuorum() throws Exception {
     // Keep the leader running, because its log accepts the edit and may commit it after the quorum
     // returns.
     DaemonMember left = sets.awaitLeader();

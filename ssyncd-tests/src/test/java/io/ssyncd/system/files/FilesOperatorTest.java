@@ -59,7 +59,7 @@ class FilesOperatorTest {
       DaemonMember on, int exit, String subcommand, String... words) {
     List<String> all = new ArrayList<>(List.of("-o", "json", "files", subcommand));
     all.addAll(List.of(words));
-    ExternalCommand.Result result = on.runCtl(all.toArray(String[]::new));
+    ExternalCommand.ExitCodeAndOutput result = on.runCtl(all.toArray(String[]::new));
     assertThat(result.exitCode()).as("%s", result).isEqualTo(exit);
     JsonNode document = FileSetTestCluster.parseJsonOutput(result);
     JsonSchema.of("files " + subcommand).assertValid(document);

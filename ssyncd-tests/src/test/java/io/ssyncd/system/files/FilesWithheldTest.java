@@ -37,10 +37,11 @@ class FilesWithheldTest {
             "the edit arrives", () -> sets.readFile(other, "main").equals("out"));
         sets.cluster.awaitThat("the log is reported", () -> author.hasWarning("files-withheld"));
         sets.cluster.awaitThat("the others report it", () -> other.hasWarning("files-withheld"));
-        ExternalCommand.Result diff = author.runCtl("files", "diff", FileSetTestCluster.SET);
+        ExternalCommand.ExitCodeAndOutput diff =
+            author.runCtl("files", "diff", FileSetTestCluster.SET);
         assertThat(diff.exitCode()).isEqualTo(65);
         assertThat(diff.stdout()).containsPattern("(?s)log .*written");
-        ExternalCommand.Result write = sets.publish(author);
+        ExternalCommand.ExitCodeAndOutput write = sets.publish(author);
         assertThat(write.exitCode()).isEqualTo(TRY_AGAIN);
         assertThat(write.stdout()).contains("is live").containsPattern("log .*being written");
         assertThat(sets.fileSetDirectory(other).resolve("log")).doesNotExist();

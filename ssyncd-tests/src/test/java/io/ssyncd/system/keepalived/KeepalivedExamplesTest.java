@@ -99,7 +99,7 @@ class KeepalivedExamplesTest {
    * could take the VIP before the sessions are restored.
    */
   @Test
-  void bootedHostTakesVipOnlyAfterKeepalivedTrackFileSignalsReady() throws Exception {
+  void hostTakesVipAfterBootOnlyOnceItIsReady() throws Exception {
     start(example(FOLLOWS_LEADER).replaceAll("(?s)track_process \\{.*?\\}", ""));
     assertThat(run.resolve("ready")).hasContent("-254");
     await().during(Duration.ofSeconds(2)).until(() -> !holdsVip());
@@ -163,7 +163,7 @@ class KeepalivedExamplesTest {
     assertThat(added).contains("=ssyncd.service\n");
     Files.writeString(units.resolve("keepalived.service.d/override.conf"), added);
 
-    ExternalCommand.Result verified =
+    ExternalCommand.ExitCodeAndOutput verified =
         ExternalCommand.run(
             List.of(
                 "env",

@@ -44,11 +44,7 @@ final class KeepalivedOnlyCluster implements AutoCloseable {
     boolean holdsVip() {
       try {
         Path routes =
-            Path.of(
-                "/proc",
-                Long.toString(namespace.pidOfProcessHoldingNamespaceOpen()),
-                "net",
-                "fib_trie");
+            Path.of("/proc", Long.toString(namespace.namespaceHolderPid()), "net", "fib_trie");
         return Files.readString(routes).contains(" 10.0.0.100\n");
       } catch (IOException e) {
         throw new UncheckedIOException(e);

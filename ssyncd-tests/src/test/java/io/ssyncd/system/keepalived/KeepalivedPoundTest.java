@@ -78,12 +78,12 @@ class KeepalivedPoundTest {
   }
 
   @Test
-  void poundFailureMovesVipInVipFollowsLeaderMode() throws Exception {
+  void failsOverOnPoundFailureWhenVipFollowsLeader() throws Exception {
     assertFailoverOnDeadAndHungPound("vip-follows-leader.conf", "promotion.gate = strict");
   }
 
   @Test
-  void poundFailureMovesVipInLeadershipFollowsVipMode() throws Exception {
+  void failsOverOnPoundFailureWhenLeadershipFollowsVip() throws Exception {
     assertFailoverOnDeadAndHungPound("leadership-follows-vip.conf", "promotion.follow-vip = true");
   }
 

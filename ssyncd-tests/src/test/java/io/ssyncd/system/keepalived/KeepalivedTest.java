@@ -85,7 +85,7 @@ class KeepalivedTest {
     try (BalancerNetwork network = BalancerNetwork.createWithBalancers(1)) {
       String text = Files.readString(VipCluster.EXAMPLES.resolve(example));
       Path file = dir.resolve(example);
-      Files.writeString(file, KeepalivedExample.installSsyncdAliveScriptAndUpdateConfig(text, dir));
+      Files.writeString(file, KeepalivedExample.installLivenessCheckScript(text, dir));
       KeepalivedProcess.validateConfig(network.namespaces().get(0), file);
     }
   }

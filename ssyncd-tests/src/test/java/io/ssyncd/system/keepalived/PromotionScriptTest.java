@@ -61,7 +61,7 @@ class PromotionScriptTest {
       PoundSimulatorProcess secondPound = second.startPound(farm);
 
       // Start the master and the backup with the flags of the C++ ssyncd.
-      ExternalCommand.Result master =
+      ExternalCommand.ExitCodeAndOutput master =
           first.start(withPoundFlags(first, "-M", "-p", "9999", "--key-file", key)).assertSuccess();
       assertThat(master.stderr()).contains("plain text").contains("all addresses");
       assertThat(first.runCtl("show", "mode").assertSuccess().stdout()).isEqualTo("master\n");
@@ -85,7 +85,7 @@ class PromotionScriptTest {
       // on the backup.
       first.kill();
       firstPound.close();
-      ExternalCommand.Result promoted = second.run(script(), "f1").assertSuccess();
+      ExternalCommand.ExitCodeAndOutput promoted = second.run(script(), "f1").assertSuccess();
 
       assertThat(promoted.stdout())
           .startsWith(
@@ -120,7 +120,8 @@ class PromotionScriptTest {
           .isEmpty();
 
       // The former master returns with its stale data directory and must refuse to start.
-      ExternalCommand.Result refused = first.start("-B", "-p", "9999", "-a", "10.213.0.2");
+      ExternalCommand.ExitCodeAndOutput refused =
+          first.start("-B", "-p", "9999", "-a", "10.213.0.2");
       assertThat(refused.exitCode()).isEqualTo(78);
       assertThat(refused.stderr())
           .contains("master at 10.213.0.2:9999", "leads cluster " + after.path("cluster").asText())

@@ -108,7 +108,7 @@ public final class VipCluster implements AutoCloseable {
       http.put(
           member,
           new PoundHttpSimulator(
-              member.host(), KeepalivedExample.createJavaBinaryAliasForPoundSimulator(member)));
+              member.host(), KeepalivedExample.createPoundSimulatorJavaSymlink(member)));
     }
     cluster.startPounds().start();
     for (DaemonMember member : cluster.members()) {
@@ -132,7 +132,7 @@ public final class VipCluster implements AutoCloseable {
       Path tables =
           Path.of(
               "/proc",
-              Long.toString(network.namespaceOf(member).pidOfProcessHoldingNamespaceOpen()),
+              Long.toString(network.namespaceOf(member).namespaceHolderPid()),
               "net",
               "fib_trie");
       return Files.readString(tables).contains(" " + VIP + "\n");

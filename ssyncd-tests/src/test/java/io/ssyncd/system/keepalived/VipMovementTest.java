@@ -227,7 +227,7 @@ class VipMovementTest {
 
   @Test
   @Tag("share-7")
-  void standbyWithStrictGateWarnsIfKeepalivedOrNetworkInterfaceIsDown() throws Exception {
+  void standbyWarnsIfKeepalivedOrNetworkInterfaceIsDown() throws Exception {
     start("strict", true);
     DaemonMember standby = lowestPriorityStandby(awaitStableVipHolder());
     KeepalivedProcess keepalived = balancers.keepalived(standby);

@@ -81,7 +81,7 @@ class NewKindTest {
       Files.writeString(file(leader), LINES);
       cluster.awaitRecordCount("custom", "cellar", 2);
       assertShownBySsyncdctl(follower);
-      ExternalCommand.Result unknown = witness.runCtl("show", "custom");
+      ExternalCommand.ExitCodeAndOutput unknown = witness.runCtl("show", "custom");
       assertThat(unknown.exitCode()).isEqualTo(64);
       assertThat(unknown.stderr()).contains("http, recent or nft, not \"custom\"");
 

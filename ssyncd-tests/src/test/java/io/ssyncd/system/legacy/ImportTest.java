@@ -66,7 +66,7 @@ class ImportTest {
       }
       legacyMaster.sendStartOfDumpByteByByte(4_000).disconnectAfterBytes(250_000);
 
-      ExternalCommand.Result first =
+      ExternalCommand.ExitCodeAndOutput first =
           leader.runCtl("import", legacyMaster.hostAndPort(), "-o", "json");
 
       JsonNode report = json(first.assertSuccess().stdout());
@@ -163,7 +163,7 @@ class ImportTest {
   @Test
   void importOnFollowerFailsAndNamesTheLeader() {
     DaemonMember follower = cluster.followers().get(0);
-    ExternalCommand.Result result = follower.runCtl("import", "127.0.0.1:1");
+    ExternalCommand.ExitCodeAndOutput result = follower.runCtl("import", "127.0.0.1:1");
     assertThat(result.exitCode()).isEqualTo(75);
     assertThat(result.stderr()).contains("leader is " + leader.name());
     assertThat(leader.runCtl("import", "nonsense").exitCode()).isEqualTo(64);

@@ -165,7 +165,8 @@ class MigrationTest {
    * Accepts exit code 0, and also exit code 1 (degraded) from {@code status}, because lb1 joins the
    * cluster only at the end of the migration.
    */
-  private static boolean isAcceptableExit(ExternalCommand.Result result, String subcommand) {
+  private static boolean isAcceptableExit(
+      ExternalCommand.ExitCodeAndOutput result, String subcommand) {
     return result.exitCode() == 0 || subcommand.equals("status") && result.exitCode() == 1;
   }
 

@@ -87,14 +87,14 @@ public final class PairHost implements AutoCloseable {
   }
 
   /** Runs a program on the host. */
-  public ExternalCommand.Result run(String... words) {
+  public ExternalCommand.ExitCodeAndOutput run(String... words) {
     List<String> command = new ArrayList<>(commandPrefix);
     command.addAll(List.of(words));
     return ExternalCommand.run(command);
   }
 
   /** Runs {@code ssyncd -d} with the given arguments and this host's path flags. */
-  public ExternalCommand.Result start(String... args) {
+  public ExternalCommand.ExitCodeAndOutput start(String... args) {
     List<String> words = new ArrayList<>(List.of("ssyncd", "-d"));
     words.addAll(List.of(args));
     words.addAll(flags);
@@ -102,7 +102,7 @@ public final class PairHost implements AutoCloseable {
   }
 
   /** Runs {@code ssyncdctl} on this host. */
-  public ExternalCommand.Result runCtl(String... args) {
+  public ExternalCommand.ExitCodeAndOutput runCtl(String... args) {
     List<String> words = new ArrayList<>(List.of("ssyncdctl"));
     words.addAll(List.of(args));
     return run(words.toArray(String[]::new));

@@ -31,7 +31,8 @@ class PairTest {
     String b = hosts.get(1).address();
     try (PairHost master = PairHost.onLocalMachine(dir.resolve("a"));
         PairHost backup = PairHost.onLocalMachine(dir.resolve("b"))) {
-      ExternalCommand.Result early = backup.start("--backup", "-a", a, "--bind", b).assertSuccess();
+      ExternalCommand.ExitCodeAndOutput early =
+          backup.start("--backup", "-a", a, "--bind", b).assertSuccess();
       assertThat(early.stderr()).contains("master at " + a + ":7777");
       assertThat(backup.runCtl("show", "mode").assertSuccess().stdout()).isEqualTo("backup\n");
       assertThat(backup.runCtl("write", "http").exitCode()).isEqualTo(75);
@@ -44,7 +45,7 @@ class PairTest {
 
       backup.await("two voters", () -> backup.voterCount() == 2 && leaderName(backup).isPresent());
       String cluster = clusterId(backup);
-      ExternalCommand.Result second = master.start("--master", "--bind", a);
+      ExternalCommand.ExitCodeAndOutput second = master.start("--master", "--bind", a);
       assertThat(second.exitCode()).isEqualTo(75);
       assertThat(second.stderr()).contains("data directory", "in use");
 
@@ -81,22 +82,23 @@ class PairTest {
   @Test
   void failedStartPrintsTheReasonInForegroundAndBackgroundMode() throws Exception {
     PairHost host = PairHost.onLocalMachine(dir.resolve("a"));
-    ExternalCommand.Result keyless = host.start("-M", "-p", "9999");
+    ExternalCommand.ExitCodeAndOutput keyless = host.start("-M", "-p", "9999");
     assertThat(keyless.exitCode()).isEqualTo(78);
     assertThat(keyless.stderr()).contains("--key-file").contains("--insecure");
 
-    ExternalCommand.Result usage =
+    ExternalCommand.ExitCodeAndOutput usage =
         ExternalCommand.run(
             List.of(UnpackedDistribution.currentBuild().ssyncdPath().toString(), "-p", "9999"));
     assertThat(usage.exitCode()).isEqualTo(64);
     assertThat(usage.stderr()).contains("-p", "(-M or -B)");
 
     Path absent = dir.resolve("absent.conf");
-    ExternalCommand.Result file = host.run("ssyncd", "-d", "--config", absent.toString());
+    ExternalCommand.ExitCodeAndOutput file =
+        host.run("ssyncd", "-d", "--config", absent.toString());
     assertThat(file.exitCode()).isEqualTo(78);
     assertThat(file.stderr()).contains(absent.toString());
     Files.createDirectories(dir.resolve("a/run/s.sock"));
-    ExternalCommand.Result directory =
+    ExternalCommand.ExitCodeAndOutput directory =
         host.start("-M", "--bind", Host.createLoopbackHosts(1).get(0).address());
     assertThat(directory.exitCode()).isEqualTo(78);
     assertThat(directory.stderr()).contains("is a directory");

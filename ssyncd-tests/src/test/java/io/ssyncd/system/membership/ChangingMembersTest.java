@@ -204,7 +204,8 @@ class ChangingMembersTest {
 
       DaemonMember follower = cluster.followers().get(0);
       follower.kill();
-      ExternalCommand.Result refused = successor.runCtl("member", "remove", follower.name());
+      ExternalCommand.ExitCodeAndOutput refused =
+          successor.runCtl("member", "remove", follower.name());
       assertThat(refused.exitCode()).as(refused.stderr()).isEqualTo(75);
       assertThat(cluster.member("lb4").runCtl("members").exitCode()).isEqualTo(69);
     }
@@ -214,10 +215,10 @@ class ChangingMembersTest {
     assertThat(queried.runCtl("member").exitCode()).isEqualTo(64);
     assertThat(queried.runCtl("member", "add", "lb4").exitCode()).isEqualTo(64);
     assertThat(queried.runCtl("member", "add", "lb4", "nowhere").exitCode()).isEqualTo(64);
-    ExternalCommand.Result none = queried.runCtl("member", "remove", unknown.name());
+    ExternalCommand.ExitCodeAndOutput none = queried.runCtl("member", "remove", unknown.name());
     assertThat(none.exitCode()).isEqualTo(64);
     assertThat(none.stderr()).contains("lb4", "not a member");
-    ExternalCommand.Result taken =
+    ExternalCommand.ExitCodeAndOutput taken =
         queried.runCtl("member", "add", "lb4", queried.raftHostAndPort());
     assertThat(taken.exitCode()).isEqualTo(64);
     assertThat(taken.stderr()).contains("the address of " + queried.name());

@@ -26,7 +26,7 @@ class LostMajorityTest {
   @TempDir Path dir;
 
   @Test
-  void leaderWithoutQuorumStopsIngestingAndReplicatesNewSessionsAfterRecovery() {
+  void leaderPausesReplicationUntilQuorumReturns() {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();

@@ -86,11 +86,11 @@ class PartitionTest {
 
   /** Waits until {@link #SOME} more sessions of the member's clients have been committed. */
   private void awaitAcknowledged(DaemonMember member) {
-    long before = acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(member));
+    long before = acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(member));
     cluster.awaitThat(
         SOME + " more clients of " + member.name() + " acknowledged",
         () ->
-            acknowledged.countKeysWithPrefix(clients.sessionKeyPrefixOfLatestTraffic(member))
+            acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(member))
                 >= before + SOME);
   }
 
@@ -103,7 +103,7 @@ class PartitionTest {
                     one ->
                         isIngesting(one)
                             && acknowledged.countKeysWithPrefix(
-                                    clients.sessionKeyPrefixOfLatestTraffic(one))
+                                    clients.currentSessionKeyPrefix(one))
                                 >= SOME)
                 .findFirst());
   }

@@ -51,7 +51,7 @@ class QuorumTest {
       // Run the commands concurrently, because each waits for a quorum until its timeout.
       var refused = supplyAsync(() -> survivor.runCtl("-o", "json", "write", "http"));
       var cleared = supplyAsync(() -> survivor.runCtl("clear", "http"));
-      ExternalCommand.Result alone = survivor.runCtl("switch", "master");
+      ExternalCommand.ExitCodeAndOutput alone = survivor.runCtl("switch", "master");
       assertThat(refused.join().exitCode()).isEqualTo(75);
       assertThat(JSON.readTree(refused.join().stdout()).path("result").asText())
           .isEqualTo("unavailable");

@@ -72,7 +72,7 @@ class RecentEntryRemovalTest {
   @BeforeEach
   void startAllMembers() {
     leader = cluster.start().awaitLeader();
-    cluster.awaitSameReplicatedStateOnRunningMembers();
+    cluster.awaitReplicatedStateConvergence();
   }
 
   @AfterAll
@@ -97,7 +97,7 @@ class RecentEntryRemovalTest {
 
   @Test
   @Tag("share-8")
-  void deletedBanAndPortKnockingEntriesDoNotReappearWithinOneMinute() throws Exception {
+  void deletedFirewallEntriesDoNotReappearWithinOneMinute() throws Exception {
     assertUnbanPersists(Duration.ofMinutes(1));
     assertClosedPortPersists(Duration.ofMinutes(1));
   }
@@ -144,7 +144,7 @@ class RecentEntryRemovalTest {
     assertThat(containsClient(leader, "BANNED")).isTrue();
 
     leader.start();
-    cluster.awaitSameReplicatedStateOnRunningMembers();
+    cluster.awaitReplicatedStateConvergence();
     leader.runCtl("switch", "master").assertSuccess();
     cluster.awaitThat(
         "it collects", () -> FarmStatusJson.of(leader, "*").path("ingesting").asBoolean());

@@ -47,7 +47,7 @@ class WipedMemberTest {
         cluster.awaitSessionCount("f1", held);
       }
       DaemonMember emptied = cluster.followers().get(0);
-      final JsonNode before = cluster.awaitSameReplicatedStateOnRunningMembers();
+      final JsonNode before = cluster.awaitReplicatedStateConvergence();
       emptied.kill();
       emptied.deleteDataDirectory();
 

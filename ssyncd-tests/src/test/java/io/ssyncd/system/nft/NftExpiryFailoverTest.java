@@ -90,7 +90,7 @@ class NftExpiryFailoverTest {
       cluster.awaitRecordCount("nft", IDLE, MANY);
       long until = System.nanoTime() + Duration.ofSeconds(15).toNanos();
       while (System.nanoTime() < until) {
-        farm.connectEachClientAndReturnBackends(busy);
+        farm.probeBackendOfEachClient(busy);
       }
 
       leader.kill();

@@ -261,6 +261,6 @@ class NftFarmTest {
   private Map<String, String> requestFromAllClients() throws IOException {
     List<String> shuffled = new ArrayList<>(clients);
     Collections.shuffle(shuffled, random);
-    return farm.connectEachClientAndReturnBackends(shuffled);
+    return farm.probeBackendOfEachClient(shuffled);
   }
 }

@@ -164,7 +164,7 @@ class NftOperatorTest {
   private JsonNode runAndCheckSchema(String section, String... command) throws IOException {
     List<String> arguments = new ArrayList<>(List.of("-o", "json"));
     arguments.addAll(List.of(command));
-    ExternalCommand.Result result =
+    ExternalCommand.ExitCodeAndOutput result =
         follower.runCtl(arguments.toArray(String[]::new)).assertSuccess();
     JsonNode document = JSON.readTree(result.stdout());
     JsonSchema.of(section).assertValid(document);

@@ -135,7 +135,7 @@ final class DebianHost implements AutoCloseable {
   }
 
   /** Runs a shell command on this host as root, in root's home directory. */
-  ExternalCommand.Result run(String command) {
+  ExternalCommand.ExitCodeAndOutput run(String command) {
     return ExternalCommand.run(Path.of("."), commandInContainer("cd; " + command), COMMAND_TIMEOUT);
   }
 

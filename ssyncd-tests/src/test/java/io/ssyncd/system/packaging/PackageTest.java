@@ -124,7 +124,8 @@ class PackageTest {
       for (String name : List.of("ssyncd", "ssyncd-dkms")) {
         Files.copy(
             DebianPackage.fromCurrentBuild(name).file(), host.path("/root/" + name + "_all.deb"));
-        ExternalCommand.Result found = host.run("lintian --fail-on warning " + name + "_all.deb");
+        ExternalCommand.ExitCodeAndOutput found =
+            host.run("lintian --fail-on warning " + name + "_all.deb");
         log.info("lintian of {}:\n{}{}", name, found.stdout(), found.stderr());
         assertThat(found.exitCode()).as(found.stdout() + found.stderr()).isZero();
       }

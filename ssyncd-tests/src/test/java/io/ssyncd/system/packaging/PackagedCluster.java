@@ -187,7 +187,7 @@ final class PackagedCluster implements AutoCloseable {
     } else if (command.startsWith("ssyncdctl ")) {
       awaitExitCode(host(line.host()), command, 0);
     } else {
-      ExternalCommand.Result result = host(line.host()).run(command).assertSuccess();
+      ExternalCommand.ExitCodeAndOutput result = host(line.host()).run(command).assertSuccess();
       if (command.startsWith("apt-get install") && pounds.isEmpty()) {
         assertNotConfigured(host(line.host()));
       } else if (command.startsWith("apt-get purge")) {
@@ -240,7 +240,7 @@ final class PackagedCluster implements AutoCloseable {
         .atMost(TIMEOUT)
         .untilAsserted(
             () -> {
-              ExternalCommand.Result result = host.run(command);
+              ExternalCommand.ExitCodeAndOutput result = host.run(command);
               assertThat(good).as("%s: %s", command, result).contains(result.exitCode());
             });
   }
@@ -248,7 +248,7 @@ final class PackagedCluster implements AutoCloseable {
   private static void assertNotConfigured(DebianHost host) {
     assertThat(host.run("systemctl is-active ssyncd").exitCode()).isNotZero();
     assertThat(host.run("systemctl is-enabled ssyncd").stdout()).isEqualTo("disabled\n");
-    ExternalCommand.Result check = host.run("ssyncd --check");
+    ExternalCommand.ExitCodeAndOutput check = host.run("ssyncd --check");
     assertThat(check.exitCode()).isEqualTo(CONFIGURATION);
     assertThat(check.stderr())
         .contains("/etc/ssyncd/ssyncd.conf", "ssyncd.node", "cluster.members");

@@ -39,7 +39,7 @@ class TutorialTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"vip-follows-leader.conf", "vip-follows-leader-no-pound.conf"})
-  void systemdDropInInKeepalivedExampleMatchesTheShippedFile(String example) throws IOException {
+  void keepalivedExamplesRecommendTheShippedSystemdOverride(String example) throws IOException {
     List<String> recommended =
         Files.readAllLines(Path.of("../deploy/keepalived", example)).stream()
             .dropWhile(line -> !line.equals("#   [Unit]"))

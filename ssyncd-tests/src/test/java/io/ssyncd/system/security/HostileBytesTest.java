@@ -64,7 +64,7 @@ class HostileBytesTest {
     assertThat(cluster.runningMembers()).hasSize(3);
     assertThat(leader.runCtl("start", "http", "f9").assertSuccess().stdout())
         .contains("http farm added");
-    cluster.awaitSameReplicatedStateOnRunningMembers();
+    cluster.awaitReplicatedStateConvergence();
     assertThat(cluster.awaitLeader()).isSameAs(leader);
     assertThat(termOf(leader)).isEqualTo(term);
     assertThat(leader.status().orElseThrow().path("quorum").asBoolean()).isTrue();
@@ -110,11 +110,11 @@ class HostileBytesTest {
       }
       assertThat(leader.runCtl("start", "http", "f8").assertSuccess().stdout())
           .contains("http farm");
-      cluster.awaitSameReplicatedStateOnRunningMembers();
+      cluster.awaitReplicatedStateConvergence();
       DaemonMember back = cluster.followers().get(0);
       back.kill();
       back.start();
-      cluster.awaitSameReplicatedStateOnRunningMembers();
+      cluster.awaitReplicatedStateConvergence();
     } finally {
       for (Socket connection : connections) {
         connection.close();

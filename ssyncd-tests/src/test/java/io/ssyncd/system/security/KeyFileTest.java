@@ -70,7 +70,7 @@ class KeyFileTest {
     }
   }
 
-  private static ExternalCommand.Result checkConfig(DaemonMember member) {
+  private static ExternalCommand.ExitCodeAndOutput checkConfig(DaemonMember member) {
     return ExternalCommand.run(
         List.of(
             UnpackedDistribution.currentBuild().ssyncdPath().toString(),

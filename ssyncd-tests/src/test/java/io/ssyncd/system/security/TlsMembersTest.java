@@ -31,7 +31,7 @@ class TlsMembersTest {
   @TempDir Path dir;
 
   @Test
-  void addsFourthMemberAndReplacesDeadMemberWithNewCertificates() throws IOException {
+  void addsAndReplacesMembersInTlsCluster() throws IOException {
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
             .enableTls()

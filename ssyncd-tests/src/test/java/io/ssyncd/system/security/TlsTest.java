@@ -142,14 +142,14 @@ class TlsTest {
 
   @Test
   void tlsInitPrintsCopyInstructionsAndNeverOverwritesFiles() throws IOException {
-    ExternalCommand.Result made =
+    ExternalCommand.ExitCodeAndOutput made =
         runTlsCommand("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
     assertThat(made.assertSuccess().stdout())
         .contains("lb1.crt, lb1.key   copy to lb1 only")
         .contains("certificate = /etc/ssyncd/${ssyncd.node}.crt");
     byte[] key = Files.readAllBytes(dir.resolve("t/ca.key"));
 
-    ExternalCommand.Result again =
+    ExternalCommand.ExitCodeAndOutput again =
         runTlsCommand("init", "--cluster", "prod", "--member", "lb1", "--dir", dir + "/t");
     assertThat(again.exitCode()).isEqualTo(65);
     assertThat(again.stderr()).contains(dir.resolve("t/ca.crt") + " already exists");
@@ -169,7 +169,7 @@ class TlsTest {
     return dir.resolve("tls");
   }
 
-  private static ExternalCommand.Result runTlsCommand(String... arguments) {
+  private static ExternalCommand.ExitCodeAndOutput runTlsCommand(String... arguments) {
     List<String> command =
         new ArrayList<>(
             List.of(UnpackedDistribution.currentBuild().ssyncdPath().toString(), "tls"));

@@ -34,7 +34,8 @@ final class SoakFaultInjector {
   private final List<ScheduledAction> due = new ArrayList<>();
   private final Map<SoakFault, Integer> done = new EnumMap<>(SoakFault.class);
   private Optional<DaemonMember> suspended = Optional.empty();
-  private final List<CompletableFuture<ExternalCommand.Result>> transfers = new ArrayList<>();
+  private final List<CompletableFuture<ExternalCommand.ExitCodeAndOutput>> transfers =
+      new ArrayList<>();
 
   SoakFaultInjector(DaemonCluster cluster, SoakMonitor monitor, long seed) {
     this.cluster = cluster;
@@ -90,8 +91,8 @@ final class SoakFaultInjector {
     }
   }
 
-  private static ExternalCommand.Result transferLeadershipTo(DaemonMember to) {
-    ExternalCommand.Result result = to.runCtl("switch", "master");
+  private static ExternalCommand.ExitCodeAndOutput transferLeadershipTo(DaemonMember to) {
+    ExternalCommand.ExitCodeAndOutput result = to.runCtl("switch", "master");
     if (result.exitCode() != 0) {
       log.info("switch master at {}: {} {}", to.name(), result.exitCode(), result.stderr().strip());
     }

@@ -209,7 +209,7 @@ class SoakTest {
     cluster.awaitThat(
         "all tables are equal, and hold what the leader's Pound does; what expired as well",
         () -> {
-          JsonNode status = cluster.awaitSameReplicatedStateOnRunningMembers();
+          JsonNode status = cluster.awaitReplicatedStateConvergence();
           return sessionCount(status, SoakTraffic.FARM)
               >= leader.pound(SoakTraffic.FARM).sessions().size();
         });

@@ -62,13 +62,13 @@ class FollowerTest {
     int held = leader.pound("f1").sessions().size();
     leader.pound("f1").simulateClientRequests("restart-", 100);
     cluster.awaitSessionCount("f1", held + 100);
-    JsonNode before = cluster.awaitSameReplicatedStateOnRunningMembers();
+    JsonNode before = cluster.awaitReplicatedStateConvergence();
 
     assertThat(follower.stop()).as("a JVM that was told to end").isEqualTo(143);
     assertThat(follower.controlSocket()).doesNotExist();
     follower.start();
 
-    JsonNode after = cluster.awaitSameReplicatedStateOnRunningMembers();
+    JsonNode after = cluster.awaitReplicatedStateConvergence();
     assertThat(after.path("sessions")).isEqualTo(before.path("sessions"));
     assertThat(after.path("digest")).isEqualTo(before.path("digest"));
     assertThat(cluster.awaitLeader()).isSameAs(leader);

@@ -66,7 +66,7 @@ class KernelTablesTest {
   @BeforeEach
   void clear() {
     leader = cluster.start().awaitLeader();
-    cluster.awaitSameReplicatedStateOnRunningMembers();
+    cluster.awaitReplicatedStateConvergence();
     leader.runCtl("clear", "recent").assertSuccess();
     cluster.awaitRecordCount("recent", "T4", 0);
     cluster.awaitRecordCount("recent", "T6", 0);
@@ -90,7 +90,7 @@ class KernelTablesTest {
   }
 
   @Test
-  void entriesAddedByPacketsOrProcWritesReachTheNewLeadersKernel() throws Exception {
+  void xtRecentEntriesSurviveFailover() throws Exception {
     NetworkNamespace kernel = network.namespaceOf(leader);
     kernel.addLoopbackAddress("198.51.100.7");
     kernel.addLoopbackAddress("2001:db8::7");
@@ -126,7 +126,7 @@ class KernelTablesTest {
     Files.writeString(kernel.recentTablesDirectory().resolve("T4"), "+192.0.2.99");
     Files.writeString(kernel.recentTablesDirectory().resolve("T6"), "+2001:db8::99");
 
-    ExternalCommand.Result result = follower.runCtl("write", "recent").assertSuccess();
+    ExternalCommand.ExitCodeAndOutput result = follower.runCtl("write", "recent").assertSuccess();
 
     assertThat(result.stdout()).isEqualTo("writing datarecent data written correclty\n");
     assertThat(addresses(kernel, "T4")).contains("203.0.113.1", "192.0.2.99");
@@ -173,7 +173,8 @@ class KernelTablesTest {
     assertThat(again.path("removed").asInt()).isZero();
   }
 
-  private static JsonNode reportForTableT4(ExternalCommand.Result result) throws IOException {
+  private static JsonNode reportForTableT4(ExternalCommand.ExitCodeAndOutput result)
+      throws IOException {
     for (JsonNode scope : JSON.readTree(result.stdout()).path("scopes")) {
       if (scope.path("scope").asText().equals("T4")) {
         return scope;
@@ -195,8 +196,8 @@ class KernelTablesTest {
     cluster.awaitRecordCount("recent", "OnlyHere", 1);
     cluster.awaitRecordCount("recent", "T4", 1);
 
-    ExternalCommand.Result text = follower.runCtl("write", "recent");
-    ExternalCommand.Result json = follower.runCtl("-o", "json", "write", "recent");
+    ExternalCommand.ExitCodeAndOutput text = follower.runCtl("write", "recent");
+    ExternalCommand.ExitCodeAndOutput json = follower.runCtl("-o", "json", "write", "recent");
 
     assertThat(text.exitCode()).isEqualTo(65);
     assertThat(text.stdout()).isEqualTo("writing dataerror writing recent data\n");
@@ -212,8 +213,7 @@ class KernelTablesTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void hitCountRestartsAtOneAfterClearCommandEvenAcrossFailover(boolean onTheLeader)
-      throws Exception {
+  void clearCommandResetsHitCountAcrossTheCluster(boolean onTheLeader) throws Exception {
     NetworkNamespace kernel = network.namespaceOf(leader);
     kernel.addLoopbackAddress("198.51.100.7");
     kernel.sendUdpPacketsToSelf("198.51.100.7", 5);
@@ -221,7 +221,7 @@ class KernelTablesTest {
     DaemonMember follower = cluster.followers().get(0);
     follower.runCtl("write", "recent").assertSuccess();
 
-    ExternalCommand.Result result =
+    ExternalCommand.ExitCodeAndOutput result =
         onTheLeader
             ? leader.runCtl("clear", "recent", "table", "T4").assertSuccess()
             : follower.runCtl("clear", "recent").assertSuccess();

@@ -34,7 +34,7 @@ class PoundStandbySyncSystemTest {
   }
 
   @Test
-  void standbySyncCopiesSessionsToAndFromFollowersPound() {
+  void sessionsCreatedOnLeaderOrFollowerReachEveryPound() {
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
             .addFarm("f1", Farms.LONG_TTL)

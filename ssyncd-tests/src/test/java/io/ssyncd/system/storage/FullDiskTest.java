@@ -80,7 +80,7 @@ class FullDiskTest {
 
   private void assertReportsDiskFull(DaemonMember member) {
     assertThat(member.runCtl("health").exitCode()).isEqualTo(NO_QUORUM);
-    ExternalCommand.Result status = member.runCtl("status");
+    ExternalCommand.ExitCodeAndOutput status = member.runCtl("status");
     assertThat(status.exitCode()).isEqualTo(NO_QUORUM);
     assertThat(status.stdout().replaceAll("\\s+", " "))
         .contains("is not participating in its cluster")

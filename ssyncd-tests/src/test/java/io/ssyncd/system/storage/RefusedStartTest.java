@@ -55,7 +55,7 @@ class RefusedStartTest {
                 .addConfigLine("cluster.heartbeat = soon")
                 .addConfigLine("nft { enabled = true, maps = [clients] }"));
 
-    ExternalCommand.Result check =
+    ExternalCommand.ExitCodeAndOutput check =
         ExternalCommand.run(
             List.of(
                 UnpackedDistribution.currentBuild().ssyncdPath().toString(),

@@ -68,8 +68,7 @@ class ReleasedClusterTest {
         DaemonCluster cluster = firstReleaseCluster(network, released)) {
       DaemonMember leader = cluster.startPounds().start().awaitLeader();
 
-      assertThat(cluster.awaitSameReplicatedStateOnRunningMembers().path("sessions"))
-          .isEqualTo(held);
+      assertThat(cluster.awaitReplicatedStateConvergence().path("sessions")).isEqualTo(held);
       leader.runCtl("digest").assertSuccess();
       leader.pound("extra").simulateClientRequests("today-", 10);
       cluster.awaitSessionCount("extra", 10);
@@ -134,7 +133,7 @@ class ReleasedClusterTest {
   }
 
   private static void assertRecords(ReleaseTestbed testbed, JsonNode expected) {
-    testbed.cluster().awaitSameReplicatedStateOnRunningMembers();
+    testbed.cluster().awaitReplicatedStateConvergence();
     for (DaemonMember member : testbed.cluster().members()) {
       for (RecordStore store : testbed.recordStores()) {
         List<JsonNode> records = ofKind(expected, store);

@@ -81,14 +81,15 @@ class SnapshotKillsTest {
    * @return whether the kill interrupted the command
    */
   private boolean killDuringCommand(DaemonMember member, BooleanSupplier begun, String... words) {
-    CompletableFuture<ExternalCommand.Result> command = supplyAsync(() -> member.runCtl(words));
+    CompletableFuture<ExternalCommand.ExitCodeAndOutput> command =
+        supplyAsync(() -> member.runCtl(words));
     cluster.awaitThat("it begins, or is done", () -> command.isDone() || begun.getAsBoolean());
     long end = System.nanoTime() + random.nextInt(20) * 1_000_000L;
     while (System.nanoTime() - end < 0 && !command.isDone()) {
       Thread.onSpinWait();
     }
     member.kill();
-    ExternalCommand.Result result = command.join();
+    ExternalCommand.ExitCodeAndOutput result = command.join();
     log.info("{} killed meanwhile: exit {}: {}", member.name(), result.exitCode(), result.stderr());
     return result.exitCode() != 0;
   }

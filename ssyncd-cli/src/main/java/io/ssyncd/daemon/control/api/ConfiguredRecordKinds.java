@@ -51,7 +51,7 @@ public final class ConfiguredRecordKinds {
         : null;
   }
 
-  public Feed parseFarmOrKernelRecordKind(ObjectNode request) {
+  public Feed parseRecordSource(ObjectNode request) {
     Kind kind = parseKind(request);
     return new Feed(kind, kind.isProxy() ? request.path("scope").asText() : Feed.ALL_TABLES);
   }

@@ -88,8 +88,7 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
    * @throws NotPermittedException if the cluster holds secret keys that this client may not see
    */
   public void requirePermissionToAddSessions(SyncNode node) throws NotPermittedException {
-    if (SecretRedactor.createRedactorThatNeverRevealsKeys(
-            node::isSecret, RecordJsonConverter.forNode(node), this)
+    if (SecretRedactor.alwaysRedacting(node::isSecret, RecordJsonConverter.forNode(node), this)
         .containsKeyForbiddenToClient(node.table())) {
       throw new NotPermittedException(
           "some session keys in this cluster may be passwords, so only "

@@ -97,7 +97,7 @@ public final class SecretRedactor {
    * Creates a redactor that never outputs secret keys, even to a client that is authorized to see
    * them.
    */
-  static SecretRedactor createRedactorThatNeverRevealsKeys(
+  static SecretRedactor alwaysRedacting(
       Predicate<SessionKey> isSecretKey,
       RecordJsonConverter converter,
       ControlClientCredentials credentials) {
@@ -190,7 +190,7 @@ public final class SecretRedactor {
    * the checksum with an opaque alias. The real checksum would let the client confirm a guessed
    * key. A checksum keeps the same alias until the daemon restarts.
    */
-  public UnaryOperator<String> createStateChecksumRedactor(TableView table) {
+  public UnaryOperator<String> createDigestRedactor(TableView table) {
     return containsKeyForbiddenToClient(table)
         ? digest -> KeyName.of(Bytes.utf8(digest))
         : digest -> digest;

@@ -39,7 +39,7 @@ public final class StatusJson {
     status.members().forEach(member -> members.add(memberJson(member)));
     node.set("keepalived", vipStatusToJson(status.address()));
     ObjectNode sessions = node.putObject("sessions");
-    recordKindsAlwaysListedInJson().forEach(sessions::putObject);
+    alwaysReportedRecordKinds().forEach(sessions::putObject);
     status
         .sessions()
         .forEach(
@@ -47,7 +47,7 @@ public final class StatusJson {
     ArrayNode sinks = node.putArray("sinks");
     ArrayNode sources = node.putArray("sources");
     for (FeedStatus feed : status.feeds()) {
-      sinks.add(poundOrKernelWriteStatusToJson(feed));
+      sinks.add(localWriteStatusToJson(feed));
       sources.add(ingestStatusToJson(feed));
     }
     ArrayNode queues = node.putArray("queues");
@@ -69,7 +69,7 @@ public final class StatusJson {
    * Returns the record kinds that the JSON output lists even when they have no records. Scripts
    * rely on these keys.
    */
-  public static List<String> recordKindsAlwaysListedInJson() {
+  public static List<String> alwaysReportedRecordKinds() {
     return Arrays.stream(Kind.values()).filter(Kind::isReadByAll).map(Kind::word).toList();
   }
 
@@ -128,7 +128,7 @@ public final class StatusJson {
     return node;
   }
 
-  private static ObjectNode poundOrKernelWriteStatusToJson(FeedStatus feed) {
+  private static ObjectNode localWriteStatusToJson(FeedStatus feed) {
     ObjectNode node = JSON.objectNode();
     node.put("kind", feed.feed().kind().word());
     node.put("scope", feed.feed().name());

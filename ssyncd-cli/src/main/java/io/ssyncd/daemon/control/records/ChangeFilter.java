@@ -65,8 +65,8 @@ record ChangeFilter(
   /** Returns whether a change to a single record matches this filter. */
   boolean matchesRecordChange(String operation, SessionKey key) {
     return matchesOperation(operation)
-        && matchesKindAndFarmOrTable(key.kind(), key.scopeName())
-        && (searchTerm.isEmpty() || searchTerm.get().matchesKeyAliasOrClientAddress(key));
+        && matchesRecordSource(key.kind(), key.scopeName())
+        && (searchTerm.isEmpty() || searchTerm.get().matchesRecord(key));
   }
 
   /**
@@ -77,7 +77,7 @@ record ChangeFilter(
    *     affected
    */
   boolean matchesBulkChange(String operation, Kind changedKind, @Nullable String farmOrTableName) {
-    return matchesOperation(operation) && matchesKindAndFarmOrTable(changedKind, farmOrTableName);
+    return matchesOperation(operation) && matchesRecordSource(changedKind, farmOrTableName);
   }
 
   /**
@@ -92,7 +92,7 @@ record ChangeFilter(
     return operations.isEmpty() || operations.contains(operation);
   }
 
-  private boolean matchesKindAndFarmOrTable(Kind changedKind, @Nullable String farmOrTableName) {
+  private boolean matchesRecordSource(Kind changedKind, @Nullable String farmOrTableName) {
     return (kind.isEmpty() || kind.get() == changedKind)
         && (scope.isEmpty() || farmOrTableName == null || scope.get().equals(farmOrTableName));
   }

@@ -72,7 +72,7 @@ public final class PairModeWriteHandler implements ControlHandler {
       report = node.write(withStaleReplicaAllowed(writeRequest)).get();
     }
     return report.result() == Result.NOT_WHILE_INGESTING
-        ? treatRefusalAsSuccessIfPoundInSync(writeRequest, report)
+        ? ignoreRefusalIfAlreadyInSync(writeRequest, report)
         : report;
   }
 
@@ -113,7 +113,7 @@ public final class PairModeWriteHandler implements ControlHandler {
         /* force= */ false);
   }
 
-  private WriteReport treatRefusalAsSuccessIfPoundInSync(
+  private WriteReport ignoreRefusalIfAlreadyInSync(
       WriteRequest writeRequest, WriteReport refusalReport)
       throws InterruptedException, ExecutionException {
     WriteReport dry = node.write(toDryRunWithoutForce(writeRequest)).get();

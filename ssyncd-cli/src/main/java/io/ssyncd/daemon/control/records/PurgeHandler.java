@@ -128,7 +128,7 @@ public final class PurgeHandler implements ControlHandler {
     }
     if (request.hasNonNull("address")) {
       SearchTerm address = SearchTerm.parse(request.path("address").asText(), redactor);
-      all.add(record -> address.matchesKeyAliasOrClientAddress(record.key()));
+      all.add(record -> address.matchesRecord(record.key()));
     }
     if (all.size() == scopeFilterCount) {
       throw new IllegalArgumentException(

@@ -39,7 +39,7 @@ public final class RecordQueryHandlers {
   private void handleShowRecords(ObjectNode request, ControlResponse reply)
       throws IOException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
-    for (Scope scope : countRecordsPerRequestedFarmOrTable(request).keySet()) {
+    for (Scope scope : countRequestedRecords(request).keySet()) {
       for (SessionRecord session :
           RecordDisplayOrder.sortForDisplay(node.table().records(scope), redactor)) {
         reply.sendItem(redactor.recordToJson(session));
@@ -49,14 +49,14 @@ public final class RecordQueryHandlers {
   }
 
   private void handleCount(ObjectNode request, ControlResponse reply) throws IOException {
-    for (Map.Entry<Scope, Integer> each : countRecordsPerRequestedFarmOrTable(request).entrySet()) {
+    for (Map.Entry<Scope, Integer> each : countRequestedRecords(request).entrySet()) {
       reply.sendItem(recordCountJson(each.getKey(), each.getValue()));
     }
     reply.sendResult(ExitCode.OK, JSON.objectNode());
   }
 
   /** Returns the record count of each farm, table or map that the request selects. */
-  private SortedMap<Scope, Integer> countRecordsPerRequestedFarmOrTable(ObjectNode request) {
+  private SortedMap<Scope, Integer> countRequestedRecords(ObjectNode request) {
     ConfiguredRecordKinds kinds = new ConfiguredRecordKinds(node.kinds());
     Kind kind = kinds.parseKind(request);
     Scope only = kinds.parseOptionalFarmOrTable(request);

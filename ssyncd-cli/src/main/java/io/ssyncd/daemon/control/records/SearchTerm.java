@@ -82,7 +82,7 @@ final class SearchTerm {
   /**
    * Returns whether the search text matches the record's session key, key alias or client address.
    */
-  boolean matchesKeyAliasOrClientAddress(SessionKey key) {
+  boolean matchesRecord(SessionKey key) {
     Fields identityFields = redactor.nonRedactingConverter().recordIdentifierFields(key);
     return matchesKey(key, identityFields)
         || address != null

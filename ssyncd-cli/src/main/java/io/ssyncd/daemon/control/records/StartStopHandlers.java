@@ -34,7 +34,7 @@ public final class StartStopHandlers {
 
   private void handleStartReplication(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
-    Feed feed = new ConfiguredRecordKinds(node.kinds()).parseFarmOrKernelRecordKind(request);
+    Feed feed = new ConfiguredRecordKinds(node.kinds()).parseRecordSource(request);
     // Reject a farm name with control characters, which could act as terminal escapes. The stop
     // command omits this check, so that an existing farm with such a name can still be stopped.
     if (feed.name().chars().anyMatch(Character::isISOControl)) {
@@ -46,7 +46,7 @@ public final class StartStopHandlers {
 
   private void handleStopReplication(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
-    Feed feed = new ConfiguredRecordKinds(node.kinds()).parseFarmOrKernelRecordKind(request);
+    Feed feed = new ConfiguredRecordKinds(node.kinds()).parseRecordSource(request);
     startOrStopReplicationAndReply(new Operation.StopFeed(feed), feed.kind(), reply);
   }
 

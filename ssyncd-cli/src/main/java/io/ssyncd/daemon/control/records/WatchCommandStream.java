@@ -196,7 +196,7 @@ final class WatchCommandStream implements TableListener {
         && command.operation() instanceof Entry.Operation.Clear clear
         && !clear.equals(ClearOrPurgeWatermark.NO_OP)) {
       Scope scope = clear.scope();
-      return clearOperationToJson(clear.kind(), scope == null ? null : scope.name()).toList();
+      return clearEventToJson(clear.kind(), scope == null ? null : scope.name()).toList();
     }
     return List.of();
   }
@@ -221,10 +221,10 @@ final class WatchCommandStream implements TableListener {
           ? Stream.of(newChangeItem("delete").setAll(redactor.keyToJson(delete.key())))
           : Stream.empty();
     }
-    return clearOperationToJson(change.scope().kind(), change.scope().name());
+    return clearEventToJson(change.scope().kind(), change.scope().name());
   }
 
-  private Stream<ObjectNode> clearOperationToJson(Kind kind, @Nullable String farmOrTableName) {
+  private Stream<ObjectNode> clearEventToJson(Kind kind, @Nullable String farmOrTableName) {
     if (!filter.matchesBulkChange("clear", kind, farmOrTableName)) {
       return Stream.empty();
     }

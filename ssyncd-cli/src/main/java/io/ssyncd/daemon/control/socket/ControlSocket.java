@@ -152,8 +152,7 @@ public final class ControlSocket implements AutoCloseable {
     Threads.startDaemon("control-accept", this::acceptConnections);
     long period = Math.max(10, Math.min(requestTimeout.toMillis(), stallTimeout.toMillis()) / 4);
     ScheduledFuture<?> unused =
-        reaper.scheduleWithFixedDelay(
-            this::closeStalledClientsAndRestoreSocketFile, period, period, TimeUnit.MILLISECONDS);
+        reaper.scheduleWithFixedDelay(this::runHousekeeping, period, period, TimeUnit.MILLISECONDS);
   }
 
   private void acceptConnections() {
@@ -268,7 +267,7 @@ public final class ControlSocket implements AutoCloseable {
     group = newGroup;
   }
 
-  private void closeStalledClientsAndRestoreSocketFile() {
+  private void runHousekeeping() {
     closeStalledConnections();
     recreateSocketFileIfDeleted();
   }

@@ -41,15 +41,15 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
     this.requests = requests;
     this.mainSocket = new ControlSocket(mainSocketPath, control.mode(), control.group(), requests);
     try {
-      openOrRemoveSocketForRole(ControlAccessRole.VIEWERS, control.viewers());
-      openOrRemoveSocketForRole(ControlAccessRole.SECRETS, control.secrets());
+      initializeSocketForRole(ControlAccessRole.VIEWERS, control.viewers());
+      initializeSocketForRole(ControlAccessRole.SECRETS, control.secrets());
     } catch (IOException e) {
       close();
       throw e;
     }
   }
 
-  private void openOrRemoveSocketForRole(ControlAccessRole role, Optional<String> unixGroup)
+  private void initializeSocketForRole(ControlAccessRole role, Optional<String> unixGroup)
       throws IOException {
     if (unixGroup.isPresent()) {
       roleSockets.put(role, new ControlSocket(role, mainSocketPath, unixGroup.get(), requests));

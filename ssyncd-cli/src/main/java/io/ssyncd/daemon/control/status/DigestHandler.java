@@ -31,7 +31,7 @@ public final class DigestHandler implements ControlHandler {
       DigestReport report = node.compareDigests().get();
       reply.sendResult(
           DigestJson.exitCode(report),
-          DigestJson.toJson(report, redactor.createStateChecksumRedactor(node.table())));
+          DigestJson.toJson(report, redactor.createDigestRedactor(node.table())));
     } catch (ExecutionException e) {
       if (e.getCause() instanceof LogUnavailableException unavailable) {
         throw unavailable;

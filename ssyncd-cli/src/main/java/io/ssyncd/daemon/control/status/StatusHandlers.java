@@ -35,7 +35,7 @@ public final class StatusHandlers {
   public Map<String, ControlHandler> handlersByName() {
     return Map.of(
         "status", this::handleStatus,
-        "mode", (request, reply) -> replyWhetherMasterOrBackup(reply),
+        "mode", (request, reply) -> replyWithMasterOrBackupMode(reply),
         "members", (request, reply) -> handleMembers(reply));
   }
 
@@ -44,8 +44,7 @@ public final class StatusHandlers {
     NodeStatus status = node.status();
     ObjectNode document = StatusJson.toJson(status);
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
-    document.put(
-        "digest", redactor.createStateChecksumRedactor(node.table()).apply(status.digest()));
+    document.put("digest", redactor.createDigestRedactor(node.table()).apply(status.digest()));
     document.put("cluster", node.cluster());
     document.set("materialise", StandbySyncJson.toJson(node.followed()));
     document.set("failovers", FailoversJson.toJson(node.leaderChanges()));
@@ -59,7 +58,7 @@ public final class StatusHandlers {
     reply.sendResult(StatusJson.exitCode(status), document);
   }
 
-  private void replyWhetherMasterOrBackup(ControlResponse reply) throws IOException {
+  private void replyWithMasterOrBackupMode(ControlResponse reply) throws IOException {
     NodeStatus status = node.status();
     // Report "master" only for a leader that is not a witness. A witness only votes and serves no
     // clients. If it wins an election, it hands leadership over to a balancer.

@@ -242,7 +242,7 @@ public final class StatusPageData {
    *       lag is unknown.
    * </ul>
    */
-  public Map<List<String>, Long> currentValueOfEachChartSeries() {
+  public Map<List<String>, Long> currentChartValues() {
     Map<List<String>, Long> all = new HashMap<>();
     List<MemberDetails> details = node.memberDetails();
     for (NodeStatus.MemberStatus member : node.status().members()) {

@@ -19,31 +19,25 @@ import org.junit.jupiter.api.Test;
 class SearchTermTest {
   @Test
   void matchesKeyInTheEscapedFormThatShowPrints() {
-    assertThat(searchTerm("client").matchesKeyAliasOrClientAddress(http(text("client")))).isTrue();
-    assertThat(searchTerm("Client").matchesKeyAliasOrClientAddress(http(text("client")))).isFalse();
-    assertThat(searchTerm("zoë").matchesKeyAliasOrClientAddress(http(text("zoë")))).isTrue();
-    assertThat(
-            searchTerm("zoë")
-                .matchesKeyAliasOrClientAddress(http(new byte[] {'z', 'o', (byte) 0xeb})))
+    assertThat(searchTerm("client").matchesRecord(http(text("client")))).isTrue();
+    assertThat(searchTerm("Client").matchesRecord(http(text("client")))).isFalse();
+    assertThat(searchTerm("zoë").matchesRecord(http(text("zoë")))).isTrue();
+    assertThat(searchTerm("zoë").matchesRecord(http(new byte[] {'z', 'o', (byte) 0xeb}))).isTrue();
+    assertThat(searchTerm("\\x01a\\xff").matchesRecord(http(new byte[] {1, 'a', (byte) 0xff})))
         .isTrue();
-    assertThat(
-            searchTerm("\\x01a\\xff")
-                .matchesKeyAliasOrClientAddress(http(new byte[] {1, 'a', (byte) 0xff})))
-        .isTrue();
-    assertThat(searchTerm("a\\\\x").matchesKeyAliasOrClientAddress(http(text("a\\x")))).isTrue();
-    assertThat(searchTerm("C:\\new").matchesKeyAliasOrClientAddress(http(text("C:\\new"))))
-        .isTrue();
+    assertThat(searchTerm("a\\\\x").matchesRecord(http(text("a\\x")))).isTrue();
+    assertThat(searchTerm("C:\\new").matchesRecord(http(text("C:\\new")))).isTrue();
   }
 
   @Test
   void matchesSessionByHashOfItsKey() {
     HttpKey key = http(text("client"));
 
-    assertThat(searchTerm(KeyName.of(key)).matchesKeyAliasOrClientAddress(key)).isTrue();
-    assertThat(searchTerm("hidden-" + KeyName.of(key)).matchesKeyAliasOrClientAddress(key))
+    assertThat(searchTerm(KeyName.of(key)).matchesRecord(key)).isTrue();
+    assertThat(searchTerm("hidden-" + KeyName.of(key)).matchesRecord(key))
         .as("as show prints it")
         .isTrue();
-    assertThat(searchTerm("hidden-00000000").matchesKeyAliasOrClientAddress(key)).isFalse();
+    assertThat(searchTerm("hidden-00000000").matchesRecord(key)).isFalse();
   }
 
   @Test
@@ -51,23 +45,16 @@ class SearchTermTest {
     HttpKey secret = http(text("YWxpY2U6c2VjcmV0"));
     for (String guess : new String[] {"YWxpY2U6c2VjcmV0", "bm9ib2R5Om5vbmU="}) {
       SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
-      assertThat(SearchTerm.parse(guess, masked).matchesKeyAliasOrClientAddress(secret))
-          .as(guess)
-          .isFalse();
+      assertThat(SearchTerm.parse(guess, masked).matchesRecord(secret)).as(guess).isFalse();
       assertThat(masked.wereSecretKeysExcludedFromSearch())
           .as("told alike, whether it was right")
           .isTrue();
     }
     SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
-    assertThat(
-            SearchTerm.parse("hidden-" + KeyName.of(secret), masked)
-                .matchesKeyAliasOrClientAddress(secret))
+    assertThat(SearchTerm.parse("hidden-" + KeyName.of(secret), masked).matchesRecord(secret))
         .isTrue();
-    assertThat(SearchTerm.parse("hidden-00000000", masked).matchesKeyAliasOrClientAddress(secret))
-        .isFalse();
-    assertThat(
-            SearchTerm.parse("10.0.0.7", masked)
-                .matchesKeyAliasOrClientAddress(http(text("10.0.0.7"))))
+    assertThat(SearchTerm.parse("hidden-00000000", masked).matchesRecord(secret)).isFalse();
+    assertThat(SearchTerm.parse("10.0.0.7", masked).matchesRecord(http(text("10.0.0.7"))))
         .as("an address is no password, though the service is not known here")
         .isTrue();
     assertThat(masked.wereSecretKeysExcludedFromSearch()).isFalse();
@@ -85,19 +72,14 @@ class SearchTermTest {
   void matchesXtRecentEntryByIpAddress() {
     RecentKey key = new RecentKey("T", Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 7));
 
-    assertThat(searchTerm("10.0.0.7").matchesKeyAliasOrClientAddress(key)).isTrue();
-    assertThat(searchTerm("10.0.0.70").matchesKeyAliasOrClientAddress(key)).isFalse();
+    assertThat(searchTerm("10.0.0.7").matchesRecord(key)).isTrue();
+    assertThat(searchTerm("10.0.0.70").matchesRecord(key)).isFalse();
     byte[] six = new byte[16];
     six[0] = 0x20;
     six[15] = 1;
-    assertThat(
-            searchTerm("2000::1").matchesKeyAliasOrClientAddress(new RecentKey("T", Bytes.of(six))))
-        .isTrue();
-    assertThat(
-            searchTerm("[2000::1]")
-                .matchesKeyAliasOrClientAddress(new RecentKey("T", Bytes.of(six))))
-        .isTrue();
-    assertThat(searchTerm("999.0.0.1").matchesKeyAliasOrClientAddress(key)).isFalse();
+    assertThat(searchTerm("2000::1").matchesRecord(new RecentKey("T", Bytes.of(six)))).isTrue();
+    assertThat(searchTerm("[2000::1]").matchesRecord(new RecentKey("T", Bytes.of(six)))).isTrue();
+    assertThat(searchTerm("999.0.0.1").matchesRecord(key)).isFalse();
   }
 
   @Test
@@ -105,10 +87,10 @@ class SearchTermTest {
     FieldTypes both = new FieldTypes(List.of(FieldType.IPV4_ADDR, FieldType.IPV4_ADDR));
     OpaqueKey key = NftEntry.key("ip s m", both, Bytes.of(new byte[] {10, 0, 0, 7, 10, 0, 0, 9}));
 
-    assertThat(searchTerm("10.0.0.7").matchesKeyAliasOrClientAddress(key)).isTrue();
-    assertThat(searchTerm("10.0.0.9").matchesKeyAliasOrClientAddress(key)).isTrue();
-    assertThat(searchTerm("10.0.0.7 . 10.0.0.9").matchesKeyAliasOrClientAddress(key)).isTrue();
-    assertThat(searchTerm("10.0.0.8").matchesKeyAliasOrClientAddress(key)).isFalse();
+    assertThat(searchTerm("10.0.0.7").matchesRecord(key)).isTrue();
+    assertThat(searchTerm("10.0.0.9").matchesRecord(key)).isTrue();
+    assertThat(searchTerm("10.0.0.7 . 10.0.0.9").matchesRecord(key)).isTrue();
+    assertThat(searchTerm("10.0.0.8").matchesRecord(key)).isFalse();
   }
 
   @Test

@@ -99,7 +99,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void healthStaysOkWhenDatasetHasPreservedCopy() {
+  void preservedDatasetCopyDoesNotDegradeHealth() {
     assertThat(
             StatusJson.exitCode(status(new TreeMap<>(), new Warning("data-aside", "www.lost-3"))))
         .isEqualTo(ExitCode.OK);

@@ -59,7 +59,7 @@ public final class ChecksummedFile {
       return null;
     } catch (IOException e) {
       throw new UncheckedIOException(
-          e.getMessage() + ". " + RejoinInstructions.formatStepsToRejoinWithEmptyLog(directory), e);
+          e.getMessage() + ". " + RejoinInstructions.formatRecoverySteps(directory), e);
     }
   }
 

@@ -25,21 +25,21 @@ import java.util.function.Function;
  */
 public final class LocalRaftRequestHandlers {
   public volatile Function<OpenSessionRequest, CompletableFuture<OpenSessionResponse>> open =
-      rejectBecauseServerNotRunning();
+      serverNotRunningHandler();
   public volatile Function<CloseSessionRequest, CompletableFuture<CloseSessionResponse>> close =
-      rejectBecauseServerNotRunning();
+      serverNotRunningHandler();
   public volatile Function<KeepAliveRequest, CompletableFuture<KeepAliveResponse>> keepAlive =
-      rejectBecauseServerNotRunning();
+      serverNotRunningHandler();
   public volatile Function<CommandRequest, CompletableFuture<CommandResponse>> command =
-      rejectBecauseServerNotRunning();
+      serverNotRunningHandler();
   public volatile Function<JoinRequest, CompletableFuture<JoinResponse>> join =
-      rejectBecauseServerNotRunning();
+      serverNotRunningHandler();
   public volatile Function<LeaveRequest, CompletableFuture<LeaveResponse>> leave =
-      rejectBecauseServerNotRunning();
+      serverNotRunningHandler();
   public volatile Function<ReconfigureRequest, CompletableFuture<ReconfigureResponse>> reconfigure =
-      rejectBecauseServerNotRunning();
+      serverNotRunningHandler();
 
-  private static <Q, A> Function<Q, CompletableFuture<A>> rejectBecauseServerNotRunning() {
+  private static <Q, A> Function<Q, CompletableFuture<A>> serverNotRunningHandler() {
     return request ->
         CompletableFuture.failedFuture(new IllegalStateException("the Raft server is not running"));
   }

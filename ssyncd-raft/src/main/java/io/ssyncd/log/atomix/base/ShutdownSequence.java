@@ -28,7 +28,7 @@ public final class ShutdownSequence {
    *
    * @param stepName the name of the resource that the step closes
    */
-  public ShutdownSequence runStepAndSaveAnyFailure(String stepName, Runnable step) {
+  public ShutdownSequence runStep(String stepName, Runnable step) {
     try {
       step.run();
     } catch (RuntimeException | Error e) {

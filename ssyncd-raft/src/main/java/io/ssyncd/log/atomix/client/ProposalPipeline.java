@@ -50,14 +50,14 @@ public final class ProposalPipeline {
   private long lastCompletedSequence;
   private boolean keepAliveNeeded;
   private boolean inFlight;
-  private RequestType requestTypeInFlight = RequestType.OPEN;
+  private RaftRequestType requestTypeInFlight = RaftRequestType.OPEN;
   private long attemptId;
   private long sentAtNanos;
   private long lastKeepAliveNanos;
   private long retryAtNanos;
 
   /** The type of a Raft client request. */
-  private enum RequestType {
+  private enum RaftRequestType {
     OPEN,
     KEEP_ALIVE,
     CLOSE,
@@ -104,7 +104,7 @@ public final class ProposalPipeline {
    */
   public CompletableFuture<ProposalResponse.Success> submit(PendingOperation operation) {
     switch (queue.offer(operation)) {
-      case ACCEPTED -> execute(this::sendNextSessionRequestOrCommand);
+      case ACCEPTED -> execute(this::sendNextRequest);
       case FULL -> {
         counters.rejected.increment();
         operation.done.completeExceptionally(
@@ -125,7 +125,7 @@ public final class ProposalPipeline {
           keepAliveNeeded = true;
           stopWaitingForRequestInFlight();
           retryAtNanos = 0;
-          sendNextSessionRequestOrCommand();
+          sendNextRequest();
         });
   }
 
@@ -174,7 +174,7 @@ public final class ProposalPipeline {
         keepAliveNeeded = true;
         stopWaitingForRequestInFlight();
       }
-      sendNextSessionRequestOrCommand();
+      sendNextRequest();
     } catch (RuntimeException e) {
       // An uncaught exception would cancel the periodic task permanently.
       log.error("The periodic check of pending proposals failed.", e);
@@ -185,14 +185,14 @@ public final class ProposalPipeline {
     if (inFlight) {
       inFlight = false;
       attemptId++;
-      if (requestTypeInFlight == RequestType.COMMAND && current != null) {
+      if (requestTypeInFlight == RaftRequestType.COMMAND && current != null) {
         current.mayBeAppended = true;
       }
     }
   }
 
   /** Sends the next request, if there is one and none is in flight. */
-  private void sendNextSessionRequestOrCommand() {
+  private void sendNextRequest() {
     long now = System.nanoTime();
     if (inFlight || queue.closeReason() != null || now - retryAtNanos < 0 && retryAtNanos != 0) {
       return;
@@ -201,12 +201,13 @@ public final class ProposalPipeline {
       return;
     }
     if (clientSessionToClose != 0) {
-      markInFlightUntilResponse(RequestType.CLOSE, requests.closeSession(clientSessionToClose));
+      trackInFlightRequest(RaftRequestType.CLOSE, requests.closeSession(clientSessionToClose));
     } else if (clientSessionId == 0) {
-      markInFlightUntilResponse(RequestType.OPEN, requests.openSession());
+      trackInFlightRequest(RaftRequestType.OPEN, requests.openSession());
     } else if (keepAliveNeeded || now - lastKeepAliveNanos > keepAliveNanos) {
-      markInFlightUntilResponse(
-          RequestType.KEEP_ALIVE, requests.sendKeepAlive(clientSessionId, lastCompletedSequence));
+      trackInFlightRequest(
+          RaftRequestType.KEEP_ALIVE,
+          requests.sendKeepAlive(clientSessionId, lastCompletedSequence));
     } else {
       sendNextCommand();
     }
@@ -221,8 +222,8 @@ public final class ProposalPipeline {
       if (operation.attempts++ > 0) {
         counters.retried.increment();
       }
-      markInFlightUntilResponse(
-          RequestType.COMMAND,
+      trackInFlightRequest(
+          RaftRequestType.COMMAND,
           requests.sendCommand(
               clientSessionId,
               lastCompletedSequence + 1,
@@ -231,8 +232,8 @@ public final class ProposalPipeline {
     }
   }
 
-  private void markInFlightUntilResponse(
-      RequestType requestType, CompletableFuture<ProposalResponse> response) {
+  private void trackInFlightRequest(
+      RaftRequestType requestType, CompletableFuture<ProposalResponse> response) {
     long sentAttemptId = ++attemptId;
     inFlight = true;
     requestTypeInFlight = requestType;
@@ -248,7 +249,8 @@ public final class ProposalPipeline {
             });
   }
 
-  private void onResponse(long sentAttemptId, RequestType requestType, ProposalResponse response) {
+  private void onResponse(
+      long sentAttemptId, RaftRequestType requestType, ProposalResponse response) {
     if (sentAttemptId != attemptId) {
       return;
     }
@@ -262,7 +264,7 @@ public final class ProposalPipeline {
           retryable.reason());
       keepAliveNeeded = true;
       retryAtNanos = System.nanoTime() + RETRY_DELAY_NANOS;
-      if (requestType == RequestType.COMMAND && retryable.mayBeAppended() && current != null) {
+      if (requestType == RaftRequestType.COMMAND && retryable.mayBeAppended() && current != null) {
         current.mayBeAppended = true;
       }
     } else if (response instanceof ProposalResponse.ClientSessionExpired expired) {
@@ -270,10 +272,10 @@ public final class ProposalPipeline {
     } else if (response instanceof ProposalResponse.Failure failure) {
       onFailure(requestType, failure);
     }
-    sendNextSessionRequestOrCommand();
+    sendNextRequest();
   }
 
-  private void onSuccess(RequestType requestType, ProposalResponse.Success response) {
+  private void onSuccess(RaftRequestType requestType, ProposalResponse.Success response) {
     retryAtNanos = 0;
     switch (requestType) {
       case OPEN -> {
@@ -301,12 +303,12 @@ public final class ProposalPipeline {
   }
 
   private void onClientSessionExpired(
-      RequestType requestType, ProposalResponse.ClientSessionExpired expired) {
+      RaftRequestType requestType, ProposalResponse.ClientSessionExpired expired) {
     log.debug(
         "The Raft client request {} failed because its client session was closed: {}",
         requestType,
         expired.reason());
-    if (requestType == RequestType.CLOSE) {
+    if (requestType == RaftRequestType.CLOSE) {
       clientSessionToClose = 0;
       return;
     }
@@ -320,10 +322,10 @@ public final class ProposalPipeline {
     }
   }
 
-  private void onFailure(RequestType requestType, ProposalResponse.Failure failure) {
+  private void onFailure(RaftRequestType requestType, ProposalResponse.Failure failure) {
     log.warn("The Raft client request {} failed: {}", requestType, failure.reason());
     retryAtNanos = System.nanoTime() + RETRY_DELAY_NANOS;
-    if (requestType == RequestType.COMMAND && current != null) {
+    if (requestType == RaftRequestType.COMMAND && current != null) {
       failCurrentOperation(current, failure.reason());
     } else if (clientSessionId != 0) {
       clientSessionToClose = clientSessionId;

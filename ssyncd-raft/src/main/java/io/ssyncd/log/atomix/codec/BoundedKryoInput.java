@@ -83,7 +83,7 @@ final class BoundedKryoInput extends Input {
     return kryo;
   }
 
-  private void requireDeclaredLengthFitsMessage(long declaredLength) {
+  private void validateDeclaredLength(long declaredLength) {
     remainingBudget = Math.min(remainingBudget, limit - position);
     if (declaredLength < 0 || declaredLength > remainingBudget) {
       throw new KryoException(
@@ -97,11 +97,11 @@ final class BoundedKryoInput extends Input {
   }
 
   /** Validates the length prefix at the current position without consuming it. */
-  private void requireNextLengthPrefixFitsMessage(boolean isFixedWidthInt) {
+  private void validateNextLengthPrefix(boolean isFixedWidthInt) {
     int start = position;
     int length = isFixedWidthInt ? readInt() : readVarInt(true);
     // Kryo encodes an array's length as the element count plus one, and uses 0 for null.
-    requireDeclaredLengthFitsMessage(length == 0 ? 0 : length - 1L);
+    validateDeclaredLength(length == 0 ? 0 : length - 1L);
     position = start;
   }
 
@@ -114,7 +114,7 @@ final class BoundedKryoInput extends Input {
       // Check that the string's declared length fits into the message. Kryo stores the character
       // count plus one, with the low six bits in the first byte and the other bits in the following
       // varint. This check ignores the low six bits, so it uses a lower bound of the length.
-      requireDeclaredLengthFitsMessage(((long) readVarInt(true) << 6) - 1);
+      validateDeclaredLength(((long) readVarInt(true) << 6) - 1);
       position = start;
     }
     return super.readString();
@@ -133,7 +133,7 @@ final class BoundedKryoInput extends Input {
 
     @Override
     public T read(Kryo kryo, Input input, Class<T> type) {
-      ((BoundedKryoInput) input).requireNextLengthPrefixFitsMessage(fourByteLength);
+      ((BoundedKryoInput) input).validateNextLengthPrefix(fourByteLength);
       return serializer.read(kryo, input, type);
     }
 

@@ -44,8 +44,7 @@ public final class AcknowledgedIndexFile implements AutoCloseable {
    * @throws LogRefusedException if the file is corrupt
    */
   public static AcknowledgedIndexFile open(Path directory) throws LogRefusedException {
-    return new AcknowledgedIndexFile(
-        SlotFile.open(directory.resolve(FILE), encodeNothingAcknowledged()));
+    return new AcknowledgedIndexFile(SlotFile.open(directory.resolve(FILE), encodeInitialState()));
   }
 
   /**
@@ -103,7 +102,7 @@ public final class AcknowledgedIndexFile implements AutoCloseable {
     durable = isLogSynced;
   }
 
-  private static byte[] encodeNothingAcknowledged() {
+  private static byte[] encodeInitialState() {
     return encode(0, 0, /* durable= */ false);
   }
 

@@ -46,7 +46,7 @@ public final class RaftLogVerifier {
     try {
       LogScanResult scan = LogScanResult.scan(directory, prefix, maxEntryBytes, snapshotIndex);
       if (scan.lastIndex() < acks.acknowledgedIndex()) {
-        failOrWarnAboutLostAcknowledgedEntries(scan, acks);
+        handleLossOfAcknowledgedEntries(scan, acks);
       }
       if (scan.firstIndex() > snapshotIndex + 1) {
         throw new LogRefusedException(
@@ -58,7 +58,7 @@ public final class RaftLogVerifier {
                 snapshotIndex == 0
                     ? "no snapshot covers the earlier entries"
                     : "the newest snapshot ends at index " + snapshotIndex,
-                RejoinInstructions.formatStepsToRejoinWithEmptyLog(directory)));
+                RejoinInstructions.formatRecoverySteps(directory)));
       }
       if (scan.lastIndex() > 0 || voteAndAckFiles.highestTerm() > 0) {
         TermAndVoteFileValidator.validate(
@@ -83,8 +83,8 @@ public final class RaftLogVerifier {
     }
   }
 
-  private void failOrWarnAboutLostAcknowledgedEntries(
-      LogScanResult scan, AcknowledgedIndexFile acks) throws LogRefusedException, IOException {
+  private void handleLossOfAcknowledgedEntries(LogScanResult scan, AcknowledgedIndexFile acks)
+      throws LogRefusedException, IOException {
     String problem =
         String.format(
             "The Raft log in %s is readable only up to index %d, but this member has acknowledged"
@@ -98,7 +98,7 @@ public final class RaftLogVerifier {
       throw new LogRefusedException(
           problem
               + ". The disk has lost data that other members rely on, so check the disk first. "
-              + RejoinInstructions.formatStepsToRejoinWithEmptyLog(directory));
+              + RejoinInstructions.formatRecoverySteps(directory));
     }
     log.warn(
         "{}. This member starts anyway, because with cluster.durability = os a power failure can"

@@ -14,7 +14,7 @@ public final class RejoinInstructions {
    *
    * @param directory the log directory
    */
-  public static String formatStepsToRejoinWithEmptyLog(Path directory) {
+  public static String formatRecoverySteps(Path directory) {
     return String.format(
         "To rejoin with an empty log, first stop this daemon. Run `ssyncdctl status` on another"
             + " member to check that there is a leader and that all other members are reachable."

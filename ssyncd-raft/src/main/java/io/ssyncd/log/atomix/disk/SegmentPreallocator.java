@@ -52,7 +52,7 @@ public final class SegmentPreallocator implements AutoCloseable {
   private long zeroedTo;
 
   /**
-   * Creates a preallocator without accessing the disk. Call {@link #zeroStaleBytesAfterLogEndIfAny}
+   * Creates a preallocator without accessing the disk. Call {@link #eraseStaleBytesAfterLogEnd}
    * first, because that method opens the newest segment.
    *
    * @param prefix the prefix of the segment file names, which have the form {@code
@@ -72,7 +72,7 @@ public final class SegmentPreallocator implements AutoCloseable {
    * @return whether there were stale bytes, in which case the caller must sync before the next
    *     append
    */
-  public boolean zeroStaleBytesAfterLogEndIfAny() throws IOException {
+  public boolean eraseStaleBytesAfterLogEnd() throws IOException {
     Map.Entry<Long, Path> newest = SegmentFiles.findNewestSegment(directory, prefix);
     SegmentFile found = SegmentFile.read(newest.getValue(), newest.getKey(), maxEntryBytes);
     switchToSegment(newest.getKey(), newest.getValue(), found.endOffset());

@@ -74,7 +74,7 @@ public final class SlotFile implements AutoCloseable {
             file
                 + " is damaged: both copies of its contents are unreadable. This member cannot"
                 + " start without the record of its votes and acknowledgements. "
-                + RejoinInstructions.formatStepsToRejoinWithEmptyLog(directoryOf(file)));
+                + RejoinInstructions.formatRecoverySteps(directoryOf(file)));
       }
       return new SlotFile(file, channel, newest);
     } catch (IOException e) {

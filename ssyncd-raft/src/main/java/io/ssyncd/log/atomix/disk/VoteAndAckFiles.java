@@ -26,8 +26,8 @@ public record VoteAndAckFiles(VoteLedger votes, AcknowledgedIndexFile acks)
    * @throws LogRefusedException if a file is corrupt, or is missing although a log exists
    */
   public static VoteAndAckFiles open(Path directory) throws LogRefusedException {
-    requireVoteOrAckFileIfLogExists(directory, VoteLedger.FILE);
-    requireVoteOrAckFileIfLogExists(directory, AcknowledgedIndexFile.FILE);
+    requireFileIfLogExists(directory, VoteLedger.FILE);
+    requireFileIfLogExists(directory, AcknowledgedIndexFile.FILE);
     VoteLedger votes = VoteLedger.open(directory);
     try {
       return new VoteAndAckFiles(votes, AcknowledgedIndexFile.open(directory));
@@ -44,7 +44,7 @@ public record VoteAndAckFiles(VoteLedger votes, AcknowledgedIndexFile acks)
    *
    * @param name the name of the vote file or the acknowledgement file
    */
-  private static void requireVoteOrAckFileIfLogExists(Path directory, String name)
+  private static void requireFileIfLogExists(Path directory, String name)
       throws LogRefusedException {
     try (DirectoryStream<Path> logs = Files.newDirectoryStream(directory, "*.log")) {
       if (!DiskErrors.isAccessible(directory.resolve(name)) && logs.iterator().hasNext()) {
@@ -52,7 +52,7 @@ public record VoteAndAckFiles(VoteLedger votes, AcknowledgedIndexFile acks)
             directory.resolve(name)
                 + " is missing although a Raft log exists. This member cannot start without the"
                 + " record of its votes and acknowledgements. "
-                + RejoinInstructions.formatStepsToRejoinWithEmptyLog(directory));
+                + RejoinInstructions.formatRecoverySteps(directory));
       }
     } catch (IOException e) {
       throw new LogRefusedException(

@@ -85,7 +85,7 @@ public final class ElectionEligibility {
     return transferCatchUp;
   }
 
-  public AtomixLeaderCommitInvoker leaderAppenderAccess() {
+  public AtomixLeaderCommitInvoker leaderCommitInvoker() {
     return appends;
   }
 

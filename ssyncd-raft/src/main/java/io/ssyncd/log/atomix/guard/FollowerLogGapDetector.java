@@ -59,7 +59,7 @@ final class FollowerLogGapDetector {
    * Converts a successful append response into a rejection that reports an empty log, which makes
    * the leader resend its snapshot. A failed response is returned unchanged.
    */
-  static AppendResponse convertToRejectionThatTriggersSnapshot(AppendResponse response) {
+  static AppendResponse toEmptyLogRejection(AppendResponse response) {
     return response.succeeded()
         ? AppendResponse.builder()
             .withStatus(response.status())

@@ -144,17 +144,17 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
   public CompletableFuture<PollResponse> poll(MemberId member, PollRequest request) {
     return requireElectionEligibility().mayStandForElection()
         ? super.poll(member, request)
-        : failAsStaleOrIneligible();
+        : rejectUnsafeRequest();
   }
 
   @Override
   public CompletableFuture<VoteResponse> vote(MemberId member, VoteRequest request) {
     return requireElectionEligibility().mayStandForElection()
         ? super.vote(member, request)
-        : failAsStaleOrIneligible();
+        : rejectUnsafeRequest();
   }
 
-  private static <T> CompletableFuture<T> failAsStaleOrIneligible() {
+  private static <T> CompletableFuture<T> rejectUnsafeRequest() {
     return CompletableFuture.failedFuture(
         new IllegalStateException(
             "ssyncd blocked a Raft request for one of three reasons: the request has an outdated"
@@ -206,7 +206,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     if (requireElectionEligibility().followerLogGapDetector().lacksEntriesPreceding(request)) {
       return handler
           .apply(FollowerLogGapDetector.toEmptyHeartbeat(request))
-          .thenApply(FollowerLogGapDetector::convertToRejectionThatTriggersSnapshot);
+          .thenApply(FollowerLogGapDetector::toEmptyLogRejection);
     }
     int entriesToSkip =
         requireElectionEligibility().compactedEntrySkipper().countEntriesBeforeLogStart(request);
@@ -248,7 +248,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
                                             requireElectionEligibility()
                                                 .reconcileAndPersistRaftConfiguration(
                                                     request, raftResponse))
-                                : failAsStaleOrIneligible())));
+                                : rejectUnsafeRequest())));
   }
 
   @Override
@@ -269,7 +269,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
       PollRequest request, Function<PollRequest, CompletableFuture<PollResponse>> handler) {
     return requireElectionEligibility()
         .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
-        .thenCompose(allowed -> allowed ? handler.apply(request) : failAsStaleOrIneligible());
+        .thenCompose(allowed -> allowed ? handler.apply(request) : rejectUnsafeRequest());
   }
 
   @Override
@@ -280,7 +280,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
                 requireElectionEligibility()
                     .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
                     .thenCompose(
-                        allowed -> allowed ? handler.apply(request) : failAsStaleOrIneligible())));
+                        allowed -> allowed ? handler.apply(request) : rejectUnsafeRequest())));
   }
 
   @Override
@@ -324,7 +324,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
                     .stepDownUnlessRequestTermIsStale(request.term())
                     .thenCompose(
                         termAccepted ->
-                            termAccepted ? handler.apply(request) : failAsStaleOrIneligible())
+                            termAccepted ? handler.apply(request) : rejectUnsafeRequest())
                     .whenComplete(
                         (raftResponse, error) -> {
                           if (error == null && isOk(raftResponse)) {

@@ -36,7 +36,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
               + " nor in the peer's cluster.allow setting");
 
   /** Receives the result of the handshake. Called on the channel's event loop. */
-  interface Listener {
+  interface HandshakeCallback {
     /**
      * Called when the handshake succeeds. The listener must add the handlers for the frames that
      * follow.
@@ -57,7 +57,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
   private final @Nullable Tls tls;
   private final KeyExchange.@Nullable ClientSide exchange;
   private final NetCounters counters;
-  private final Listener end;
+  private final HandshakeCallback end;
   private boolean done;
   private boolean tlsEstablished;
   private String closeReason = "the peer closed the connection before the handshake";
@@ -66,7 +66,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
       HandshakeRequest handshakeRequest,
       PeerAuthentication authentication,
       NetCounters counters,
-      Listener end) {
+      HandshakeCallback end) {
     SharedKey key = authentication.key();
     this.handshakeRequest = handshakeRequest;
     this.tls = authentication.tls();

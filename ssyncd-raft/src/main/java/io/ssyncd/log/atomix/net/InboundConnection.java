@@ -78,7 +78,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
         .addLast(
             "first",
             new TlsMismatchDetector(
-                tls != null, () -> enterHandshakeStage(channel), this::onOnlyOneSideUsesTls))
+                tls != null, () -> enterHandshakeStage(channel), this::onTlsMismatch))
         .addLast(
             "split", new LengthFieldBasedFrameDecoder(HandshakeRequest.MAX_BYTES + 2, 0, 2, 0, 2));
     if (key != null) {
@@ -121,7 +121,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
                 TimeUnit.MILLISECONDS);
   }
 
-  private void onOnlyOneSideUsesTls(ChannelHandlerContext context, String reason) {
+  private void onTlsMismatch(ChannelHandlerContext context, String reason) {
     handshakeAbandoned = true;
     counters.tlsMismatches.increment();
     rejectedPeerLog.warnOfFailedConnection(context.channel(), reason);
@@ -196,14 +196,13 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
               new JoinRequestHandler(activeJoinService, handshake.from(), rejectedPeerLog));
       return;
     }
-    HandshakeResponse refusal = rejectionIfHandshakeNotAllowed(context.channel(), handshake);
+    HandshakeResponse refusal = validateHandshake(context.channel(), handshake);
     if (refusal != null) {
       counters.rejectedHandshakes.increment();
       sendRejectionAndClose(context, refusal);
       return;
     }
-    Channel older =
-        connectionLimiter.admitAndReturnEvictedConnection(context.channel(), handshake.from());
+    Channel older = connectionLimiter.registerMemberConnection(context.channel(), handshake.from());
     if (older != null) {
       counters.tooManyConnections.increment();
       NettyChannels.close(older);
@@ -231,7 +230,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
             .addListener(ChannelFutureListener.CLOSE);
   }
 
-  private @Nullable HandshakeResponse rejectionIfHandshakeNotAllowed(
+  private @Nullable HandshakeResponse validateHandshake(
       Channel channel, HandshakeRequest handshake) {
     if (handshake.isJoinRequest()) {
       return HandshakeResponse.rejection(

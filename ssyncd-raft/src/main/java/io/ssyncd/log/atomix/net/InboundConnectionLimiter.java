@@ -48,19 +48,19 @@ final class InboundConnectionLimiter {
 
   /** Registers a newly accepted connection, and evicts another one if the limit is reached. */
   void onAccepted(Channel channel) {
-    closeEvicted(addConnectionEvictingAnotherIfFull(channel, silent));
+    closeEvicted(addWithEviction(channel, silent));
   }
 
   /** Moves a connection to the handshake stage when its first bytes arrive. */
   void moveToHandshakeStage(Channel channel) {
-    closeEvicted(moveToHandshakeStageEvictingIfFull(channel));
+    closeEvicted(moveToHandshakeStageWithEviction(channel));
   }
 
-  private synchronized @Nullable Channel moveToHandshakeStageEvictingIfFull(Channel channel) {
-    return silent.remove(channel) ? addConnectionEvictingAnotherIfFull(channel, handshaking) : null;
+  private synchronized @Nullable Channel moveToHandshakeStageWithEviction(Channel channel) {
+    return silent.remove(channel) ? addWithEviction(channel, handshaking) : null;
   }
 
-  private synchronized @Nullable Channel addConnectionEvictingAnotherIfFull(
+  private synchronized @Nullable Channel addWithEviction(
       Channel channel, List<Channel> connectionsInSameStage) {
     Channel evicted = null;
     if (connectionsInSameStage.size() == MAX_UNAUTHENTICATED_PER_STAGE) {
@@ -112,7 +112,7 @@ final class InboundConnectionLimiter {
    *     if the member now has too many, or {@code channel} itself if it was already evicted or
    *     closed
    */
-  synchronized @Nullable Channel admitAndReturnEvictedConnection(Channel channel, String member) {
+  synchronized @Nullable Channel registerMemberConnection(Channel channel, String member) {
     if (!handshaking.remove(channel)) {
       return channel;
     }

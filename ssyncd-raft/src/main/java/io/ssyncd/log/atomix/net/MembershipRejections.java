@@ -26,7 +26,7 @@ final class MembershipRejections {
    * Describes one peer's rejection for the operator, or returns null if no peer has rejected this
    * host.
    */
-  synchronized @Nullable String describeOneRejection() {
+  synchronized @Nullable String describeAnyRejection() {
     return byMember.entrySet().stream()
         .findFirst()
         .map(one -> one.getKey() + " refused the connection: " + one.getValue().text())

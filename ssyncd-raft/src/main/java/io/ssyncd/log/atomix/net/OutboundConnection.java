@@ -317,7 +317,7 @@ final class OutboundConnection {
    * Returns whether the last connection attempt failed while the source address was a loopback
    * address and the peer was on another host. A loopback address cannot reach other hosts.
    */
-  boolean didConnectFailBecauseSourceIsLoopback() {
+  boolean isBlockedByLoopbackBindAddress() {
     return blockedByLoopback;
   }
 
@@ -334,8 +334,7 @@ final class OutboundConnection {
    */
   void checkTimeouts() {
     long now = System.nanoTime();
-    boolean unresponsive =
-        pending.expireRequestsAndCheckIfPeerIsUnresponsive(now, lastContactNanos);
+    boolean unresponsive = pending.expireOverdueRequests(now, lastContactNanos);
     Channel dead = null;
     synchronized (lock) {
       if (unresponsive && ready) {
@@ -430,7 +429,7 @@ final class OutboundConnection {
   }
 
   /** Handles the handshake result of one connection attempt. */
-  private final class HandshakeListener implements ClientHandshake.Listener {
+  private final class HandshakeListener implements ClientHandshake.HandshakeCallback {
     @Override
     public void onAccepted(Channel newChannel) {
       newChannel

@@ -70,7 +70,7 @@ final class PendingRequests {
    * @return true if a request timed out and no frame has arrived since it was sent, which suggests
    *     a dead connection
    */
-  boolean expireRequestsAndCheckIfPeerIsUnresponsive(long now, long lastContactNanos) {
+  boolean expireOverdueRequests(long now, long lastContactNanos) {
     boolean unresponsive = false;
     for (PendingRequest request : pending.values()) {
       if (now - request.deadlineNanos() >= 0) {

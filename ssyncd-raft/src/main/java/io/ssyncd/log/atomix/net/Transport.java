@@ -199,7 +199,7 @@ public final class Transport {
    * null if no peer's latest handshake response was such a rejection.
    */
   public @Nullable String membershipRejectionReason() {
-    return rejections.describeOneRejection();
+    return rejections.describeAnyRejection();
   }
 
   /**
@@ -407,8 +407,7 @@ public final class Transport {
   public List<LogWarning> tlsAndNetworkWarnings() {
     List<LogWarning> all =
         new ArrayList<>(tls == null ? List.of() : tls.certificateAndKeyWarnings());
-    if (outgoing.values().stream()
-        .anyMatch(OutboundConnection::didConnectFailBecauseSourceIsLoopback)) {
+    if (outgoing.values().stream().anyMatch(OutboundConnection::isBlockedByLoopbackBindAddress)) {
       all.add(
           new LogWarning(
               "bound-to-loopback",

@@ -1,7 +1,7 @@
 package io.ssyncd.log.atomix.peers;
 
 import io.ssyncd.log.ClockOffset;
-import io.ssyncd.log.atomix.base.LinkDirectionProbeTracker;
+import io.ssyncd.log.atomix.base.DirectionalProbeTracker;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -13,8 +13,8 @@ public final class RaftPeer {
   final String name;
 
   private final ClockSamples clock = new ClockSamples();
-  private final LinkDirectionProbeTracker responses = new LinkDirectionProbeTracker();
-  private final LinkDirectionProbeTracker requests = new LinkDirectionProbeTracker();
+  private final DirectionalProbeTracker responses = new DirectionalProbeTracker();
+  private final DirectionalProbeTracker requests = new DirectionalProbeTracker();
   private byte @Nullable [] statusMessage;
   private boolean probeInFlight;
 
@@ -66,16 +66,16 @@ public final class RaftPeer {
    * Returns whether only the direction from the peer to this member is blocked: the peer responds
    * to this member's probes, but its own probes do not arrive.
    */
-  synchronized boolean isBlockedOnlyFromPeer() {
-    return responses.isOnlyWorkingDirection(requests, System.nanoTime());
+  synchronized boolean isOnlyInboundTrafficBlocked() {
+    return responses.worksOnlyInThisDirection(requests, System.nanoTime());
   }
 
   /**
    * Returns whether only the direction from this member to the peer is blocked: the peer's probes
    * arrive, but this member's probes get no response.
    */
-  public synchronized boolean isBlockedOnlyTowardsPeer() {
-    return requests.isOnlyWorkingDirection(responses, System.nanoTime());
+  public synchronized boolean isOnlyOutboundTrafficBlocked() {
+    return requests.worksOnlyInThisDirection(responses, System.nanoTime());
   }
 
   /**

@@ -105,7 +105,7 @@ public final class RaftPeerProber {
    */
   public List<String> membersUnableToReachThisMember() {
     return peers.values().stream()
-        .filter(RaftPeer::isBlockedOnlyFromPeer)
+        .filter(RaftPeer::isOnlyInboundTrafficBlocked)
         .map(peer -> peer.name)
         .sorted()
         .toList();

@@ -59,11 +59,11 @@ public record MemberList(long index, SortedMap<String, MemberAddress> members) {
       return this;
     }
     SortedMap<String, MemberAddress> next = new TreeMap<>(members);
-    if (change instanceof MemberListChange.AddOrUpdate put) {
+    if (change instanceof MemberListChange.AddOrUpdateMember put) {
       if (next.size() < LogConfig.MAX_MEMBERS || next.containsKey(put.name())) {
         next.put(put.name(), put.address());
       }
-    } else if (change instanceof MemberListChange.Remove remove) {
+    } else if (change instanceof MemberListChange.RemoveMember remove) {
       next.remove(remove.name());
     } else if (change instanceof MemberListChange.Initialize begin && index == 0) {
       next = begin.members();

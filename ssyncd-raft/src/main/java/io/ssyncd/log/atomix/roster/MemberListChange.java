@@ -19,10 +19,10 @@ import java.util.SortedMap;
  */
 public sealed interface MemberListChange {
   /** Adds a member, or changes the address of an existing member. */
-  record AddOrUpdate(String name, MemberAddress address) implements MemberListChange {}
+  record AddOrUpdateMember(String name, MemberAddress address) implements MemberListChange {}
 
   /** Removes a member from the cluster. */
-  record Remove(String name) implements MemberListChange {}
+  record RemoveMember(String name) implements MemberListChange {}
 
   /**
    * Sets the initial member list to the members in the first leader's configuration. This change
@@ -39,9 +39,9 @@ public sealed interface MemberListChange {
   /** Encodes this change as the payload of a log entry. */
   default byte[] encode() {
     FieldWriter to = new FieldWriter().writeU8(VERSION);
-    if (this instanceof AddOrUpdate put) {
+    if (this instanceof AddOrUpdateMember put) {
       to.writeU8(1).writeMember(put.name(), put.address());
-    } else if (this instanceof Remove remove) {
+    } else if (this instanceof RemoveMember remove) {
       to.writeU8(2).writeName(remove.name());
     } else if (this instanceof Initialize begin) {
       to.writeU8(3).writeMembers(begin.members());
@@ -60,8 +60,8 @@ public sealed interface MemberListChange {
     int code = from.readU8();
     MemberListChange change =
         switch (code) {
-          case 1 -> new AddOrUpdate(from.readName(), from.readAddress());
-          case 2 -> new Remove(from.readName());
+          case 1 -> new AddOrUpdateMember(from.readName(), from.readAddress());
+          case 2 -> new RemoveMember(from.readName());
           case 3 -> new Initialize(from.readMembers());
           default ->
               throw new IllegalArgumentException(

@@ -10,12 +10,12 @@ import java.nio.charset.StandardCharsets;
  * @param code the result
  * @param failureReason the reason for a failure, for the operator; empty on success
  */
-public record MemberChangeResult(Code code, String failureReason) {
+public record MemberChangeResult(ResultCode code, String failureReason) {
   private static final int MAX_BYTES = 2000;
 
-  public static final MemberChangeResult DONE = new MemberChangeResult(Code.DONE, "");
+  public static final MemberChangeResult DONE = new MemberChangeResult(ResultCode.DONE, "");
 
-  public enum Code {
+  public enum ResultCode {
     /** The membership change was committed. */
     DONE,
     /** The membership change is invalid, so a retry cannot succeed. */
@@ -30,15 +30,15 @@ public record MemberChangeResult(Code code, String failureReason) {
   }
 
   public static MemberChangeResult ofInvalidChange(String reason) {
-    return new MemberChangeResult(Code.REFUSED, reason);
+    return new MemberChangeResult(ResultCode.REFUSED, reason);
   }
 
   public static MemberChangeResult ofRetryableFailure(String reason) {
-    return new MemberChangeResult(Code.UNAVAILABLE, reason);
+    return new MemberChangeResult(ResultCode.UNAVAILABLE, reason);
   }
 
   public static MemberChangeResult notLeader(String reason) {
-    return new MemberChangeResult(Code.ELSEWHERE, reason);
+    return new MemberChangeResult(ResultCode.ELSEWHERE, reason);
   }
 
   public byte[] encode() {
@@ -51,6 +51,7 @@ public record MemberChangeResult(Code code, String failureReason) {
   public static MemberChangeResult decode(byte[] bytes) {
     FieldReader from = new FieldReader("the membership change response", bytes, MAX_BYTES);
     return new MemberChangeResult(
-        from.readEnum(Code.values()), new String(from.readRemaining(), StandardCharsets.UTF_8));
+        from.readEnum(ResultCode.values()),
+        new String(from.readRemaining(), StandardCharsets.UTF_8));
   }
 }

@@ -42,17 +42,16 @@ public final class MemberChangeValidator {
    */
   public @Nullable MemberChangeResult findReasonToRejectChange(
       MemberListChange change, boolean force) {
-    if (!reconfiguration.isLeaderAndHasAppliedEarlierTerms()
-        || membership.memberList().index() == 0) {
+    if (!reconfiguration.isLeaderWithUpToDateState() || membership.memberList().index() == 0) {
       return MemberChangeResult.notLeader(
           config.member()
               + " cannot change the membership, because it is not the leader or has only just been"
               + " elected");
     }
-    if (change instanceof MemberListChange.AddOrUpdate put) {
+    if (change instanceof MemberListChange.AddOrUpdateMember put) {
       MemberChangeResult rejection = validateAddition(put.name(), put.address());
       return rejection != null ? rejection : rejectIfAnotherChangeIsPending(put.name());
-    } else if (change instanceof MemberListChange.Remove remove) {
+    } else if (change instanceof MemberListChange.RemoveMember remove) {
       MemberChangeResult rejection = rejectIfAnotherChangeIsPending(remove.name());
       return rejection != null ? rejection : validateRemoval(remove.name(), force);
     }
@@ -64,11 +63,11 @@ public final class MemberChangeValidator {
    */
   public boolean hasTakenEffectInRaftConfiguration(MemberListChange change) {
     Map<String, RaftMember> configured = reconfiguration.raftMembersByName();
-    if (change instanceof MemberListChange.AddOrUpdate put) {
+    if (change instanceof MemberListChange.AddOrUpdateMember put) {
       return put.address().equals(membership.memberList().members().get(put.name()))
           && configured.containsKey(put.name());
     }
-    return change instanceof MemberListChange.Remove remove
+    return change instanceof MemberListChange.RemoveMember remove
         && !membership.memberList().contains(remove.name())
         && !configured.containsKey(remove.name());
   }

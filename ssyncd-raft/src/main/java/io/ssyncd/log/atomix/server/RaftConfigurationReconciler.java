@@ -98,7 +98,7 @@ public final class RaftConfigurationReconciler {
       // A new leader must first apply the entries of earlier terms, so that its member list is
       // current.
       long term = context.getTerm();
-      trackMembershipTaskWithTimeout(
+      trackReconfigurationStep(
           submitOperation
               .apply(PendingOperation.forReadBarrier(STEP_TIMEOUT))
               .thenRun(() -> runOnRaftThread(() -> readyTerm = term)),
@@ -112,14 +112,14 @@ public final class RaftConfigurationReconciler {
    * Returns whether this member is the leader and has applied all entries committed in earlier
    * terms.
    */
-  boolean isLeaderAndHasAppliedEarlierTerms() {
+  boolean isLeaderWithUpToDateState() {
     return context.getRole() == RaftServer.Role.LEADER && readyTerm == context.getTerm();
   }
 
   private void startNextReconfigurationStep() {
     MemberList memberList = membership.memberList();
     if (memberList.index() == 0) {
-      trackMembershipTaskWithTimeout(
+      trackReconfigurationStep(
           propose(new MemberListChange.Initialize(memberList.members())),
           "record the initial member list");
       return;
@@ -129,7 +129,7 @@ public final class RaftConfigurationReconciler {
       String name = member.memberId().id();
       if (!memberList.contains(name) && !name.equals(config.member())) {
         LeaveRequest request = LeaveRequest.builder().withMember(member).build();
-        trackMembershipTaskWithTimeout(
+        trackReconfigurationStep(
             failUnlessResponseIsOk(local.leave.apply(request)), "remove member " + name);
         return;
       }
@@ -141,12 +141,12 @@ public final class RaftConfigurationReconciler {
             JoinRequest.builder()
                 .withMember(newRaftMember(name, RaftMember.Type.PROMOTABLE))
                 .build();
-        trackMembershipTaskWithTimeout(
+        trackReconfigurationStep(
             failUnlessResponseIsOk(local.join.apply(request)), "add member " + name);
         return;
       }
       if (member.getType() != RaftMember.Type.ACTIVE && hasCaughtUpEnoughToBecomeVoter(name)) {
-        trackMembershipTaskWithTimeout(
+        trackReconfigurationStep(
             failUnlessResponseIsOk(local.reconfigure.apply(buildPromotionRequest(name))),
             "make " + name + " a voter");
         return;
@@ -201,7 +201,7 @@ public final class RaftConfigurationReconciler {
         });
   }
 
-  private void trackMembershipTaskWithTimeout(CompletableFuture<Void> step, String description) {
+  private void trackReconfigurationStep(CompletableFuture<Void> step, String description) {
     stepInProgress = true;
     var unused =
         step.orTimeout(STEP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)

@@ -79,14 +79,14 @@ public final class SnapshotFrame {
    * Splits the written bytes into checksummed chunks. {@link #close} writes the end marker, without
    * which the snapshot is invalid.
    */
-  static final class Writer extends OutputStream {
+  static final class ChunkWriter extends OutputStream {
     private final BufferOutput<?> to;
     private final byte[] chunk = new byte[CHUNK_BYTES];
     private final CRC32C checksum = new CRC32C();
     private int used;
     private long total;
 
-    Writer(BufferOutput<?> to) {
+    ChunkWriter(BufferOutput<?> to) {
       this.to = to;
     }
 
@@ -148,10 +148,10 @@ public final class SnapshotFrame {
   }
 
   /**
-   * Reads the output of {@link Writer}, and verifies each chunk's checksum before it returns the
-   * chunk's bytes.
+   * Reads the output of {@link ChunkWriter}, and verifies each chunk's checksum before it returns
+   * the chunk's bytes.
    */
-  public static final class Reader extends InputStream {
+  public static final class ChunkReader extends InputStream {
     private final BufferInput<?> from;
     private final CRC32C checksum = new CRC32C();
     private byte[] chunk = new byte[0];
@@ -159,7 +159,7 @@ public final class SnapshotFrame {
     private long total;
     private boolean ended;
 
-    public Reader(BufferInput<?> from) {
+    public ChunkReader(BufferInput<?> from) {
       this.from = from;
     }
 

@@ -91,12 +91,12 @@ public final class StateMachineAdapter {
   }
 
   /**
-   * Handles Atomix's request for a snapshot. If {@link #captureStateForLaterSnapshotWrite}
-   * triggered the request, the state is only captured in memory, to be written later. Otherwise the
-   * state is written immediately, which happens when Atomix takes its own snapshot because the disk
-   * is almost full.
+   * Handles Atomix's request for a snapshot. If {@link #captureStateForSnapshot} triggered the
+   * request, the state is only captured in memory, to be written later. Otherwise the state is
+   * written immediately, which happens when Atomix takes its own snapshot because the disk is
+   * almost full.
    */
-  void writeSnapshotOrCaptureStateInMemory(BufferOutput<?> to) {
+  void handleSnapshotRequest(BufferOutput<?> to) {
     halt.throwIfHalted();
     CapturedState now = new CapturedState();
     if (deferWriting) {
@@ -111,9 +111,9 @@ public final class StateMachineAdapter {
    * the snapshot file later.
    *
    * @param triggerAtomixSnapshot asks Atomix for a snapshot on the state machine's thread, which
-   *     makes Atomix call {@link #writeSnapshotOrCaptureStateInMemory}
+   *     makes Atomix call {@link #handleSnapshotRequest}
    */
-  public CapturedState captureStateForLaterSnapshotWrite(Runnable triggerAtomixSnapshot) {
+  public CapturedState captureStateForSnapshot(Runnable triggerAtomixSnapshot) {
     deferWriting = true;
     try {
       triggerAtomixSnapshot.run();
@@ -145,7 +145,7 @@ public final class StateMachineAdapter {
         SnapshotFrame.writeHeader(to, index);
         // Close this writer only on success, because closing writes the marker that declares the
         // snapshot complete.
-        SnapshotFrame.Writer out = new SnapshotFrame.Writer(to);
+        SnapshotFrame.ChunkWriter out = new SnapshotFrame.ChunkWriter(to);
         DataOutputStream head = new DataOutputStream(out);
         head.writeInt(memberList.length);
         head.write(memberList);
@@ -171,7 +171,7 @@ public final class StateMachineAdapter {
     halt.throwIfHalted();
     try {
       SnapshotFrame.Header header = SnapshotFrame.readHeader(from);
-      SnapshotFrame.Reader in = new SnapshotFrame.Reader(from);
+      SnapshotFrame.ChunkReader in = new SnapshotFrame.ChunkReader(from);
       MemberList memberList = header.hasMemberList() ? readMemberList(in) : null;
       machine.readSnapshot(in);
       in.skipAndVerifyRemainingBytes();

@@ -46,7 +46,7 @@ public final class StateMachineService extends AbstractPrimitiveService<Object> 
 
   @Override
   public void backup(BackupOutput output) {
-    replica.writeSnapshotOrCaptureStateInMemory(output);
+    replica.handleSnapshotRequest(output);
   }
 
   @Override

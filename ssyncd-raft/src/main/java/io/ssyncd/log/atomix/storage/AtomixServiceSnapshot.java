@@ -29,7 +29,7 @@ final class AtomixServiceSnapshot {
           Serializer.using(service.serviceType().namespace()).encode(service.serviceConfig());
       writer.writeInt(config.length);
       writer.writeBytes(config);
-      capturedState = replica.captureStateForLaterSnapshotWrite(() -> service.takeSnapshot(writer));
+      capturedState = replica.captureStateForSnapshot(() -> service.takeSnapshot(writer));
       atomixHeader = new byte[buffer.position()];
       buffer.flip().read(atomixHeader);
     }

@@ -27,7 +27,7 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
   private final LongSupplier commitIndex;
   private final SegmentPreallocator preallocator;
   private final LogEndTracker logEnd;
-  private final AckRecordingDisk ledger;
+  private final AcknowledgedIndexRecorder ledger;
   private final LogSyncer syncer;
   private final RaftLogEventCounters counters;
   private final FatalErrorHandler halt;
@@ -44,7 +44,7 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
   public record LogWriteComponents(
       SegmentPreallocator preallocator,
       LogEndTracker logEnd,
-      AckRecordingDisk ackRecorder,
+      AcknowledgedIndexRecorder ackRecorder,
       LogSyncer syncer,
       RaftLogEventCounters counters,
       FatalErrorHandler fatalErrorHandler) {}
@@ -70,14 +70,14 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
     this.syncer = guards.syncer;
     this.counters = guards.counters;
     this.halt = guards.fatalErrorHandler;
-    zeroStaleBytesAfterLogEndAndSync();
+    eraseStaleBytesAndSync();
   }
 
-  private interface IoAction {
+  private interface LogWriteOperation {
     void run() throws IOException;
   }
 
-  private void runAndHaltOnIoError(IoAction step) {
+  private void runAndHaltOnIoError(LogWriteOperation step) {
     halt.throwIfHalted();
     try {
       step.run();
@@ -123,9 +123,9 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
                 + index
                 + " because committed entries would be lost");
       }
-      lowerAcknowledgedIndexAndMarkUnsynced(index);
+      prepareForTruncation(index);
       delegate.truncate(index);
-      runAndHaltOnIoError(this::zeroStaleBytesAfterLogEndAndSync);
+      runAndHaltOnIoError(this::eraseStaleBytesAndSync);
     }
   }
 
@@ -150,11 +150,11 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
     // startup check would report the deleted entries as lost after a crash. This is safe, because
     // the snapshot now covers the acknowledged entries, and this member votes only for candidates
     // whose logs reach the snapshot's index (Raft paper, section 5.4.1).
-    lowerAcknowledgedIndexAndMarkUnsynced(0);
+    prepareForTruncation(0);
     delegate.reset(index);
     reader.reset(index);
     logEnd.advanceTo(logEnd.endPosition().term(), delegate.getLastIndex());
-    runAndHaltOnIoError(this::zeroStaleBytesAfterLogEndAndSync);
+    runAndHaltOnIoError(this::eraseStaleBytesAndSync);
   }
 
   /**
@@ -162,13 +162,13 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
    * zeros before any new entry is appended. The disk may reorder writes, so after a crash a removed
    * entry could otherwise reappear directly after a new one.
    */
-  private void zeroStaleBytesAfterLogEndAndSync() throws IOException {
-    if (preallocator.zeroStaleBytesAfterLogEndIfAny()) {
+  private void eraseStaleBytesAndSync() throws IOException {
+    if (preallocator.eraseStaleBytesAfterLogEnd()) {
       ledger.sync();
     }
   }
 
-  private void lowerAcknowledgedIndexAndMarkUnsynced(long index) {
+  private void prepareForTruncation(long index) {
     if (index < delegate.getLastIndex()) {
       counters.truncations.increment();
     }

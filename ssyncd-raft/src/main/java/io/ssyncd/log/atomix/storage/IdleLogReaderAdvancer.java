@@ -18,7 +18,7 @@ public final class IdleLogReaderAdvancer {
 
   private IdleLogReaderAdvancer() {}
 
-  public static void advanceLeaderReaderTowardsLogEnd(RaftContext context) {
+  public static void advanceReaderIfLeader(RaftContext context) {
     if (context.isLeader()) {
       RaftLogReader reader = context.getLogReader();
       for (int i = 0; i < MAX_ENTRIES_PER_TICK && reader.hasNext(); i++) {

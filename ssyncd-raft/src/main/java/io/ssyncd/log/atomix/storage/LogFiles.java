@@ -98,8 +98,7 @@ public final class LogFiles {
    * @return the last index of the log
    * @throws LogRefusedException if a required file is corrupt, or an acknowledged entry is missing
    */
-  public long verifyFilesAndRecoverLastIndex(VoteAndAckFiles voteAndAckFiles)
-      throws LogRefusedException {
+  public long verifyAndRecoverLog(VoteAndAckFiles voteAndAckFiles) throws LogRefusedException {
     try {
       compactedSegments().deleteCompactedSegmentFiles();
     } catch (IOException e) {

@@ -72,8 +72,8 @@ public final class RaftConfigurationFile {
    * @param serializedConfiguration the Raft configuration in Atomix's serialised form
    * @throws LogRefusedException if the files cannot be written
    */
-  public static void overwriteMembershipFileAndItsBackup(
-      Path directory, byte[] serializedConfiguration) throws LogRefusedException {
+  public static void overwriteFileAndBackup(Path directory, byte[] serializedConfiguration)
+      throws LogRefusedException {
     RaftConfigurationFile configurationFile = new RaftConfigurationFile(directory);
     configurationFile.backupCopy.write(serializedConfiguration);
     configurationFile.overwriteMembershipFile(serializedConfiguration);
@@ -138,7 +138,7 @@ public final class RaftConfigurationFile {
             + ": "
             + problem
             + ". "
-            + RejoinInstructions.formatStepsToRejoinWithEmptyLog(directory));
+            + RejoinInstructions.formatRecoverySteps(directory));
   }
 
   /**

@@ -38,7 +38,7 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
    *     prefix-NUMBER.log}
    */
   public SegmentFileSyncer(Path directory, String prefix) {
-    this(directory, prefix, new ChannelFileSync());
+    this(directory, prefix, new FileChannelFsyncOperations());
   }
 
   /** Creates an instance whose fsync operations a test supplies. */
@@ -87,7 +87,7 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
     }
   }
 
-  private static final class ChannelFileSync implements FsyncOperations {
+  private static final class FileChannelFsyncOperations implements FsyncOperations {
     @Override
     public void syncFile(Path file) throws IOException {
       try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {

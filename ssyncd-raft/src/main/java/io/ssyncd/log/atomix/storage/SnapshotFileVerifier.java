@@ -225,7 +225,7 @@ final class SnapshotFileVerifier {
 
   private static void verifyStateChecksums(Buffer in, int expectedEndOffset) throws IOException {
     SnapshotFrame.Header unused = SnapshotFrame.readHeader(in);
-    SnapshotFrame.Reader reader = new SnapshotFrame.Reader(in);
+    SnapshotFrame.ChunkReader reader = new SnapshotFrame.ChunkReader(in);
     reader.skipAndVerifyRemainingBytes();
     if (in.position() != expectedEndOffset) {
       throw new IOException(

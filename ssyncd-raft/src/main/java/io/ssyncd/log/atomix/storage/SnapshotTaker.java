@@ -116,7 +116,7 @@ public final class SnapshotTaker {
   public void finalizeOrStartSnapshotIfDue() {
     WrittenSnapshot pending = awaitingFinalization;
     if (pending != null) {
-      if (mayFinalizeSnapshotAndCompactLog(pending)) {
+      if (isReadyToFinalize(pending)) {
         awaitingFinalization = null;
         finalizeSnapshotAndCompactLog(pending);
       }
@@ -199,7 +199,7 @@ public final class SnapshotTaker {
       // Skip the snapshot, because the current one already covers the last applied index. Taking
       // another could even save outdated state: if the current snapshot came from the leader,
       // Atomix does not load it into the state machine until the next entry is applied.
-      executeUnlessStopped(this::completeRequestsWithoutNewSnapshot, context.getThreadContext());
+      executeUnlessStopped(this::completeRequestsWithExistingSnapshot, context.getThreadContext());
       return;
     }
     String failure = "cannot write the snapshot at index " + index;
@@ -256,7 +256,7 @@ public final class SnapshotTaker {
    * Completes the pending requests without a new snapshot, because the current one already covers
    * the last applied index.
    */
-  private void completeRequestsWithoutNewSnapshot() {
+  private void completeRequestsWithExistingSnapshot() {
     writing = false;
     completeSnapshotRequests();
   }
@@ -269,7 +269,7 @@ public final class SnapshotTaker {
     }
   }
 
-  private boolean mayFinalizeSnapshotAndCompactLog(WrittenSnapshot writtenSnapshot) {
+  private boolean isReadyToFinalize(WrittenSnapshot writtenSnapshot) {
     if (System.nanoTime() - writtenSnapshot.writtenAtNanos > MAX_FINALIZE_DELAY_NANOS) {
       return true;
     }

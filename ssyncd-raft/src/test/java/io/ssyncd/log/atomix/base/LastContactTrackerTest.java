@@ -43,7 +43,7 @@ class LastContactTrackerTest {
   }
 
   @Test
-  void commitCountsAsRecentOnlyIfMadeInCurrentTerm() {
+  void recentCommitCheckIgnoresEarlierTerms() {
     tracker.recordLeaderCommitIndex(7, 40, false);
     assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).as("an earlier term's").isFalse();
     tracker.recordLeaderCommitIndex(7, 40, false);

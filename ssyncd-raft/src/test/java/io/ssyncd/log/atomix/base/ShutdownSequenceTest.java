@@ -18,16 +18,16 @@ class ShutdownSequenceTest {
   void runsAllStepsAndReportsEveryFailure() {
     Throwable failure =
         new ShutdownSequence("a test")
-            .runStepAndSaveAnyFailure("one", () -> executedSteps.add("one"))
-            .runStepAndSaveAnyFailure("two", () -> recordAndFail("two"))
-            .runStepAndSaveAnyFailure("three", () -> executedSteps.add("three"))
-            .runStepAndSaveAnyFailure(
+            .runStep("one", () -> executedSteps.add("one"))
+            .runStep("two", () -> recordAndFail("two"))
+            .runStep("three", () -> executedSteps.add("three"))
+            .runStep(
                 "four",
                 () -> {
                   executedSteps.add("four");
                   throw new AssertionError("for the test: four");
                 })
-            .runStepAndSaveAnyFailure("five", () -> executedSteps.add("five"))
+            .runStep("five", () -> executedSteps.add("five"))
             .logAndReturnFirstFailure();
     assertThat(executedSteps).containsExactly("one", "two", "three", "four", "five");
     assertThat(failure).hasMessageContaining("shut down two");
@@ -39,7 +39,7 @@ class ShutdownSequenceTest {
   void cleanShutdownReportsNoFailure() {
     assertThat(
             new ShutdownSequence("a test")
-                .runStepAndSaveAnyFailure("one", () -> executedSteps.add("one"))
+                .runStep("one", () -> executedSteps.add("one"))
                 .logAndReturnFirstFailure())
         .isNull();
   }

@@ -54,7 +54,7 @@ class LeaderStickinessTest {
   }
 
   @Test
-  void grantsPreVoteIfElectionTimeoutExpiresWithinOneHeartbeat() throws Exception {
+  void grantsPreVoteShortlyBeforeElectionTimeout() throws Exception {
     server.heartbeat("A", 3);
     server.contactClock.addAndGet(ELECTION.minus(LogConfig.HEARTBEAT).toNanos() + 1);
     runOnRaftThread(() -> server.context.setHeartbeatInterval(LogConfig.HEARTBEAT));

@@ -41,7 +41,7 @@ class InboundConnectionLimiterTest {
         .containsEntry(
             "too_many_connections",
             (long) FLOOD - InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE);
-    assertThat(limiter.admitAndReturnEvictedConnection(member, "a")).isNull();
+    assertThat(limiter.registerMemberConnection(member, "a")).isNull();
   }
 
   @Test

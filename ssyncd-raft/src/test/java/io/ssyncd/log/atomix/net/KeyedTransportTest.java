@@ -110,7 +110,7 @@ class KeyedTransportTest {
    * only copy of the data.
    */
   @Test
-  void doesNotTrustUnauthenticatedPeerThatReportsDifferentClusterName() throws Exception {
+  void distrustsClusterMismatchReportedByUnauthenticatedPeer() throws Exception {
     try (ServerSocket unused =
         startImpostor(
             HandshakeResponse.clusterDissolvedRejection("this is cluster other, not test"))) {

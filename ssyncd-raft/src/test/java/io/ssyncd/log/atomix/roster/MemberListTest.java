@@ -36,9 +36,10 @@ class MemberListTest {
     assertThat(hex(new MemberList(258, members()).encode()))
         .isEqualTo("01" + "0000000000000102" + two);
     assertThat(hex(new MemberListChange.Initialize(members()).encode())).isEqualTo("0103" + two);
-    assertThat(hex(new MemberListChange.AddOrUpdate("w1", W1).encode()))
+    assertThat(hex(new MemberListChange.AddOrUpdateMember("w1", W1).encode()))
         .isEqualTo("0101" + "027731" + "0677312e6c616e" + "ffff" + "01");
-    assertThat(hex(new MemberListChange.Remove("lb1").encode())).isEqualTo("0102" + "036c6231");
+    assertThat(hex(new MemberListChange.RemoveMember("lb1").encode()))
+        .isEqualTo("0102" + "036c6231");
   }
 
   @Test
@@ -48,8 +49,8 @@ class MemberListTest {
     for (MemberListChange change :
         new MemberListChange[] {
           new MemberListChange.Initialize(members()),
-          new MemberListChange.AddOrUpdate("lb1", LB1),
-          new MemberListChange.Remove("w1")
+          new MemberListChange.AddOrUpdateMember("lb1", LB1),
+          new MemberListChange.RemoveMember("w1")
         }) {
       assertThat(MemberListChange.decode(change.encode())).isEqualTo(change);
     }
@@ -62,7 +63,7 @@ class MemberListTest {
       byte[] cut = Arrays.copyOf(encoded, length);
       assertThatIllegalArgumentException().isThrownBy(() -> MemberList.decode(cut));
     }
-    byte[] change = new MemberListChange.AddOrUpdate("lb1", LB1).encode();
+    byte[] change = new MemberListChange.AddOrUpdateMember("lb1", LB1).encode();
     for (int length = 0; length < change.length; length++) {
       byte[] cut = Arrays.copyOf(change, length);
       assertThatIllegalArgumentException().isThrownBy(() -> MemberListChange.decode(cut));
@@ -78,12 +79,12 @@ class MemberListTest {
   void appliesEachMembershipChangeOnceInIndexOrder() {
     MemberList begun =
         new MemberList(0, members()).withChange(5, new MemberListChange.Initialize(members()));
-    MemberList grown = begun.withChange(6, new MemberListChange.AddOrUpdate("lb2", LB1));
+    MemberList grown = begun.withChange(6, new MemberListChange.AddOrUpdateMember("lb2", LB1));
     assertThat(grown.members()).containsOnlyKeys("lb1", "lb2", "w1");
-    assertThat(grown.withChange(6, new MemberListChange.Remove("lb2"))).isSameAs(grown);
+    assertThat(grown.withChange(6, new MemberListChange.RemoveMember("lb2"))).isSameAs(grown);
     assertThat(grown.withChange(8, new MemberListChange.Initialize(new TreeMap<>())).members())
         .containsOnlyKeys("lb1", "lb2", "w1");
-    assertThat(grown.withChange(9, new MemberListChange.Remove("w1")).members())
+    assertThat(grown.withChange(9, new MemberListChange.RemoveMember("w1")).members())
         .containsOnlyKeys("lb1", "lb2");
   }
 }

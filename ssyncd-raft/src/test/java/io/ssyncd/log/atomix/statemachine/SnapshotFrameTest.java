@@ -18,7 +18,7 @@ class SnapshotFrameTest {
   private static byte[] frame(byte[] content) {
     HeapBuffer buffer = HeapBuffer.allocate(64, Integer.MAX_VALUE);
     SnapshotFrame.writeHeader(buffer, 42);
-    try (SnapshotFrame.Writer out = new SnapshotFrame.Writer(buffer)) {
+    try (SnapshotFrame.ChunkWriter out = new SnapshotFrame.ChunkWriter(buffer)) {
       out.write(content, 0, content.length);
     }
     byte[] bytes = new byte[buffer.position()];
@@ -30,7 +30,7 @@ class SnapshotFrameTest {
     HeapBuffer buffer = HeapBuffer.wrap(frame);
     buffer.limit(frame.length);
     assertThat(SnapshotFrame.readHeader(buffer)).isEqualTo(new SnapshotFrame.Header(true, 42));
-    SnapshotFrame.Reader in = new SnapshotFrame.Reader(buffer);
+    SnapshotFrame.ChunkReader in = new SnapshotFrame.ChunkReader(buffer);
     return in.readAllBytes();
   }
 
@@ -67,7 +67,7 @@ class SnapshotFrameTest {
     HeapBuffer buffer = HeapBuffer.wrap(intactFrame);
     buffer.limit(intactFrame.length);
     var unused = SnapshotFrame.readHeader(buffer);
-    SnapshotFrame.Reader in = new SnapshotFrame.Reader(buffer);
+    SnapshotFrame.ChunkReader in = new SnapshotFrame.ChunkReader(buffer);
     assertThat(in.readNBytes(100)).hasSize(100);
     assertThatIOException().isThrownBy(in::skipAndVerifyRemainingBytes);
   }

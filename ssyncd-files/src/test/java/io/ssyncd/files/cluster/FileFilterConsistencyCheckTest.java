@@ -1,0 +1,58 @@
+package io.ssyncd.files.cluster;
+
+import static io.ssyncd.files.cluster.FilesCluster.SET;
+import static io.ssyncd.files.cluster.FilesCluster.awaitThat;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.ssyncd.files.FileSetVersion.RolloutState;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class FileFilterConsistencyCheckTest {
+  @TempDir Path dir;
+
+  private static void awaitAgreementWithB(FilesCluster cluster) {
+    Path stateFile = cluster.stateDirectory("a").resolve(SET + ".set");
+    awaitThat(
+        "a has stored the report of b",
+        () -> Files.exists(stateFile) && Files.readString(stateFile).contains("agreed.b"));
+  }
+
+  @Test
+  void refusesToPublishUntilOfflineMemberConfirmsNewIncludePatterns() throws Exception {
+    try (FilesCluster cluster = new FilesCluster(dir, false, "a", "b", "w").start()) {
+      cluster.kill("b");
+      cluster.only = List.of("index");
+      cluster.sets("a").reconfigure(cluster.fileSetWithExcludes());
+      awaitThat("a has only", () -> !cluster.sets("a").status().get(0).set().only().isEmpty());
+
+      assertThatThrownBy(() -> cluster.editAndPublish("a", "index", "hello"))
+          .hasMessageMatching(".*only.* (differs on|is the same on) b\\b.*");
+
+      cluster.restart("b");
+      awaitAgreementWithB(cluster);
+      assertThat(cluster.editAndPublish("a", "index", "hello").state())
+          .isEqualTo(RolloutState.PROVEN);
+    }
+  }
+
+  @Test
+  void restartedLeaderPublishesFilesWhileAnotherMemberIsOffline() throws Exception {
+    try (FilesCluster cluster = new FilesCluster(dir, false, "a", "b", "w")) {
+      cluster.only = List.of("index");
+      cluster.start();
+      awaitAgreementWithB(cluster);
+      cluster.kill("b");
+      cluster.kill("a");
+      cluster.restart("a");
+      cluster.nodes.electAndAwaitIngest("a");
+
+      assertThat(cluster.editAndPublish("a", "index", "hello").state())
+          .isEqualTo(RolloutState.PROVEN);
+    }
+  }
+}

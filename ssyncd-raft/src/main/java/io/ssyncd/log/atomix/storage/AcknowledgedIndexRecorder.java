@@ -1,0 +1,61 @@
+package io.ssyncd.log.atomix.storage;
+
+import io.ssyncd.log.atomix.disk.AcknowledgedIndexFile;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Syncs the Raft log to disk, and then stores the last synced index in the {@link
+ * AcknowledgedIndexFile}. Both steps finish before this member acknowledges the entries, so that a
+ * check at startup can detect the loss of acknowledged entries.
+ *
+ * <p>A log truncation waits for a running sync, so that the stored index never exceeds the end of
+ * the log.
+ */
+public final class AcknowledgedIndexRecorder implements LogSyncer.FsyncTarget {
+  private final LogSyncer.@Nullable FsyncTarget disk;
+  private final LogEndTracker logEnd;
+  private final AcknowledgedIndexFile acks;
+
+  /**
+   * @param disk syncs the log segments, or null if fsync is disabled
+   */
+  public AcknowledgedIndexRecorder(
+      LogSyncer.@Nullable FsyncTarget disk, LogEndTracker logEnd, AcknowledgedIndexFile acks) {
+    this.disk = disk;
+    this.logEnd = logEnd;
+    this.acks = acks;
+  }
+
+  @Override
+  public synchronized void sync() throws IOException {
+    LogEndTracker.Position position = logEnd.endPosition();
+    if (disk != null) {
+      disk.sync();
+    }
+    acks.raiseAcknowledgedIndex(position.term(), position.index(), disk != null);
+  }
+
+  /**
+   * Stores the log's last index as this member's acknowledged index if fsync is disabled, and does
+   * nothing otherwise. A startup check uses the stored index to detect lost entries. Without fsync,
+   * a power failure can still lose acknowledged entries.
+   */
+  public void storeAcknowledgedIndexIfFsyncIsDisabled() throws IOException {
+    if (disk == null) {
+      sync();
+    }
+  }
+
+  /**
+   * Lowers the stored acknowledged index to {@code index}. Must be called before a truncation or
+   * reset removes the entries after {@code index}, or the startup check could report them as lost.
+   */
+  synchronized void lowerAcknowledgedIndexBeforeTruncation(long index) throws IOException {
+    logEnd.truncateTo(index);
+    acks.lowerAcknowledgedIndex(index);
+    if (disk != null) {
+      disk.beforeTruncation();
+    }
+  }
+}

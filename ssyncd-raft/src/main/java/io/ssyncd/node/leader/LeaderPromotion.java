@@ -1,0 +1,463 @@
+package io.ssyncd.node.leader;
+
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.Role;
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.base.LeaderTerm;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.feed.LeaderFeeds;
+import io.ssyncd.table.SessionTable;
+import java.time.Duration;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The state machine that takes a member from winning an election to replicating its local changes,
+ * and back. See {@link NodeState} and docs/internals/design/leadership.md.
+ *
+ * <ul>
+ *   <li>FOLLOWER to ELECTED: the member won an election and proposes its first log entry (OPEN).
+ *   <li>ELECTED to CAUGHT_UP: that entry is applied, and with it all earlier ones (Raft paper,
+ *       sections 5.4.2 and 8). Its index identifies this period of leadership (the epoch).
+ *   <li>CAUGHT_UP to WRITING: immediately.
+ *   <li>WRITING to VERIFIED: all records are restored to Pound and the kernel, and services such as
+ *       file sets and datasets are ready.
+ *   <li>VERIFIED to INGESTING: there is a quorum and the VIP is on this host. After {@code
+ *       promotion.deadline}, WRITING also moves to INGESTING, but only the restored farms and
+ *       tables are replicated.
+ *   <li>INGESTING to VERIFIED: the quorum or the VIP is lost. The state returns to WRITING instead
+ *       if VERIFIED was never reached.
+ *   <li>Any leader state to DRAINING: leadership is lost, or another OPEN entry or a snapshot
+ *       restore ends the epoch.
+ *   <li>DRAINING to FOLLOWER: all writes have stopped. A member that still leads moves to ELECTED
+ *       instead.
+ * </ul>
+ *
+ * <p>Confined to the node thread, except for {@link #abortLeaderWritesIfRoleOrTermChanged} and
+ * {@link #stateSnapshot}.
+ */
+public final class LeaderPromotion {
+  private static final Logger log = LoggerFactory.getLogger(LeaderPromotion.class);
+
+  /**
+   * A new leader that has to restart its takeover (promotion) waits longer before each restart.
+   * This backoff is reset if the aborted attempt had lasted longer than this duration.
+   */
+  private static final Duration STABLE_EPOCH_DURATION = Duration.ofSeconds(30);
+
+  private final NodeConfig config;
+  private final NodeLoop loop;
+  private final Proposer proposer;
+  private final SessionTable table;
+  private final PromotionState state;
+  private final PromotionActions delegate;
+  private final IngestPreconditions gate;
+  private final Backoff restartBackoff;
+  private final BooleanSupplier mustNotLead;
+
+  private volatile @Nullable LeaderTerm leaderTerm;
+  private @Nullable LeaderFeeds feeds;
+  private @Nullable CompletableFuture<Void> services;
+  private boolean leads;
+  private long term;
+  private boolean drained = true;
+  private boolean verified;
+
+  /**
+   * @param mustNotLead whether this member must not lead, because it is a witness or in maintenance
+   *     mode
+   * @param delegate creates the components of a leader term
+   * @param changed called on the node thread when the state has changed
+   */
+  public LeaderPromotion(
+      NodeConfig config,
+      NodeTuning tuning,
+      NodeLoop loop,
+      Proposer proposer,
+      SessionTable table,
+      BooleanSupplier mustNotLead,
+      PromotionActions delegate,
+      Runnable changed) {
+    this.config = config;
+    this.loop = loop;
+    this.proposer = proposer;
+    this.table = table;
+    this.state = new PromotionState(changed);
+    this.gate = new IngestPreconditions(config.promotion().deadline());
+    this.mustNotLead = mustNotLead;
+    this.delegate = delegate;
+    this.restartBackoff = new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax());
+  }
+
+  public PromotionState.PromotionSnapshot stateSnapshot() {
+    return state.snapshot();
+  }
+
+  /**
+   * Returns the object that replicates this host's farms and kernel tables in the current leader
+   * term. It exists from the time that a new leader starts to restore its records until that
+   * leadership ends (states WRITING, VERIFIED and INGESTING). Returns null at other times.
+   */
+  public @Nullable LeaderFeeds leaderFeedsOfCurrentTerm() {
+    return feeds;
+  }
+
+  /** Returns whether this member is the Raft leader. */
+  public boolean isLeader() {
+    return leads;
+  }
+
+  /**
+   * Aborts the leader's writes immediately if its role or term has changed, without waiting for the
+   * node thread. Thread-safe.
+   */
+  public void abortLeaderWritesIfRoleOrTermChanged(Role role, long inTerm) {
+    LeaderTerm now = leaderTerm;
+    if (now != null && (role != Role.LEADER || now.term() != inTerm)) {
+      now.end();
+    }
+  }
+
+  /**
+   * Handles a change of this member's Raft role or term. Starts the steps of a new leader if this
+   * member has won an election, and ends them if it has lost leadership.
+   */
+  public void onRoleChanged(Role role, long inTerm) {
+    boolean now = role == Role.LEADER;
+    if (leaderTerm != null && (!now || inTerm != term)) {
+      endTerm("its leadership of term " + term + " has ended");
+    }
+    boolean newlyElected = now && (!leads || inTerm != term);
+    leads = now;
+    term = inTerm;
+    if (newlyElected && !gate.isShuttingDown()) {
+      startPromotion();
+    } else if (!now && stateSnapshot().leads()) {
+      publishState(wasPromotionSkipped() ? NodeState.FOLLOWER : state.currentState());
+      finishSteppingDown();
+    }
+  }
+
+  /**
+   * Returns whether this member was elected but skipped the promotion, because it is a witness or
+   * was in maintenance mode.
+   */
+  private boolean wasPromotionSkipped() {
+    return leaderTerm == null && state.currentState() == NodeState.ELECTED;
+  }
+
+  private void startPromotion() {
+    if (mustNotLead.getAsBoolean()) {
+      log.info(
+          "This member was elected in term {}, but is a witness or in maintenance mode. It will"
+              + " hand leadership over.",
+          term);
+      publishState(NodeState.ELECTED);
+      delegate.transferLeadership();
+      return;
+    }
+    LeaderTerm now =
+        new LeaderTerm(term, System.nanoTime() + config.log().electionTimeout().toNanos());
+    leaderTerm = now;
+    gate.onElected();
+    verified = false;
+    transitionTo(
+        NodeState.ELECTED,
+        "Starting the promotion of this member to leader for term " + term + ".");
+    byte[] open = EntryCodec.encode(new Entry.Open(config.name(), now.firstEntryRequestId()));
+    var unused =
+        proposer
+            .proposeAndRetryWhile(
+                () -> isWaitingForFirstEntryOfTerm(now),
+                "The first log entry of term " + now.term(),
+                open)
+            .whenComplete(
+                (done, error) -> loop.execute(() -> onInitialProposalCompleted(now, error)));
+  }
+
+  private void onInitialProposalCompleted(LeaderTerm proposingTerm, @Nullable Throwable error) {
+    if (error == null) {
+      continueOrRestartPromotion();
+    } else if (isWaitingForFirstEntryOfTerm(proposingTerm)) {
+      log.error(
+          "Internal error: the first log entry of term {} could not be committed.",
+          proposingTerm.term(),
+          error);
+      abortPromotionAndRetryAfterBackoff("the first log entry of the term could not be committed");
+    }
+  }
+
+  private boolean isWaitingForFirstEntryOfTerm(LeaderTerm proposingTerm) {
+    return proposingTerm == leaderTerm
+        && !proposingTerm.hasEnded()
+        && state.currentState() == NodeState.ELECTED;
+  }
+
+  /**
+   * Checks the first log entry (OPEN) that this member proposed after its election. If that entry
+   * has been applied, the promotion continues. If another OPEN entry or a snapshot restore has
+   * superseded it, the promotion restarts.
+   *
+   * <p>Called whenever an OPEN entry, an operator command or a snapshot is applied.
+   */
+  public void continueOrRestartPromotion() {
+    LeaderTerm now = leaderTerm;
+    if (now == null || now.hasEnded()) {
+      return;
+    }
+    if (isWaitingForFirstEntryOfTerm(now)) {
+      OptionalLong index = table.appliedAt(now.firstEntryRequestId());
+      if (index.isPresent()) {
+        if (isLeaderEpochCurrent(index.getAsLong())) {
+          onFirstEntryOfTermApplied(now, index.getAsLong());
+        } else {
+          abortPromotionAndRetryAfterBackoff(
+              describeWhatSupersededThisPromotion() + " superseded this member's promotion");
+        }
+      }
+    } else if (now.firstEntryIndex() != 0 && !isLeaderEpochCurrent(now.firstEntryIndex())) {
+      abortPromotionAndRetryAfterBackoff(
+          describeWhatSupersededThisPromotion()
+              + " superseded this member's epoch "
+              + now.firstEntryIndex());
+    }
+  }
+
+  /**
+   * Returns whether the leadership period that began at the given log index is still the current
+   * one and belongs to this member. A later leader's first log entry or a snapshot restore ends a
+   * leadership period.
+   */
+  private boolean isLeaderEpochCurrent(long periodStartIndex) {
+    return table.epoch() == periodStartIndex && config.name().equals(table.ingester());
+  }
+
+  /**
+   * Describes, for log messages, why this leader's changes are no longer accepted: a snapshot was
+   * restored, or another promotion took effect.
+   */
+  private String describeWhatSupersededThisPromotion() {
+    String ingester = table.ingester();
+    return ingester == null ? "a snapshot restore" : "a promotion of " + ingester;
+  }
+
+  private void onFirstEntryOfTermApplied(LeaderTerm activeTerm, long firstEntryIndex) {
+    activeTerm.setFirstEntryIndex(firstEntryIndex);
+    transitionTo(
+        NodeState.CAUGHT_UP,
+        "This member has applied the Raft log up to entry " + firstEntryIndex + ".");
+    feeds = delegate.createLeaderFeeds(activeTerm, this);
+    transitionTo(
+        NodeState.WRITING,
+        "Restoring the replicated records to Pound and the kernel on this host.");
+    restoreRecordsAndAdvancePromotion();
+  }
+
+  /**
+   * Stops acting as the leader. If this member is still the Raft leader, it starts the promotion
+   * again after a backoff.
+   *
+   * <p>A restart is typically needed in two cases:
+   *
+   * <ul>
+   *   <li>An earlier leader's first log entry (OPEN) was committed after this leader's. The cluster
+   *       accepts batches of changes only from the author of the latest OPEN entry, so it rejects
+   *       this leader's batches.
+   *   <li>One of this leader's batches is missing from the log.
+   * </ul>
+   */
+  void abortPromotionAndRetryAfterBackoff(String why) {
+    if (leaderTerm == null) {
+      return;
+    }
+    long electedAt = leaderTerm.electedAtNanos();
+    endTerm(why);
+    if (!leads || gate.isShuttingDown()) {
+      return;
+    }
+    if (System.nanoTime() - electedAt > STABLE_EPOCH_DURATION.toNanos()) {
+      restartBackoff.reset();
+    }
+    long inTerm = term;
+    loop.schedule(
+        restartBackoff.nextDelay(),
+        () -> {
+          if (leads && term == inTerm && leaderTerm == null && !gate.isShuttingDown()) {
+            startPromotion();
+          }
+        });
+  }
+
+  /**
+   * Handles the rejection of a batch of this leader's changes. The leader can no longer replicate,
+   * so it starts the promotion again as if newly elected.
+   */
+  void onIngestFailed(LeaderTerm failedTerm, String why) {
+    if (failedTerm == leaderTerm) {
+      log.warn(
+          "This leader can no longer replicate its changes (epoch {}), so it starts over as if"
+              + " newly elected. Cause: {}.",
+          failedTerm.firstEntryIndex(),
+          why);
+      abortPromotionAndRetryAfterBackoff(why);
+    }
+  }
+
+  private void endTerm(String why) {
+    LeaderTerm now = leaderTerm;
+    LeaderFeeds sinks = feeds;
+    if (now == null) {
+      return;
+    }
+    now.end();
+    leaderTerm = null;
+    feeds = null;
+    services = null;
+    drained = false;
+    transitionTo(
+        NodeState.DRAINING,
+        "This member stops replicating its local changes, because " + why + ".");
+    CompletableFuture<Void> stopped =
+        sinks == null ? CompletableFuture.completedFuture(null) : sinks.stopAll();
+    var unused =
+        stopped.whenComplete(
+            (done, error) ->
+                loop.execute(
+                    () -> {
+                      drained = true;
+                      finishSteppingDown();
+                    }));
+  }
+
+  /**
+   * Changes the state from DRAINING (stepping down) to FOLLOWER, provided that the former leader's
+   * writes have stopped and no new promotion is about to start.
+   */
+  private void finishSteppingDown() {
+    if (leaderTerm == null
+        && state.currentState() == NodeState.DRAINING
+        && drained
+        && (!leads || gate.isShuttingDown())) {
+      transitionTo(NodeState.FOLLOWER, "This member has finished stepping down.");
+    }
+  }
+
+  /**
+   * Permanently stops queuing local changes for replication, so that those already queued can be
+   * committed before {@link #close}.
+   */
+  public void stopIngest() {
+    gate.close();
+    restoreRecordsAndAdvancePromotion();
+  }
+
+  /** Ends the current leader term and prevents further promotions. */
+  public void close() {
+    gate.close();
+    endTerm("the daemon is shutting down");
+  }
+
+  /**
+   * Re-checks whether there is a quorum, whether this host holds the VIP and whether {@code
+   * promotion.deadline} has passed, and updates the state accordingly. Call periodically.
+   *
+   * @param vipMayBeOnThisHost false only if the VIP is known to be absent from this host
+   */
+  public void tick(LogStatus status, boolean vipMayBeOnThisHost) {
+    if (leads && wasPromotionSkipped() && !mustNotLead.getAsBoolean() && !gate.isShuttingDown()) {
+      // This member won the election while in maintenance mode and skipped the promotion.
+      // Maintenance mode ended before another member took over, so start the promotion now.
+      publishState(NodeState.FOLLOWER);
+      startPromotion();
+    }
+    gate.updateQuorumAndVipConditions(status, vipMayBeOnThisHost);
+    restoreRecordsAndAdvancePromotion();
+  }
+
+  /** Starts the writes that are due and performs any state transition whose conditions are met. */
+  public void restoreRecordsAndAdvancePromotion() {
+    LeaderFeeds sinks = feeds;
+    LeaderTerm now = leaderTerm;
+    if (sinks == null || now == null || now.hasEnded()) {
+      return;
+    }
+    sinks.startRestoringRecordsInConfiguredOrder();
+    if (!verified && ensureReplicatedServicesAreReady(now) && sinks.areAllRecordsRestored()) {
+      verified = true;
+      String outcome = describePromotionOutcome(sinks.countUnrestoredRecords());
+      if (state.currentState() == NodeState.WRITING) {
+        transitionTo(NodeState.VERIFIED, outcome);
+      } else {
+        log.info("{}", outcome);
+        publishState(state.currentState());
+      }
+    }
+    boolean mayIngest = gate.mayIngest(now, verified);
+    sinks.setIngesting(mayIngest);
+    NodeState rest = verified ? NodeState.VERIFIED : NodeState.WRITING;
+    boolean ingests = mayIngest && (verified || sinks.isAnyIngesting());
+    NodeState next = ingests ? NodeState.INGESTING : rest;
+    if (next != state.currentState()) {
+      transitionTo(
+          next,
+          ingests
+              ? "This leader is now replicating its local changes."
+              : "This leader has paused the replication of its local changes, because "
+                  + gate.explainWhyIngestIsBlocked()
+                  + ".");
+    }
+  }
+
+  private static String describePromotionOutcome(long unrestoredRecordCount) {
+    return unrestoredRecordCount == 0
+        ? "The promotion is complete."
+        : "The promotion has ended, but "
+            + unrestoredRecordCount
+            + (unrestoredRecordCount == 1 ? " record" : " records")
+            + " could not be restored on this host.";
+  }
+
+  /**
+   * Returns whether the additional replicated services, such as file sets and datasets, are ready
+   * on this leader. The first call starts them. They start without waiting for the writes to Pound
+   * and the kernel, so that an unreachable Pound cannot block them.
+   */
+  private boolean ensureReplicatedServicesAreReady(LeaderTerm activeTerm) {
+    CompletableFuture<Void> begun = services;
+    if (begun == null) {
+      begun = delegate.startServices(activeTerm);
+      services = begun;
+      var unused =
+          begun.whenComplete(
+              (done, error) -> loop.execute(this::restoreRecordsAndAdvancePromotion));
+    }
+    return begun.isDone();
+  }
+
+  /** Returns the current leader term, or null if no promotion is active. */
+  public @Nullable LeaderTerm leaderTerm() {
+    return leaderTerm;
+  }
+
+  private void transitionTo(NodeState next, String why) {
+    state.transitionTo(next, why, leadershipInfo());
+  }
+
+  private void publishState(NodeState next) {
+    state.setStateAndNotifyListener(next, leadershipInfo());
+  }
+
+  private PromotionState.LeadershipInfo leadershipInfo() {
+    return new PromotionState.LeadershipInfo(leads, leaderTerm, verified);
+  }
+}

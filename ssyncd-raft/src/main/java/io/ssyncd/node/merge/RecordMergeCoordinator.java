@@ -1,0 +1,294 @@
+package io.ssyncd.node.merge;
+
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.MalformedEntryException;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.StatusPart;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.clock.ClockAdjustedTableView;
+import io.ssyncd.node.feed.LeaderFeeds;
+import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.vip.LocalVipMonitor;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableListener;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Forwards locally created sessions to the leader, and merges them into the replicated state there.
+ *
+ * <p>Clients can create records in this host's Pound or kernel while this member cannot propose
+ * them to the Raft log, for example because it is a follower. This class sends such records to the
+ * leader. On the leader, it merges the records that any member has sent, including the leader
+ * itself.
+ */
+public final class RecordMergeCoordinator implements StatusPart, TableListener {
+  /**
+   * A practically infinite "time since this host last held the VIP", for a host that never held it.
+   */
+  private static final Duration NEVER = Duration.ofDays(365 * 100);
+
+  private static final Duration VIP_POLL_PAUSE = Duration.ofMillis(100);
+
+  /**
+   * How often forwarding is attempted again while records have to wait. Records wait until this
+   * host has detected the VIP's arrival and a leader has been elected.
+   */
+  private static final Duration RECHECK = Duration.ofMillis(20);
+
+  /**
+   * The threads that take part in forwarding local records to the leader.
+   *
+   * @param node the member's main event loop, which owns the per-farm replication state and the
+   *     leader's state
+   * @param sender selects the records to forward and sends them
+   * @param vipPoller checks whether this host holds the VIP
+   */
+  public record ForwardingThreads(NodeLoop node, NodeLoop sender, NodeLoop vipPoller) {}
+
+  private final String self;
+  private final ReplicatedLog raft;
+  private final TableView table;
+  private final LongSupplier aheadMs;
+  private final BooleanSupplier readsLabels;
+  private final LocalVipMonitor vipMonitor;
+  private final Supplier<@Nullable LeaderFeeds> leading;
+  private final ForwardingThreads threads;
+
+  private final SortedMap<Feed, RecordForwarder> forwarders = new ConcurrentSkipListMap<>();
+  private final AtomicBoolean sendScheduled = new AtomicBoolean();
+  private volatile @Nullable Long vipSeenNanos;
+
+  /**
+   * Whether another forwarding attempt is already scheduled. Accessed only on the sender thread.
+   */
+  private boolean recheckScheduled;
+
+  private final AtomicBoolean vipPollScheduled = new AtomicBoolean();
+
+  /**
+   * Creates the component that forwards this host's records to the leader. On the leader, the
+   * component also merges forwarded records into the replicated state.
+   *
+   * @param aheadMs how many milliseconds to add to this host's timestamps to convert them to those
+   *     of the replicated state
+   * @param readsLabels whether all members support stable Pound service IDs in session keys
+   * @param leading supplies the leader's access to Pound and the kernel, or null on a follower. It
+   *     is called on the node thread.
+   */
+  public RecordMergeCoordinator(
+      String self,
+      ReplicatedLog raft,
+      TableView table,
+      LongSupplier aheadMs,
+      BooleanSupplier readsLabels,
+      LocalVipMonitor vipMonitor,
+      Supplier<@Nullable LeaderFeeds> leading,
+      ForwardingThreads threads) {
+    this.self = self;
+    this.raft = raft;
+    this.table = new ClockAdjustedTableView(table, aheadMs);
+    this.aheadMs = aheadMs;
+    this.readsLabels = readsLabels;
+    this.vipMonitor = vipMonitor;
+    this.leading = leading;
+    this.threads = threads;
+  }
+
+  public void addForwarderIfSupported(LocalFeed local) {
+    if (local.source().canReportChangesOnFollower()) {
+      RecordForwardingQueue queue =
+          new RecordForwardingQueue(
+              local, table, readsLabels, this::onLocalRecordQueuedForForwarding);
+      String name = local.feed().toString();
+      forwarders.put(
+          local.feed(),
+          new RecordForwarder(
+              name, queue, threads.sender(), this::sendRequest, aheadMs, this::scheduleForwarding));
+      local.changeForwardingSwitch().setForwardingQueue(queue);
+      local.changeForwardingSwitch().tick(vipMonitor.vipWatch());
+    }
+  }
+
+  /**
+   * Discards the records that wait to be forwarded to the leader for one farm or record kind,
+   * because its local replication is being closed. Called on the node thread.
+   */
+  public void removeForwarderAndDropItsRecords(LocalFeed local) {
+    forwarders.remove(local.feed());
+  }
+
+  /**
+   * Starts or stops collecting local records for forwarding to the leader. Call on the node thread
+   * several times a second, and when the VIP or the Raft role changes.
+   */
+  public void tick(List<LocalFeed> feeds) {
+    if (vipMonitor.vipWatch().mayHoldVip()) {
+      vipSeenNanos = System.nanoTime();
+    }
+    for (LocalFeed local : feeds) {
+      if (forwarders.containsKey(local.feed())) {
+        local.changeForwardingSwitch().tick(vipMonitor.vipWatch());
+      }
+    }
+  }
+
+  private void scheduleForwarding() {
+    if (sendScheduled.compareAndSet(false, true)) {
+      threads.sender().execute(this::forwardPendingRecordsToLeader);
+    }
+  }
+
+  private void forwardPendingRecordsToLeader() {
+    sendScheduled.set(false);
+    Duration vipGone = timeSinceThisHostHeldVip();
+    String leader = raft.status().leader();
+    boolean waiting = false;
+    for (RecordForwarder forwarder : forwarders.values()) {
+      waiting |= forwarder.queue().enqueueEligibleRecords(vipGone);
+      if (leader != null) {
+        forwarder.sendNextBatchToLeader(leader);
+      }
+    }
+    if ((waiting || hasRecordsToForward()) && !recheckScheduled) {
+      recheckScheduled = true;
+      NodeLoop.Timer unused =
+          threads.sender().schedule(RECHECK, this::onForwardingRetryTimerExpired);
+    }
+  }
+
+  private Duration timeSinceThisHostHeldVip() {
+    if (vipMonitor.vipWatch().mayHoldVip()) {
+      return Duration.ZERO;
+    }
+    Long seen = vipSeenNanos;
+    return seen == null ? NEVER : Duration.ofNanos(System.nanoTime() - seen);
+  }
+
+  private void onForwardingRetryTimerExpired() {
+    recheckScheduled = false;
+    scheduleForwarding();
+  }
+
+  private CompletableFuture<byte[]> sendRequest(String member, byte[] request) {
+    return member.equals(self) ? handleMergeRequest(request) : raft.ask(member, request);
+  }
+
+  /**
+   * Removes a record from the forwarding queues if a committed batch already contains the same or a
+   * newer version.
+   *
+   * <p>A leader that steps down queues its uncommitted records for forwarding to the new leader.
+   * Its last batch may still commit afterwards, so a record can be both replicated and queued. If
+   * that record is then deleted, forwarding the queued copy would bring it back.
+   */
+  @Override
+  public void applied(long index, @Nullable Entry entry, Outcome outcome) {
+    if (outcome != Outcome.APPLIED
+        || !(entry instanceof Entry.Batch batch)
+        || !hasRecordsToForward()) {
+      return;
+    }
+    long ahead = aheadMs.getAsLong();
+    for (Mutation mutation : batch.mutations()) {
+      if (mutation instanceof Mutation.Put put) {
+        SessionKey key = put.session().key();
+        RecordForwarder forwarder = forwarders.get(Feed.of(key));
+        if (forwarder != null) {
+          forwarder
+              .queue()
+              .recordsAwaitingAcknowledgement()
+              .removeIfNotNewerThan(key, put.session().later(-ahead).usedMs());
+        }
+      }
+    }
+  }
+
+  /**
+   * Triggers forwarding after a source has queued a record. If this host does not appear to hold
+   * the VIP, checks the VIP's location first, because client traffic is often the first sign that
+   * the VIP has arrived.
+   */
+  private void onLocalRecordQueuedForForwarding() {
+    if (vipMonitor.vipWatch().mayHoldVip()) {
+      scheduleForwarding();
+    } else if (vipPollScheduled.compareAndSet(false, true)) {
+      threads.vipPoller().execute(this::pollVipBeforeForwardingRecords);
+    }
+  }
+
+  private void pollVipBeforeForwardingRecords() {
+    NodeLoop.Timer unused =
+        threads
+            .vipPoller()
+            .schedule(
+                VIP_POLL_PAUSE,
+                () -> {
+                  vipPollScheduled.set(false);
+                  scheduleForwarding();
+                });
+    vipMonitor.poll();
+    scheduleForwarding();
+  }
+
+  private boolean hasRecordsToForward() {
+    return forwarders.values().stream()
+        .anyMatch(each -> each.queue().recordsAwaitingAcknowledgement().size() > 0);
+  }
+
+  /**
+   * Returns a handler for other members' requests. It serves the requests that forward records to
+   * the leader, and passes all others to {@code handlerOfOtherRequests}.
+   */
+  public ReplicatedLog.Questions createMergeRequestHandler(
+      ReplicatedLog.Questions handlerOfOtherRequests) {
+    return (from, payload) ->
+        RecordForwardingCodec.isRequest(payload)
+            ? handleMergeRequest(payload)
+            : handlerOfOtherRequests.answer(from, payload);
+  }
+
+  private CompletableFuture<byte[]> handleMergeRequest(byte[] request) {
+    List<SessionRecord> records;
+    try {
+      records = RecordForwardingCodec.decodeRequest(request);
+    } catch (MalformedEntryException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+    return CompletableFuture.completedFuture(records)
+        .thenComposeAsync(this::mergeForwardedRecordsIfLeader, threads.node())
+        .thenApply(RecordForwardingCodec::encodeResponse);
+  }
+
+  private CompletableFuture<Boolean> mergeForwardedRecordsIfLeader(List<SessionRecord> records) {
+    LeaderFeeds feeds = leading.get();
+    return feeds == null
+        ? CompletableFuture.completedFuture(false)
+        : feeds.commitAndApplyForwardedRecords(records);
+  }
+
+  @Override
+  public List<Warning> warnings() {
+    return List.of();
+  }
+
+  @Override
+  public List<NodeStatus.QueueStatus> queues() {
+    return forwarders.values().stream().map(each -> each.queue().status()).toList();
+  }
+}

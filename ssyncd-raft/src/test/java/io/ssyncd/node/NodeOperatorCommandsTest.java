@@ -1,0 +1,438 @@
+package io.ssyncd.node;
+
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
+import static io.ssyncd.node.TestCluster.F1;
+import static io.ssyncd.node.TestCluster.F2;
+import static io.ssyncd.node.TestCluster.session;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.log.Entry.Operation;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.WriteReport.Result;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests operator commands: manual writes, starting and stopping feeds, and clearing records. */
+class NodeOperatorCommandsTest {
+  @TempDir Path directory;
+  TestCluster cluster;
+
+  @BeforeEach
+  void createCluster() {
+    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster.feeds = List.of(F1, Feed.RECENT);
+  }
+
+  @AfterEach
+  void closeCluster() {
+    cluster.close();
+  }
+
+  private void startLeaderWithTwoSessions() throws Exception {
+    cluster.startAll();
+    cluster.electAndAwaitIngest("a");
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.farmEndpoint("a").putRecord(session("l", 2));
+    cluster.awaitSessionCountOnAll(2);
+  }
+
+  private WriteReport write(String node, Set<Kind> kinds, @Nullable Scope scope) throws Exception {
+    return write(node, new WriteRequest(kinds, scope, false, false, false));
+  }
+
+  private WriteReport write(String node, WriteRequest request) throws Exception {
+    return cluster.node(node).write(request).get(20, TimeUnit.SECONDS);
+  }
+
+  @Test
+  void manualRestoreFillsFollowersPoundAndReportsSessionCounts() throws Exception {
+    startLeaderWithTwoSessions();
+    WriteReport report = write("b", EnumSet.allOf(Kind.class), null);
+    assertThat(report.result()).isEqualTo(Result.OK);
+    assertThat(report.scopes()).extracting(ScopeReport::applied).containsExactly(2L);
+    assertThat(report.index()).isPositive();
+    assertThat(report.stateAgeMs()).isZero();
+    assertThat(report.epoch()).isEqualTo(cluster.node("a").table().epoch());
+    assertThat(cluster.farmEndpoint("b").localRecords).hasSize(2);
+    WriteReport second = write("b", Set.of(Kind.HTTP), Scope.farm("f1"));
+    assertThat(second.scopes()).extracting(ScopeReport::unchanged).containsExactly(2L);
+    assertThat(cluster.node("b").status().feeds().get(0).sink().state()).isEqualTo("VERIFIED");
+  }
+
+  @Test
+  void dryRunOfManualRestoreWritesNothingToPound() throws Exception {
+    startLeaderWithTwoSessions();
+    WriteReport report = write("b", new WriteRequest(Set.of(Kind.HTTP), null, true, false, false));
+    assertThat(report.result()).isEqualTo(Result.OK);
+    assertThat(report.dryRun()).isTrue();
+    assertThat(cluster.farmEndpoint("b").localRecords).isEmpty();
+    assertThat(cluster.node("b").status().feeds().get(0).sink().state()).isEqualTo("IDLE");
+  }
+
+  @Test
+  void manualRestoreToPoundRequiresForceOnActiveLeader() throws Exception {
+    startLeaderWithTwoSessions();
+    WriteReport refused = write("a", Set.of(Kind.HTTP), null);
+    assertThat(refused.result()).isEqualTo(Result.NOT_WHILE_INGESTING);
+    assertThat(refused.result().word()).isEqualTo("refused");
+    assertThat(refused.errors().get(0)).startsWith("http f1: ").contains("--force");
+    WriteReport partly = write("a", EnumSet.allOf(Kind.class), null);
+    assertThat(partly.result()).isEqualTo(Result.PARTIAL);
+    assertThat(partly.errors()).hasSize(1);
+    assertThat(cluster.endpoint("a", Feed.RECENT).count("wrote")).isEqualTo(2);
+    assertThat(write("a", new WriteRequest(Set.of(Kind.HTTP), null, true, false, false)).result())
+        .isEqualTo(Result.OK);
+    assertThat(write("a", new WriteRequest(Set.of(Kind.HTTP), null, false, false, true)).result())
+        .isEqualTo(Result.OK);
+  }
+
+  @Test
+  void manualRestoreReportsPartialResultIfSomeRecordsFail() throws Exception {
+    startLeaderWithTwoSessions();
+    cluster.farmEndpoint("b").refusals = 1;
+    assertThat(write("b", Set.of(Kind.HTTP), null).result()).isEqualTo(Result.PARTIAL);
+    cluster.farmEndpoint("b").unreachable = true;
+    WriteReport report = write("b", EnumSet.allOf(Kind.class), null);
+    assertThat(report.result()).isEqualTo(Result.PARTIAL);
+    assertThat(report.errors()).singleElement().asString().contains("http f1");
+    assertThat(write("b", Set.of(Kind.HTTP), null).result()).isEqualTo(Result.UNAVAILABLE);
+  }
+
+  @Test
+  void manualRestoreRejectsUnknownFarmOrTable() throws Exception {
+    startLeaderWithTwoSessions();
+    assertThat(write("b", Set.of(Kind.HTTP), Scope.farm("f9")).result()).isEqualTo(Result.REFUSED);
+    assertThat(write("b", Set.of(Kind.RECENT), Scope.table("t")).errors().get(0))
+        .contains("recent t");
+    assertThat(write("b", Set.of(Kind.RECENT), Scope.farm("f1")).result())
+        .isEqualTo(Result.REFUSED);
+  }
+
+  @Test
+  void manualRestoreWithoutQuorumRequiresOptIn() throws Exception {
+    startLeaderWithTwoSessions();
+    WriteRequest dryRun = new WriteRequest(Set.of(Kind.HTTP), null, true, true, false);
+    await().atMost(AWAIT_TIMEOUT).until(() -> write("b", dryRun).stateAgeMs() < 60_000);
+    cluster.log.isolate("b");
+    WriteReport report = write("b", Set.of(Kind.HTTP), null);
+    assertThat(report.result()).isEqualTo(Result.UNAVAILABLE);
+    assertThat(report.errors().get(0)).contains("could not confirm");
+    assertThat(cluster.farmEndpoint("b").localRecords).isEmpty();
+    WriteReport known = write("b", new WriteRequest(Set.of(Kind.HTTP), null, false, true, false));
+    assertThat(known.result()).isEqualTo(Result.OK);
+    assertThat(known.lastKnown()).isTrue();
+    assertThat(known.stateAgeMs()).isBetween(0L, 60_000L);
+    assertThat(cluster.farmEndpoint("b").localRecords).hasSize(2);
+    WriteReport all =
+        write("b", new WriteRequest(EnumSet.allOf(Kind.class), null, false, true, false));
+    assertThat(all.result()).isEqualTo(Result.OK);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("50"));
+    cluster.log.heal("b");
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("0"));
+  }
+
+  /**
+   * A manual write of only some records must not suppress the automatic write of the remaining
+   * records.
+   */
+  @Test
+  void isolatedMemberRaisesVrrpPriorityOnlyAfterFullManualRestore() throws Exception {
+    cluster.deadline = Duration.ofMillis(300);
+    startLeaderWithTwoSessions();
+    cluster.log.isolate("b");
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.node("b").status().quorum());
+    for (Scope part : new Scope[] {null, Scope.farm("f1")}) {
+      WriteRequest http = new WriteRequest(Set.of(Kind.HTTP), part, false, true, false);
+      assertThat(write("b", http).result()).isEqualTo(Result.OK);
+    }
+    // The track file reason mentions the deadline only while some replicated records are still
+    // unwritten.
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () -> cluster.node("b").status().address().trackWhy().contains("promotion.deadline"));
+    write("b", new WriteRequest(EnumSet.allOf(Kind.class), null, false, true, false));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("50"));
+  }
+
+  /**
+   * Without a snapshot or a leader, the member cannot know which of its log entries are committed.
+   */
+  @Test
+  void manualRestoreFailsIfMemberHasNeitherLeaderNorSnapshot() throws Exception {
+    cluster.start("a");
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.node("a").status().feeds().isEmpty());
+    WriteRequest all = new WriteRequest(EnumSet.allOf(Kind.class), null, false, true, false);
+
+    WriteReport report = write("a", all);
+
+    assertThat(report.result()).isEqualTo(Result.UNAVAILABLE);
+    assertThat(report.errors()).singleElement().asString().contains("has no snapshot");
+    assertThat(cluster.farmEndpoint("a").events).doesNotContain("write");
+    assertThat(cluster.readTrackValue("a")).isEqualTo("0");
+  }
+
+  @Test
+  void manualRestoreReportsPartialResultIfLocalStateIsOutdated() throws Exception {
+    startLeaderWithTwoSessions();
+    long held = cluster.node("b").table().appliedIndex();
+    List.of("a", "c", "b").forEach(cluster::stop);
+    Files.writeString(directory.resolve("b").resolve("current"), (held + 1000) + "\n");
+    cluster.start("b");
+    cluster.awaitSessionCount("b", 2);
+
+    WriteReport report = write("b", new WriteRequest(Set.of(Kind.HTTP), null, false, true, false));
+
+    assertThat(report.result()).isEqualTo(Result.PARTIAL);
+    assertThat(report.errors()).singleElement().asString().contains("entry " + (held + 1000));
+    assertThat(cluster.farmEndpoint("b").localRecords).hasSize(2);
+  }
+
+  @Test
+  void manualRestoreStopsOnLeadershipLossAndReportsRecordsWritten() throws Exception {
+    startLeaderWithTwoSessions();
+    CountDownLatch gate = new CountDownLatch(1);
+    cluster.farmEndpoint("a").midWriteGate = gate;
+    cluster.farmEndpoint("a").localRecords.clear();
+    CompletableFuture<WriteReport> written =
+        cluster.node("a").write(new WriteRequest(Set.of(Kind.HTTP), null, false, false, true));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
+
+    cluster.log.elect("b");
+    cluster.awaitState("b", NodeState.INGESTING);
+    gate.countDown();
+
+    WriteReport report = written.get(20, TimeUnit.SECONDS);
+    assertThat(report.result()).isEqualTo(Result.UNAVAILABLE);
+    assertThat(report.errors()).singleElement().asString().contains("http f1: stopped after 1");
+    assertThat(report.notes()).singleElement().asString().contains("new leader epoch");
+    assertThat(cluster.farmEndpoint("a").localRecords).hasSize(1);
+    assertThat(cluster.node("a").status().feeds().get(0).sink().lastError()).contains("after 1");
+    assertThat(cluster.farmEndpoint("b").localRecords).hasSize(2);
+    assertThat(write("a", Set.of(Kind.HTTP), null).scopes().get(0).applied()).isEqualTo(1);
+  }
+
+  @Test
+  void newLeaderWaitsForManualRestoreBeforeRestoringSessions() throws Exception {
+    startLeaderWithTwoSessions();
+    CountDownLatch gate = new CountDownLatch(1);
+    cluster.farmEndpoint("b").gate = gate;
+    CompletableFuture<WriteReport> first =
+        cluster.node("b").write(new WriteRequest(Set.of(Kind.HTTP), null, false, false, false));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").count("write") == 1);
+    cluster.log.elect("b");
+    cluster.awaitState("b", NodeState.WRITING);
+    gate.countDown();
+    cluster.awaitState("b", NodeState.INGESTING);
+    assertThat(first.get().result()).isEqualTo(Result.OK);
+    assertThat(cluster.farmEndpoint("b").events)
+        .containsExactly("write", "wrote", "write", "wrote", "start");
+  }
+
+  @Test
+  void onlyLeaderReadsSessionsFromNewlyStartedFarm() throws Exception {
+    startLeaderWithTwoSessions();
+    cluster.node("b").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
+    for (String name : List.of("a", "b", "c")) {
+      assertThat(cluster.endpoint(name, F2)).isNotNull();
+    }
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.endpoint("a", F2).ingesting());
+    assertThat(cluster.endpoint("a", F2).events).containsExactly("write", "wrote", "start");
+    assertThat(cluster.endpoint("b", F2).ingesting()).isFalse();
+    cluster.endpoint("a", F2).putRecord(ScriptedEndpoint.session("f2", "k", 1));
+    cluster.awaitSessionCountOnAll(3);
+    // The next leader also ingests the newly started farm.
+    cluster.electAndAwaitIngest("c");
+    assertThat(cluster.endpoint("c", F2).localRecords).hasSize(1);
+    cluster.node("b").execute(new Operation.StopFeed(F2)).get(10, TimeUnit.SECONDS);
+    for (String name : List.of("a", "b", "c")) {
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.endpoint(name, F2).count("close") == 1);
+    }
+    cluster.awaitSessionCountOnAll(3);
+    assertThat(cluster.node("c").status().state()).isEqualTo(NodeState.INGESTING);
+  }
+
+  @Test
+  void farmReplicationStaysStoppedAfterRestart() throws Exception {
+    startLeaderWithTwoSessions();
+    cluster.node("a").execute(new Operation.StopFeed(F1)).get(10, TimeUnit.SECONDS);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("close") == 1);
+    NodeStatus.FeedStatus shown =
+        cluster.node("a").status().feeds().stream()
+            .filter(feed -> feed.feed().equals(F1))
+            .findFirst()
+            .orElseThrow();
+    assertThat(shown.started()).isFalse();
+    cluster.stop("c");
+    cluster.start("c");
+    cluster.awaitSessionCount("c", 2);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () ->
+                cluster.hosts.get("c").count(F1) == 1
+                    || cluster.farmEndpoint("c").count("close") == 1);
+    cluster.node("b").execute(new Operation.StartFeed(F1)).get(10, TimeUnit.SECONDS);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").ingesting());
+    assertThat(cluster.hosts.get("a").count(F1)).isEqualTo(2);
+  }
+
+  @Test
+  void leaderKeepsReplicatingIfAddedFarmIsUnreachable() throws Exception {
+    startLeaderWithTwoSessions();
+    for (ScriptedEndpoint.Host host : cluster.hosts.values()) {
+      host.prepare(F2).unreachable = true;
+    }
+    cluster.node("a").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.SINK_FAILED));
+    assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.INGESTING);
+    assertThat(cluster.readTrackValue("a")).isEqualTo("100");
+    assertThat(cluster.farmEndpoint("a").ingesting()).isTrue();
+    cluster.node("a").execute(new Operation.StopFeed(F2)).get(10, TimeUnit.SECONDS);
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("a", WarningCode.SINK_FAILED));
+  }
+
+  @Test
+  void farmThatCannotBeOpenedRaisesWarningButOthersReplicate() throws Exception {
+    cluster.hosts.get("a").refused = F2;
+    startLeaderWithTwoSessions();
+    cluster.node("a").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.FEED_REFUSED));
+    // Farm f1 is ingested either by member a or by a healthier member that has taken over.
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () ->
+                cluster.hosts.keySet().stream().anyMatch(n -> cluster.farmEndpoint(n).ingesting()));
+    assertThat(cluster.endpoint("b", F2)).isNotNull();
+  }
+
+  @Test
+  void aCommandIsAppliedOnceHoweverOftenItWasProposed() throws Exception {
+    startLeaderWithTwoSessions();
+    cluster.log.loseProposals("b", 2);
+    cluster.log.dropResponses("b", 2);
+    cluster.node("b").execute(new Operation.Clear(Kind.HTTP, null)).get(10, TimeUnit.SECONDS);
+    assertThat(cluster.node("b").table().count(Kind.HTTP)).isZero();
+    cluster.awaitSessionCountOnAll(0);
+  }
+
+  @Test
+  void operatorCommandsFailAfterMemberHasStopped() throws Exception {
+    startLeaderWithTwoSessions();
+    SyncNode b = cluster.node("b");
+    cluster.stop("b");
+    assertThatExceptionOfType(ExecutionException.class)
+        .isThrownBy(() -> b.execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS))
+        .withCauseInstanceOf(LogUnavailableException.class);
+    assertThat(
+            b.write(new WriteRequest(Set.of(Kind.HTTP), null, false, false, false))
+                .get(10, TimeUnit.SECONDS)
+                .result())
+        .isEqualTo(Result.UNAVAILABLE);
+  }
+
+  @Test
+  void clearCommandRemovesSessionsFromProxyOfEveryMember() throws Exception {
+    startLeaderWithTwoSessions();
+    write("b", Set.of(Kind.HTTP), null);
+
+    assertThat(clear("b")).containsExactly(Map.entry(Scope.farm("f1"), 2));
+
+    cluster.awaitSessionCountOnAll(0);
+    for (String name : List.of("a", "b", "c")) {
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint(name).count("clear") == 1);
+      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint(name).localRecords.isEmpty());
+      assertThat(cluster.endpoint(name, Feed.RECENT).count("clear")).isZero();
+    }
+  }
+
+  @Test
+  void restartedMemberDoesNotRepeatOldClearCommandOnPound() throws Exception {
+    startLeaderWithTwoSessions();
+    clear("a");
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("c").count("clear") == 1);
+    cluster.stop("c");
+    cluster.farmEndpoint("a").putRecord(session("m", 3));
+    cluster.start("c");
+    cluster.awaitSessionCountOnAll(1);
+    ScriptedEndpoint again = cluster.farmEndpoint("c");
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> write("c", Set.of(Kind.HTTP), null).result() == Result.OK);
+    assertThat(again.count("clear")).isZero();
+    assertThat(again.localRecords).hasSize(1);
+
+    await().atMost(AWAIT_TIMEOUT).until(() -> clear("c").size() == 1);
+    assertThat(again.localRecords).isEmpty();
+  }
+
+  @Test
+  void memberWarnsAboutFailedClearCommandUntilRetrySucceeds() throws Exception {
+    startLeaderWithTwoSessions();
+    cluster.farmEndpoint("b").unreachable = true;
+
+    assertThatExceptionOfType(ExecutionException.class)
+        .isThrownBy(() -> clear("b"))
+        .withMessageContaining("not in reach");
+    cluster.awaitSessionCountOnAll(0);
+    assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isTrue();
+
+    // A successful clear of the xt_recent tables must not remove the warning about the Pound farm.
+    cluster.node("b").clear(Kind.RECENT, null).get(20, TimeUnit.SECONDS);
+    assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isTrue();
+
+    cluster.farmEndpoint("b").unreachable = false;
+    clear("b");
+    assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isFalse();
+  }
+
+  @Test
+  void rejectsStopAndClearOfUnknownFarm() throws Exception {
+    startLeaderWithTwoSessions();
+    Feed typo = Feed.farm("f11");
+    await().atMost(AWAIT_TIMEOUT).until(cluster.node("b")::hasCaughtUpWithLogSinceStartup);
+
+    assertThatExceptionOfType(ExecutionException.class)
+        .isThrownBy(() -> cluster.node("b").execute(new Operation.StopFeed(typo)).get())
+        .withCauseInstanceOf(UnknownFarmException.class)
+        .withMessageContaining("f11");
+    assertThatExceptionOfType(ExecutionException.class)
+        .isThrownBy(() -> cluster.node("b").clear(Kind.HTTP, Scope.farm("f11")).get())
+        .withCauseInstanceOf(UnknownFarmException.class)
+        .withMessageContaining("f1");
+    assertThat(cluster.node("b").table().stoppedFeeds()).isEmpty();
+
+    cluster.node("b").execute(new Operation.StartFeed(typo)).get(10, TimeUnit.SECONDS);
+    cluster.node("c").execute(new Operation.StopFeed(typo)).get(10, TimeUnit.SECONDS);
+    cluster.node("a").execute(new Operation.StopFeed(typo)).get(10, TimeUnit.SECONDS);
+  }
+
+  private Map<Scope, Integer> clear(String node) throws Exception {
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () ->
+                cluster.nodes.values().stream().allMatch(SyncNode::hasCaughtUpWithLogSinceStartup));
+    return cluster.node(node).clear(Kind.HTTP, Scope.farm("f1")).get(20, TimeUnit.SECONDS);
+  }
+}

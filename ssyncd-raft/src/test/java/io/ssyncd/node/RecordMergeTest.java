@@ -1,0 +1,353 @@
+package io.ssyncd.node;
+
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
+import static io.ssyncd.node.TestCluster.F1;
+import static io.ssyncd.node.TestCluster.session;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.session.SessionRecord;
+import java.net.InetAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Tests that sessions created on a member other than the ingesting leader are replicated to the
+ * cluster.
+ */
+class RecordMergeTest {
+  private static final InetAddress VIP = InetAddress.getLoopbackAddress();
+
+  @TempDir Path directory;
+  private TestCluster cluster;
+
+  @BeforeEach
+  void createCluster() {
+    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster.feeds = List.of(F1, Feed.RECENT);
+    for (ScriptedEndpoint.Host host : cluster.hosts.values()) {
+      cluster.feeds.forEach(feed -> host.prepare(feed).supportsStandby = true);
+    }
+  }
+
+  @AfterEach
+  void closeCluster() {
+    cluster.close();
+  }
+
+  private static void until(Callable<Boolean> condition) {
+    await().atMost(AWAIT_TIMEOUT).pollInterval(Duration.ofMillis(2)).until(condition);
+  }
+
+  private void start() throws Exception {
+    cluster.startAll();
+    cluster.nodes.keySet().forEach(name -> until(() -> cluster.farmEndpoint(name).standby != null));
+  }
+
+  private void startLedByA() throws Exception {
+    start();
+    cluster.electAndAwaitIngest("a");
+  }
+
+  /** Starts the cluster with member "a" as the leader and member "b" as the VIP holder. */
+  private void startWithVipOnB() throws Exception {
+    cluster.vip = List.of(VIP);
+    cluster.addresses.get("b").add(VIP);
+    cluster.log.refuseTransfers(true);
+    start();
+    cluster.log.elect("a");
+    cluster.awaitState("a", NodeState.VERIFIED);
+  }
+
+  private static HttpSession onBackend(String key, int backend, long usedMs) {
+    return new HttpSession(session(key, 0).key(), backend, Bytes.utf8("10.0.0.1"), usedMs);
+  }
+
+  private SessionRecord replicatedSession(String member, String key) {
+    return cluster.node(member).table().get(session(key, 0).key());
+  }
+
+  private long forwardQueueDepth(String member) {
+    return cluster.node(member).status().queues().stream()
+        .filter(queue -> queue.name().equals("forward " + F1))
+        .findFirst()
+        .orElseThrow()
+        .depth();
+  }
+
+  private double metric(String member, String name) {
+    return cluster.node(member).status().feeds().stream()
+        .flatMap(feed -> feed.figures().stream())
+        .filter(figure -> figure.name().equals(name))
+        .mapToDouble(Figure::value)
+        .sum();
+  }
+
+  @Test
+  void followerSessionReachesAllMembersAndTheLeadersPound() throws Exception {
+    startLedByA();
+    cluster.farmEndpoint("b").putRecord(session("k", 5));
+
+    cluster.awaitSessionCountOnAll(1);
+    until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
+    until(() -> metric("b", "sessions_forwarded") == 1 && forwardQueueDepth("b") == 0);
+    assertThat(cluster.farmEndpoint("a").orders)
+        .last()
+        .matches(WriteOrder::allowsConcurrentClientTraffic);
+    assertThat(cluster.farmEndpoint("a").count("start"))
+        .as("the source was not interrupted")
+        .isEqualTo(1);
+  }
+
+  @Test
+  void leaderWritesRecordsFromVipHolderToItsPoundAndKernel() throws Exception {
+    startWithVipOnB();
+    ScriptedEndpoint kernel = cluster.endpoint("b", Feed.RECENT);
+    until(() -> kernel.standby != null);
+    kernel.putRecord(
+        new RecentEntry(new RecentKey("T", Bytes.of(new byte[] {10, 0, 0, 1})), 64, 5));
+    cluster.farmEndpoint("b").putRecord(session("k", 5));
+
+    until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
+    until(() -> cluster.endpoint("a", Feed.RECENT).localRecords.size() == 1);
+    assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.VERIFIED);
+    assertThat(cluster.endpoint("c", Feed.RECENT).events)
+        .as("a member without the VIP does not poll its kernel")
+        .doesNotContain("standby");
+  }
+
+  @Test
+  void discardsSessionsCreatedOnFollowerWithoutVip() throws Exception {
+    startWithVipOnB();
+    cluster.farmEndpoint("c").putRecord(session("health-check", 5));
+
+    until(() -> metric("c", "sessions_without_vip") == 1);
+    assertThat(forwardQueueDepth("c")).isZero();
+    assertThat(replicatedSession("a", "health-check")).isNull();
+  }
+
+  @Test
+  void formerVipHolderForwardsSessionThatPoundReportsLate() throws Exception {
+    long before = System.currentTimeMillis();
+    startWithVipOnB();
+    cluster.farmEndpoint("b").putRecord(session("first", before));
+    cluster.awaitSessionCountOnAll(1);
+    cluster.addresses.get("b").clear();
+    until(() -> cluster.node("b").status().address().vip().equals("elsewhere"));
+
+    cluster.farmEndpoint("b").putRecord(session("late", before));
+    cluster.awaitSessionCountOnAll(2);
+  }
+
+  /** NAT rules keep serving clients whose ARP cache still points to the former VIP holder. */
+  @Test
+  void formerVipHolderForwardsNewXtRecentEntryToLeader() throws Exception {
+    startWithVipOnB();
+    ScriptedEndpoint kernel = cluster.endpoint("b", Feed.RECENT);
+    until(() -> kernel.standby != null);
+    cluster.addresses.get("b").clear();
+    until(() -> cluster.node("b").status().address().vip().equals("elsewhere"));
+
+    RecentKey client = new RecentKey("T", Bytes.of(new byte[] {10, 0, 0, 1}));
+    kernel.putRecord(new RecentEntry(client, 64, System.currentTimeMillis() + 60_000));
+
+    until(() -> cluster.node("a").table().get(client) != null);
+  }
+
+  @Test
+  void sessionsSurviveNetworkPartitionAndNewerSessionWinsConflict() throws Exception {
+    startLedByA();
+    cluster.log.isolate("b");
+    cluster.farmEndpoint("b").putRecord(onBackend("older", 1, 1_000));
+    cluster.farmEndpoint("b").putRecord(onBackend("tie", 1, 2_000));
+    cluster.farmEndpoint("b").putRecord(onBackend("newer", 1, 3_000));
+    cluster.farmEndpoint("b").putRecord(onBackend("only-here", 1, 1_000));
+    for (String key : List.of("older", "tie", "newer")) {
+      cluster.farmEndpoint("a").putRecord(onBackend(key, 0, 2_000));
+    }
+    cluster.awaitSessionCount("a", 3);
+    until(() -> forwardQueueDepth("b") == 4);
+
+    cluster.log.heal("b");
+    until(() -> forwardQueueDepth("b") == 0);
+    cluster.awaitSessionCountOnAll(4);
+    assertThat(replicatedSession("a", "older")).isEqualTo(onBackend("older", 0, 2_000));
+    assertThat(replicatedSession("a", "tie")).isEqualTo(onBackend("tie", 0, 2_000));
+    assertThat(replicatedSession("a", "newer")).isEqualTo(onBackend("newer", 1, 3_000));
+  }
+
+  @Test
+  void clusterIsNotReadyWhileLeaderMergesForwardedSessions() throws Exception {
+    startLedByA();
+    CountDownLatch stalled = new CountDownLatch(1);
+    cluster.farmEndpoint("a").gate = stalled;
+    cluster.farmEndpoint("b").putRecord(session("k", 1_000));
+    until(() -> isMerging("c"));
+
+    stalled.countDown();
+    until(() -> !isMerging("c"));
+    assertThat(cluster.farmEndpoint("a").localRecords).hasSize(1);
+  }
+
+  private boolean isMerging(String observer) {
+    return cluster.node(observer).status().members().stream()
+        .anyMatch(
+            member -> member.readiness().readinessFor(MemberReadiness.CLUSTER).backlog() == 1);
+  }
+
+  @Test
+  void forwardedSessionsDoNotUndoClearOrPurgeMadeDuringPartition() throws Exception {
+    startLedByA();
+    until(cluster.node("a")::hasCaughtUpWithLogSinceStartup);
+    cluster.farmEndpoint("a").putRecord(session("purged", 1_000));
+    cluster.awaitSessionCountOnAll(1);
+    cluster.log.isolate("b");
+    cluster.farmEndpoint("b").putRecord(session("purged", 2_000));
+    until(() -> forwardQueueDepth("b") == 1);
+    assertThat(cluster.node("a").purge(record -> true, false)).isNotNull();
+    cluster.log.heal("b");
+    until(() -> forwardQueueDepth("b") == 0);
+    assertThat(replicatedSession("a", "purged")).isNull();
+
+    cluster.log.isolate("b");
+    cluster.farmEndpoint("b").putRecord(session("cleared", System.currentTimeMillis()));
+    cluster
+        .farmEndpoint("b")
+        .putRecord(session("used-later", System.currentTimeMillis() + 3_600_000));
+    until(() -> forwardQueueDepth("b") == 2);
+    cluster.node("a").clear(Kind.HTTP, null).get(30, TimeUnit.SECONDS);
+    cluster.log.heal("b");
+    until(() -> forwardQueueDepth("b") == 0);
+    assertThat(replicatedSession("a", "cleared")).isNull();
+    assertThat(replicatedSession("a", "used-later")).isNotNull();
+  }
+
+  @Test
+  void uncommittedChangesOfADeposedLeaderReachItsSuccessor() throws Exception {
+    startLedByA();
+    cluster.log.loseProposals("a", Integer.MAX_VALUE);
+    cluster.farmEndpoint("a").putRecord(session("in-flight", 5));
+    cluster.farmEndpoint("a").putRecord(session("queued", 5));
+
+    cluster.electAndAwaitIngest("b");
+    cluster.awaitSessionCountOnAll(2);
+    until(() -> cluster.farmEndpoint("b").localRecords.size() == 2);
+  }
+
+  @Test
+  void leaderReplicatesNewSessionsWhileRefillingRestartedPound() throws Exception {
+    startLedByA();
+    ScriptedEndpoint pound = cluster.farmEndpoint("a");
+    pound.gate = new CountDownLatch(1);
+    pound.restart();
+    until(() -> pound.writing.get() == 1 && pound.standby != null);
+
+    pound.putRecord(session("during-refill", 5));
+    cluster.awaitSessionCountOnAll(1);
+    assertThat(pound.writing).hasValue(1);
+  }
+
+  @Test
+  void leaderRetriesFailedWriteOfSessionsForwardedByFollower() throws Exception {
+    startLedByA();
+    cluster.farmEndpoint("a").failures.set(3);
+    cluster.farmEndpoint("b").putRecord(session("k", 5));
+
+    until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
+    assertThat(cluster.farmEndpoint("a").failures).hasValue(0);
+  }
+
+  /** The leader moves sessions to labelled keys as soon as all members support labels. */
+  @Test
+  void leaderMergesForwardedSessionWhoseKeyWasMigrated() throws Exception {
+    startLedByA();
+    ScriptedEndpoint pound = cluster.farmEndpoint("a");
+    HttpSession first = session("first", 5);
+    HttpSession forwarded = session("old-key", 5);
+    HttpSession moved = session("new-key", 5);
+    pound.replicatedKeys.put(forwarded.key(), moved.key());
+    CountDownLatch stalled = new CountDownLatch(1);
+    pound.gate = stalled;
+    cluster.farmEndpoint("b").putRecord(first);
+    until(() -> pound.writing.get() == 1);
+    cluster.farmEndpoint("b").putRecord(forwarded);
+    until(() -> metric("b", "sessions_forwarded") == 2);
+
+    pound.intake.offer(new Mutation.Put(moved));
+    pound.intake.offer(new Mutation.Delete(forwarded.key()));
+    until(() -> replicatedSession("a", "old-key") == null);
+    stalled.countDown();
+
+    until(
+        () -> pound.orders.stream().filter(WriteOrder::allowsConcurrentClientTraffic).count() == 2);
+    assertThat(pound.mergedRecords).containsExactly(first, moved);
+  }
+
+  @Test
+  void followerKeepsSessionsQueuedWhenForwardingFails() throws Exception {
+    startLedByA();
+    AtomicInteger refusals = new AtomicInteger();
+    cluster
+        .logs
+        .get("a")
+        .answer(
+            (from, request) -> {
+              refusals.incrementAndGet();
+              return CompletableFuture.failedFuture(
+                  new IllegalArgumentException("a question of version " + request[0]));
+            });
+    cluster.farmEndpoint("b").putRecord(session("k", 5));
+    until(() -> refusals.get() >= 2);
+    assertThat(forwardQueueDepth("b")).isEqualTo(1);
+
+    cluster.electAndAwaitIngest("c");
+    cluster.awaitSessionCountOnAll(1);
+  }
+
+  @Test
+  void followerDoesNotWatchProxyThatLacksStandbySupport() throws Exception {
+    cluster.hosts.get("b").prepare(F1).supportsStandby = false;
+    cluster.startAll();
+    cluster.electAndAwaitIngest("b");
+    cluster.electAndAwaitIngest("a");
+    cluster.awaitState("b", NodeState.FOLLOWER);
+
+    assertThat(cluster.farmEndpoint("b").events).containsSubsequence("start", "stop");
+    assertThat(cluster.farmEndpoint("b").events).doesNotContain("standby");
+  }
+
+  @Test
+  void standbySyncContinuesOnAFollowerThatHoldsTheVip() throws Exception {
+    cluster.materialise =
+        new NodeConfig.Materialise(
+            Set.of(Kind.HTTP), Map.of(), Map.of(Kind.HTTP, Duration.ofMillis(20)), 100);
+    cluster.addresses.get("c").add(VIP);
+    startWithVipOnB();
+    cluster.farmEndpoint("c").putRecord(session("k", 5));
+
+    until(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
+    assertThat(cluster.farmEndpoint("b").orders)
+        .last()
+        .matches(WriteOrder::allowsConcurrentClientTraffic);
+    assertThat(cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT)).isFalse();
+  }
+}

@@ -1,0 +1,410 @@
+package io.ssyncd.node;
+
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
+import static io.ssyncd.node.TestCluster.F1;
+import static io.ssyncd.node.TestCluster.session;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.session.Scope;
+import java.net.InetAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CountDownLatch;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Tests standby sync, in which followers continuously write replicated records to their local proxy
+ * and kernel.
+ */
+class StandbySyncTest {
+  @TempDir Path directory;
+  TestCluster cluster;
+
+  @BeforeEach
+  void createCluster() {
+    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster.feeds = List.of(F1, Feed.RECENT);
+    cluster.materialise =
+        new NodeConfig.Materialise(
+            Set.of(Kind.HTTP, Kind.RECENT),
+            Map.of(),
+            Map.of(Kind.HTTP, Duration.ofMillis(20), Kind.RECENT, Duration.ofMillis(20)),
+            100);
+  }
+
+  @AfterEach
+  void closeCluster() {
+    cluster.close();
+  }
+
+  private static RecentEntry entry(String table, int host, long at) {
+    return new RecentEntry(
+        new RecentKey(table, Bytes.of(new byte[] {10, 0, 0, (byte) host})), 64, at);
+  }
+
+  private ScriptedEndpoint recentEndpoint(String name) {
+    return cluster.endpoint(name, Feed.RECENT);
+  }
+
+  private void startWithLeaderA() throws Exception {
+    cluster.startAll();
+    cluster.electAndAwaitIngest("a");
+  }
+
+  private void awaitLocalRecordCount(String name, Feed feed, int records) {
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> cluster.endpoint(name, feed).localRecords.size() == records);
+  }
+
+  private FollowedSinks.Sink standbySyncStatus(String name, Feed feed) {
+    return cluster.node(name).followed().sinks().stream()
+        .filter(each -> each.feed().equals(feed))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  @Test
+  void followersWriteReplicatedRecordsToPoundAndKernel() throws Exception {
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    recentEndpoint("a").putRecord(entry("T", 1, 5));
+    for (String follower : List.of("b", "c")) {
+      awaitLocalRecordCount(follower, F1, 1);
+      awaitLocalRecordCount(follower, Feed.RECENT, 1);
+    }
+    recentEndpoint("a").putRecord(entry("T", 2, 6));
+    awaitLocalRecordCount("b", Feed.RECENT, 2);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    assertThat(standbySyncStatus("b", Feed.RECENT).writes()).isGreaterThan(1);
+    assertThat(cluster.node("a").followed().sinks()).as("of the leader").isEmpty();
+    assertThat(cluster.node("b").status().warnings())
+        .noneMatch(warning -> warning.code().equals("not-kept-current"));
+  }
+
+  @Test
+  void standbyReportsLagWhileKernelRejectsXtRecentEntries() throws Exception {
+    startWithLeaderA();
+    await().atMost(AWAIT_TIMEOUT).until(() -> recentEndpoint("b").count("wrote") > 0);
+    recentEndpoint("b").refusal = Reason.TABLE_FULL;
+    recentEndpoint("b").refusals = 1;
+    recentEndpoint("a").putRecord(entry("T", 1, 5));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> sinkStatus("b", Feed.RECENT).state().equals("PARTIAL"));
+    // Two more writes ensure that the refusal is recorded, because a write starts only after the
+    // previous result is recorded.
+    recentEndpoint("a").putRecord(entry("T", 2, 6));
+    awaitLocalRecordCount("b", Feed.RECENT, 1);
+    recentEndpoint("a").putRecord(entry("T", 3, 7));
+    awaitLocalRecordCount("b", Feed.RECENT, 2);
+    assertThat(standbySyncStatus("b", Feed.RECENT).lagEntries()).isEqualTo(3);
+
+    recentEndpoint("b").refusals = 0;
+    recentEndpoint("a").putRecord(entry("T", 4, 8));
+    awaitLocalRecordCount("b", Feed.RECENT, 4);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+  }
+
+  @Test
+  void standbySyncUpdatesTimeOfLastWriteToPound() throws Exception {
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    awaitLocalRecordCount("b", F1, 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> standbySyncStatus("b", F1).lagEntries() == 0);
+    Instant before = sinkStatus("b", F1).lastWrite();
+    cluster.farmEndpoint("a").putRecord(session("l", 1));
+    awaitLocalRecordCount("b", F1, 2);
+    // A follower uses the last write time to distinguish client traffic in its Pound from its own
+    // writes.
+    await().atMost(AWAIT_TIMEOUT).until(() -> sinkStatus("b", F1).lastWrite().isAfter(before));
+    assertThat(sinkStatus("b", F1).state()).isEqualTo("VERIFIED");
+  }
+
+  private NodeStatus.SinkStatus sinkStatus(String name, Feed feed) {
+    return cluster.node(name).status().feeds().stream()
+        .filter(each -> each.feed().equals(feed))
+        .findFirst()
+        .orElseThrow()
+        .sink();
+  }
+
+  @Test
+  void newLeaderRewritesNoSessionsIfItsPoundIsUpToDate() throws Exception {
+    startWithLeaderA();
+    for (int i = 0; i < 50; i++) {
+      cluster.farmEndpoint("a").putRecord(session("k" + i, 1));
+    }
+    awaitLocalRecordCount("b", F1, 50);
+    await().atMost(AWAIT_TIMEOUT).until(() -> standbySyncStatus("b", F1).lagEntries() == 0);
+    cluster.electAndAwaitIngest("b");
+    ScopeReport report = sinkStatus("b", F1).lastReports().get(0);
+    assertThat(report.applied()).isZero();
+    assertThat(report.unchanged()).isEqualTo(50);
+  }
+
+  /**
+   * Regression test: a recreated xt_recent table stayed empty until the next full scan, up to a
+   * minute later.
+   */
+  @Test
+  void standbyRefillsRecreatedXtRecentTableImmediately() throws Exception {
+    startWithLeaderA();
+    recentEndpoint("a").putRecord(entry("T", 1, 5));
+    recentEndpoint("a").putRecord(entry("U", 1, 5));
+    awaitLocalRecordCount("b", Feed.RECENT, 2);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    recentEndpoint("b").localRecords.keySet().removeIf(key -> key.scope().equals(Scope.table("T")));
+    recentEndpoint("b").orders.clear();
+    recentEndpoint("b").emptied.set(Set.of(Scope.table("T")));
+    awaitLocalRecordCount("b", Feed.RECENT, 2);
+    assertThat(recentEndpoint("b").orders.get(0).scopes()).containsExactly(Scope.table("T"));
+    assertThat(standbySyncStatus("b", Feed.RECENT).lagEntries())
+        .as("no entry of the log was missed")
+        .isZero();
+  }
+
+  @Test
+  void standbyWritesOnlyXtRecentTablesThatChanged() throws Exception {
+    startWithLeaderA();
+    recentEndpoint("a").putRecord(entry("T", 1, 5));
+    recentEndpoint("a").putRecord(entry("U", 1, 5));
+    awaitLocalRecordCount("b", Feed.RECENT, 2);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    int before = recentEndpoint("b").orders.size();
+    recentEndpoint("a").putRecord(entry("U", 2, 5));
+    awaitLocalRecordCount("b", Feed.RECENT, 3);
+    assertThat(recentEndpoint("b").orders.subList(before, recentEndpoint("b").orders.size()))
+        .isNotEmpty()
+        .allSatisfy(
+            order -> {
+              assertThat(order.scopes()).containsExactly(Scope.table("U"));
+              assertThat(order.routine()).isTrue();
+            });
+  }
+
+  @Test
+  void standbyWritesNothingToFarmWhoseStandbySyncIsDisabled() throws Exception {
+    cluster.materialise =
+        new NodeConfig.Materialise(Set.of(Kind.RECENT, Kind.HTTP), Map.of(F1, false), Map.of(), 50);
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    recentEndpoint("a").putRecord(entry("T", 1, 5));
+    awaitLocalRecordCount("b", Feed.RECENT, 1);
+    assertThat(cluster.farmEndpoint("b").count("write")).isZero();
+    assertThat(cluster.node("b").followed().sinks())
+        .extracting(FollowedSinks.Sink::feed)
+        .containsExactly(Feed.RECENT);
+  }
+
+  @Test
+  void standbySyncPausesAndWarnsWhenLocalPoundReceivesTraffic() throws Exception {
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    awaitLocalRecordCount("b", F1, 1);
+    cluster.farmEndpoint("b").putRecord(session("astray", 2));
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT));
+    long writes = cluster.farmEndpoint("b").count("write");
+    cluster.farmEndpoint("a").putRecord(session("l", 3));
+    awaitLocalRecordCount("c", F1, 2);
+    await().atMost(AWAIT_TIMEOUT).until(() -> standbySyncStatus("b", F1).lagEntries() > 0);
+    assertThat(standbySyncStatus("b", F1).paused()).contains("traffic");
+    assertThat(cluster.farmEndpoint("b").count("write")).isEqualTo(writes);
+    assertThat(cluster.hasWarning("c", WarningCode.NOT_KEPT_CURRENT)).isFalse();
+  }
+
+  @Test
+  void abortsStandbySyncWhenStandbyPoundReceivesTraffic() throws Exception {
+    cluster.startAll();
+    CountDownLatch gate = new CountDownLatch(1);
+    cluster.farmEndpoint("b").midWriteGate = gate;
+    cluster.electAndAwaitIngest("a");
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.farmEndpoint("a").putRecord(session("l", 1));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").writing.get() == 1);
+    cluster.farmEndpoint("b").putRecord(session("astray", 2));
+    cluster.farmEndpoint("b").midWriteGate = null;
+    gate.countDown();
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").count("fenced") == 1);
+    WriteOrder order = cluster.farmEndpoint("b").orders.get(0);
+    assertThat(order.fence().why()).as("the reason").contains("traffic").doesNotContain("leader");
+  }
+
+  @Test
+  void formerLeaderPausesWritesToItsPound() throws Exception {
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    recentEndpoint("a").putRecord(entry("T", 1, 5));
+    awaitLocalRecordCount("b", F1, 1);
+    long writes = cluster.farmEndpoint("a").count("write");
+    cluster.electAndAwaitIngest("b");
+    cluster.farmEndpoint("b").putRecord(session("l", 2));
+    recentEndpoint("b").putRecord(entry("T", 2, 6));
+    // Standby sync resumes at once for xt_recent tables, but stays paused for the former leader's
+    // Pound.
+    awaitLocalRecordCount("a", Feed.RECENT, 2);
+    await().atMost(AWAIT_TIMEOUT).until(() -> standbySyncStatus("a", F1).paused() != null);
+    assertThat(standbySyncStatus("a", F1).paused()).contains("was the leader");
+    assertThat(cluster.farmEndpoint("a").count("write")).isEqualTo(writes);
+    awaitLocalRecordCount("c", F1, 2);
+    assertThat(cluster.hasWarning("a", WarningCode.NOT_KEPT_CURRENT)).isTrue();
+  }
+
+  @Test
+  void syncsPoundOfFormerLeaderOnceVipHasLeft() throws Exception {
+    InetAddress address = InetAddress.getByName("192.0.2.1");
+    cluster.vip = List.of(address);
+    cluster.addresses.get("a").add(address);
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    awaitLocalRecordCount("b", F1, 1);
+    cluster.addresses.get("a").clear();
+    cluster.addresses.get("b").add(address);
+    cluster.awaitState("b", NodeState.INGESTING);
+    cluster.farmEndpoint("b").putRecord(session("l", 2));
+    awaitLocalRecordCount("a", F1, 2);
+  }
+
+  @Test
+  void promotionInterruptsHangingStandbySync() throws Exception {
+    cluster.startAll();
+    // The latch above blocks b's write, like a Pound that never returns its session dump.
+    cluster.farmEndpoint("b").gate = new CountDownLatch(1);
+    cluster.electAndAwaitIngest("a");
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").writing.get() == 1);
+    cluster.farmEndpoint("b").gate = null;
+    cluster.electAndAwaitIngest("b");
+    assertThat(cluster.farmEndpoint("b").events)
+        .containsSubsequence("write", "interrupted", "write", "wrote");
+  }
+
+  @Test
+  void pausesPoundSyncWhileStandbyHoldsVip() throws Exception {
+    InetAddress address = InetAddress.getByName("192.0.2.1");
+    cluster.vip = List.of(address);
+    cluster.addresses.get("a").add(address);
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    awaitLocalRecordCount("b", F1, 1);
+    cluster.log.refuseTransfers(true);
+    cluster.addresses.get("a").clear();
+    cluster.addresses.get("b").add(address);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT));
+    assertThat(standbySyncStatus("b", F1).paused()).contains("VIP");
+    assertThat(standbySyncStatus("b", Feed.RECENT).paused()).as("a kernel's table").isNull();
+  }
+
+  @Test
+  void newLeaderAbortsStandbySyncBeforeRestoringSessions() throws Exception {
+    cluster.startAll();
+    CountDownLatch gate = new CountDownLatch(1);
+    cluster.farmEndpoint("b").midWriteGate = gate;
+    cluster.farmEndpoint("b").ignoresInterrupts = true;
+    cluster.electAndAwaitIngest("a");
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.farmEndpoint("a").putRecord(session("l", 1));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").writing.get() == 1);
+    cluster.log.elect("b");
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("b").status().role().equals("leader"));
+    cluster.awaitState("b", NodeState.WRITING);
+    cluster.farmEndpoint("b").midWriteGate = null;
+    gate.countDown();
+    cluster.awaitState("b", NodeState.INGESTING);
+    assertThat(cluster.farmEndpoint("b").events)
+        .contains("fenced")
+        .doesNotContain("TWO WRITES AT ONCE");
+    assertThat(
+            cluster
+                .farmEndpoint("b")
+                .orders
+                .get(cluster.farmEndpoint("b").orders.size() - 1)
+                .routine())
+        .isFalse();
+    assertThat(cluster.farmEndpoint("b").localRecords).hasSize(2);
+  }
+
+  @Test
+  void promotionSurvivesLateFailureOfStandbySync() throws Exception {
+    cluster.startAll();
+    CountDownLatch first = new CountDownLatch(1);
+    CountDownLatch second = new CountDownLatch(1);
+    cluster.farmEndpoint("b").gate = first;
+    cluster.farmEndpoint("b").ignoresInterrupts = true;
+    cluster.electAndAwaitIngest("a");
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").writing.get() == 1);
+    cluster.log.elect("b");
+    cluster.awaitState("b", NodeState.WRITING);
+    cluster.farmEndpoint("b").failures.set(1);
+    cluster.farmEndpoint("b").midWriteGate = second;
+    cluster.farmEndpoint("b").gate = null;
+    first.countDown();
+
+    await().atMost(AWAIT_TIMEOUT).until(() -> sinkStatus("b", F1).failures() == 1);
+    assertThat(sinkStatus("b", F1).state()).isEqualTo("WRITING");
+    cluster.farmEndpoint("b").midWriteGate = null;
+    second.countDown();
+    cluster.awaitState("b", NodeState.INGESTING);
+    assertThat(sinkStatus("b", F1).state()).isEqualTo("VERIFIED");
+  }
+
+  @Test
+  void standbyWarnsAndRewritesAllXtRecentTablesAfterFailedWrite() throws Exception {
+    startWithLeaderA();
+    recentEndpoint("a").putRecord(entry("T", 1, 5));
+    awaitLocalRecordCount("b", Feed.RECENT, 1);
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    recentEndpoint("b").failures.set(1);
+    recentEndpoint("a").putRecord(entry("T", 2, 5));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
+    awaitLocalRecordCount("b", Feed.RECENT, 2);
+    assertThat(recentEndpoint("b").orders.get(recentEndpoint("b").orders.size() - 1).scopes())
+        .isEmpty();
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("b", WarningCode.SINK_FAILED));
+  }
+
+  @Test
+  void followerWithoutQuorumWritesNoSessionsToPound() throws Exception {
+    startWithLeaderA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    awaitLocalRecordCount("c", F1, 1);
+    cluster.log.isolate("c");
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.node("c").status().quorum());
+    long writes = cluster.farmEndpoint("c").count("write");
+    cluster.farmEndpoint("a").putRecord(session("l", 1));
+    awaitLocalRecordCount("b", F1, 2);
+    assertThat(cluster.farmEndpoint("c").count("write")).isEqualTo(writes);
+    cluster.log.heal("c");
+    awaitLocalRecordCount("c", F1, 2);
+  }
+}

@@ -1,0 +1,367 @@
+package io.ssyncd.system.conventions;
+
+import static com.tngtech.archunit.base.DescribedPredicate.alwaysTrue;
+import static com.tngtech.archunit.base.DescribedPredicate.describe;
+import static com.tngtech.archunit.base.DescribedPredicate.not;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.belongToAnyOf;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
+import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
+import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.tngtech.archunit.core.domain.JavaClass;
+import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.domain.Source;
+import com.tngtech.archunit.junit.ArchTest;
+import com.tngtech.archunit.lang.ArchRule;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.RecentEntry;
+import io.ssyncd.session.RecentKey;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+
+/**
+ * ArchUnit rules for the allowed dependencies between packages. {@link ArchitectureRulesTest} runs
+ * them.
+ */
+final class DependencyRules {
+  private static final String PROJECT_PACKAGES = "io.ssyncd..";
+  private static final String SESSION = "io.ssyncd.session..";
+  private static final String TABLE = "io.ssyncd.table..";
+  private static final String LOG = "io.ssyncd.log..";
+  private static final String LOG_ATOMIX = "io.ssyncd.log.atomix..";
+  private static final String CONCURRENT = "io.ssyncd.log.concurrent";
+  private static final String NODE = "io.ssyncd.node..";
+  private static final String SOURCES = "io.ssyncd.source..";
+  private static final String SINKS = "io.ssyncd.sink..";
+  private static final String FILES = "io.ssyncd.files..";
+  private static final String DATA = "io.ssyncd.data..";
+  private static final String PROCESS = "io.ssyncd.log.process";
+  private static final String PROGRAM = "io.ssyncd.source.program..";
+  private static final String POUND_SIMULATOR = "io.ssyncd.pound.standin..";
+  private static final String[] PROGRAMS = {
+    "io.ssyncd.daemon..", "io.ssyncd.ctl..", "io.ssyncd.demo..", "io.ssyncd.manual.."
+  };
+  private static final String[] TEST_SUPPORT_PACKAGES = {
+    "io.ssyncd.bench..", "io.ssyncd.testkit.."
+  };
+
+  /**
+   * The packages behind the {@link SyncNode} facade, lowest layer first. Each package may depend
+   * only on those listed before it.
+   */
+  private static final List<String> NODE_LAYERS =
+      List.of(
+          "io.ssyncd.node",
+          "io.ssyncd.node.diff",
+          "io.ssyncd.node.history",
+          "io.ssyncd.node.warning",
+          "io.ssyncd.node.base",
+          "io.ssyncd.node.readiness",
+          "io.ssyncd.node.vip",
+          "io.ssyncd.node.members",
+          "io.ssyncd.node.service",
+          "io.ssyncd.node.ingest",
+          "io.ssyncd.node.clock",
+          "io.ssyncd.node.feed",
+          "io.ssyncd.node.merge",
+          "io.ssyncd.node.leader",
+          "io.ssyncd.node.admin",
+          "io.ssyncd.node.status",
+          "io.ssyncd.node.lifecycle");
+
+  /**
+   * The number of leading packages in {@link #NODE_LAYERS} that code outside the node packages may
+   * use.
+   */
+  private static final int PUBLIC_LAYER_COUNT = 4;
+
+  private static final int MAX_FILES_PER_PACKAGE = 40;
+
+  /**
+   * The packages for compatibility with the C++ ssyncd and its control tool. They are isolated so
+   * that they can be removed later.
+   */
+  private static final String[] LEGACY_PACKAGES = {
+    "io.ssyncd.source.pair..",
+    "io.ssyncd.sink.pair..",
+    "io.ssyncd.daemon.pair..",
+    "io.ssyncd.daemon.legacy.."
+  };
+
+  private static final String[] JNR = {"jnr..", "com.kenai.."};
+
+  /** The packages that any code may use: the JDK and the nullness annotations. */
+  private static final String[] ALWAYS_ALLOWED_PACKAGES = {
+    "java..", "javax..", "jdk..", "org.jspecify.."
+  };
+
+  @ArchTest
+  static final ArchRule onlyAtomixAdapterDependsOnAtomix =
+      noClasses()
+          .that()
+          .resideOutsideOfPackage(LOG_ATOMIX)
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage("io.atomix..", "io.netty..", "com.esotericsoftware..");
+
+  @ArchTest
+  static final ArchRule theLibraryUsesOnlyTheJdkAndSlf4j =
+      classes()
+          .that(
+              resideInAnyPackage(SESSION, TABLE, LOG, NODE).and(not(resideInAPackage(LOG_ATOMIX))))
+          .should()
+          .onlyDependOnClassesThat()
+          .resideInAnyPackage(concat(ALWAYS_ALLOWED_PACKAGES, PROJECT_PACKAGES, "org.slf4j.."));
+
+  @ArchTest
+  static final ArchRule sessionPackageDependsOnNoOtherProjectPackage = dependsOnlyOn(SESSION);
+
+  @ArchTest
+  static final ArchRule tablePackageDependsOnlyOnRecordsAndLogApi =
+      classes()
+          .that()
+          .resideInAPackage(TABLE)
+          .should()
+          .onlyDependOnClassesThat(
+              resideInAnyPackage(TABLE, LOG, SESSION)
+                  .and(not(resideInAPackage(LOG_ATOMIX)))
+                  .or(not(resideInAPackage(PROJECT_PACKAGES))));
+
+  @ArchTest
+  static final ArchRule logApiDependsOnlyOnRecords =
+      classes()
+          .that(resideInAPackage(LOG).and(not(resideInAPackage(LOG_ATOMIX))))
+          .should()
+          .onlyDependOnClassesThat(
+              resideInAnyPackage(LOG, SESSION)
+                  .and(not(resideInAPackage(LOG_ATOMIX)))
+                  .or(not(resideInAPackage(PROJECT_PACKAGES))));
+
+  @ArchTest
+  static final ArchRule atomixAdapterDependsOnlyOnLogApiAndRecords =
+      dependsOnlyOn(LOG_ATOMIX, LOG, SESSION);
+
+  @ArchTest
+  static final ArchRule nodeDependsOnLogApiButNotOnAtomixAdapter =
+      classes()
+          .that()
+          .resideInAPackage(NODE)
+          .should()
+          .onlyDependOnClassesThat(
+              resideInAnyPackage(NODE, LOG, TABLE, SESSION)
+                  .and(not(resideInAPackage(LOG_ATOMIX)))
+                  .or(not(resideInAPackage(PROJECT_PACKAGES))));
+
+  @ArchTest
+  static final ArchRule sourcesUseOnlyTheLibrary =
+      dependsOnlyOn(SOURCES, SESSION, TABLE, LOG, NODE);
+
+  @ArchTest
+  static final ArchRule sinksUseOnlyTheLibraryAndSources =
+      dependsOnlyOn(SINKS, SOURCES, SESSION, TABLE, LOG, NODE);
+
+  /**
+   * The replication code and the disk code of file sets may use each other only through interfaces.
+   */
+  @ArchTest
+  static final ArchRule fileSetsUseOnlyTheLibrary =
+      dependsOnlyOn(FILES, SESSION, LOG, TABLE, NODE, PROGRAM);
+
+  @ArchTest
+  static final ArchRule fileSetClusterCodeDoesNotDependOnDiskCode =
+      noClasses()
+          .that()
+          .resideInAPackage("io.ssyncd.files.cluster..")
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage("io.ssyncd.files.tree..", PROCESS, PROGRAM);
+
+  @ArchTest
+  static final ArchRule fileSetDiskCodeDoesNotDependOnClusterCode =
+      noClasses()
+          .that()
+          .resideInAPackage("io.ssyncd.files.tree..")
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage("io.ssyncd.files.cluster..", NODE);
+
+  @ArchTest
+  static final ArchRule datasetClusterCodeDoesNotDependOnDiskCode =
+      dependsOnlyOn(
+          "io.ssyncd.data.cluster",
+          "io.ssyncd.data",
+          "io.ssyncd.data.stream",
+          SESSION,
+          TABLE,
+          LOG,
+          NODE);
+
+  @ArchTest
+  static final ArchRule datasetDiskCodeDoesNotDependOnClusterCode =
+      dependsOnlyOn("io.ssyncd.data.disk", "io.ssyncd.data", CONCURRENT, PROCESS, PROGRAM);
+
+  @ArchTest
+  static final ArchRule datasetStreamsDependOnlyOnDatasetApiConcurrencyAndTls =
+      dependsOnlyOn("io.ssyncd.data.stream", "io.ssyncd.data", CONCURRENT, "io.ssyncd.log.tls");
+
+  @ArchTest
+  static final ArchRule sourcesSinksFilesAndDatasetsDoNotDependOnAtomixAdapter =
+      noClasses()
+          .that()
+          .resideInAnyPackage(SOURCES, SINKS, FILES, DATA)
+          .should()
+          .dependOnClassesThat()
+          .resideInAPackage(LOG_ATOMIX);
+
+  @ArchTest
+  static final ArchRule poundSimulatorDependsOnlyOnTheJdk =
+      classes()
+          .that()
+          .resideInAPackage(POUND_SIMULATOR)
+          .should()
+          .onlyDependOnClassesThat()
+          .resideInAnyPackage(concat(ALWAYS_ALLOWED_PACKAGES, POUND_SIMULATOR));
+
+  @ArchTest
+  static final ArchRule librariesDoNotDependOnExecutables =
+      noClasses()
+          .that()
+          .resideOutsideOfPackages(concat(TEST_SUPPORT_PACKAGES, PROGRAMS))
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage(PROGRAMS);
+
+  @ArchTest
+  static final ArchRule daemonDoesNotDependOnCtlOrTestCode =
+      noClasses()
+          .that()
+          .resideInAPackage("io.ssyncd.daemon..")
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage(
+              "io.ssyncd.ctl..", TEST_SUPPORT_PACKAGES[0], TEST_SUPPORT_PACKAGES[1]);
+
+  /**
+   * Record kinds are plug-ins, so code that stores, replicates or displays records must not name a
+   * specific kind. Only {@code RecordCodec} may refer to the record types of the first release.
+   */
+  @ArchTest
+  static final ArchRule genericCodeDoesNotReferToSpecificRecordKinds =
+      noClasses()
+          .that(
+              resideInAnyPackage(LOG, TABLE, NODE, "io.ssyncd.daemon.control..")
+                  .and(not(nameMatching(".*\\.RecordCodec(\\$.*)?"))))
+          .should()
+          .dependOnClassesThat(
+              belongToAnyOf(HttpKey.class, HttpSession.class, RecentKey.class, RecentEntry.class))
+          .orShould()
+          .accessFieldWhere(
+              describe(
+                  "names a kind",
+                  access ->
+                      access.getTargetOwner().isEquivalentTo(Kind.class)
+                          || access
+                              .getTarget()
+                              .getFullName()
+                              .equals("io.ssyncd.session.Feed.RECENT")));
+
+  @ArchTest
+  static final ArchRule onlyListedPackagesUseNativeCalls =
+      noClasses()
+          .that()
+          .resideOutsideOfPackages(
+              "io.ssyncd.source.pound..",
+              "io.ssyncd.source.iptables",
+              "io.ssyncd.source.nft",
+              "io.ssyncd.daemon.systemd",
+              "io.ssyncd.files",
+              "io.ssyncd.files.tree",
+              "io.ssyncd.testkit")
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage(JNR);
+
+  /**
+   * The {@link SyncNode} facade is exempt from the cycle check because it wires all node packages
+   * together.
+   */
+  @ArchTest
+  static final ArchRule packagesFormNoCycles =
+      slices()
+          .matching("io.ssyncd.(**)")
+          .should()
+          .beFreeOfCycles()
+          .ignoreDependency(belongToAnyOf(SyncNode.class), alwaysTrue());
+
+  @ArchTest
+  static void nodePackagesDependOnlyOnLowerLayers(JavaClasses classes) {
+    for (int i = 0; i < NODE_LAYERS.size(); i++) {
+      String[] before = NODE_LAYERS.subList(0, i + 1).toArray(String[]::new);
+      classes()
+          .that(resideInAPackage(NODE_LAYERS.get(i)).and(not(belongToAnyOf(SyncNode.class))))
+          .should()
+          .onlyDependOnClassesThat(resideInAnyPackage(before).or(not(resideInAPackage(NODE))))
+          .check(classes);
+    }
+  }
+
+  @ArchTest
+  static void everyNodePackageBelongsToALayerAndStaysSmall(JavaClasses classes) {
+    Map<String, Set<String>> files = new TreeMap<>();
+    for (JavaClass type : classes.that(resideInAPackage(NODE))) {
+      files
+          .computeIfAbsent(type.getPackageName(), unused -> new TreeSet<>())
+          .add(type.getSource().flatMap(Source::getFileName).orElseThrow());
+    }
+    assertThat(files).containsOnlyKeys(NODE_LAYERS);
+    assertThat(files.values())
+        .allSatisfy(some -> assertThat(some).hasSizeLessThan(MAX_FILES_PER_PACKAGE + 1));
+  }
+
+  @ArchTest
+  static final ArchRule internalNodePackagesAreNotUsedFromOutside =
+      noClasses()
+          .that()
+          .resideOutsideOfPackage(NODE)
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage(NODE_LAYERS.stream().skip(PUBLIC_LAYER_COUNT).toArray(String[]::new));
+
+  @ArchTest
+  static final ArchRule onlyDaemonStartupDependsOnLegacyPackages =
+      noClasses()
+          .that()
+          .resideOutsideOfPackages(LEGACY_PACKAGES)
+          .and()
+          .haveNameNotMatching("io\\.ssyncd\\.daemon\\.(DaemonRunner|Main)(\\$.*)?")
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage(LEGACY_PACKAGES);
+
+  private static ArchRule dependsOnlyOn(String of, String... others) {
+    return classes()
+        .that()
+        .resideInAPackage(of)
+        .should()
+        .onlyDependOnClassesThat(
+            resideInAPackage(of)
+                .or(resideInAnyPackage(others))
+                .or(not(resideInAPackage(PROJECT_PACKAGES))));
+  }
+
+  private static String[] concat(String[] some, String... more) {
+    String[] all = java.util.Arrays.copyOf(some, some.length + more.length);
+    System.arraycopy(more, 0, all, some.length, more.length);
+    return all;
+  }
+}
