@@ -10,6 +10,7 @@ import com.code_intelligence.jazzer.mutation.annotation.NotNull;
  * chunks or at once, and every parsed row must parse again after formatting.
  */
 class RecentTableParserFuzz {
+  // Jazzer finds the seed inputs in a resource directory that has this method's name.
   @FuzzTest(maxDuration = "5s")
   void parsesArbitraryInputIdenticallyInChunksAndAtOnce(byte @NotNull [] text) {
     ParsedRecentRows parsedAtOnce = ParsedRecentRows.of(text, Integer.MAX_VALUE);
