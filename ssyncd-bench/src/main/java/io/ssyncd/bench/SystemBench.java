@@ -84,7 +84,7 @@ public final class SystemBench {
         case "data-large" -> runLargeDatasetBenchmark();
         case "growth" -> new SessionScalingBenchmark(directory).run(addResultSection("growth"));
         case "failover" ->
-            passed =
+            passed &=
                 new FailoverBenchmark(directory)
                     .run(
                         configuredWorkloadSizes("50000"),
@@ -93,7 +93,7 @@ public final class SystemBench {
         case "upgrade" -> {
           UnpackedDistribution from =
               UnpackedDistribution.fromDirectory(Path.of(System.getProperty("ssyncd.bench.from")));
-          passed =
+          passed &=
               new RollingUpgradeBenchmark(directory, from)
                   .run(configuredWorkloadSizes("10000")[0], addResultSection("upgrade"));
         }
