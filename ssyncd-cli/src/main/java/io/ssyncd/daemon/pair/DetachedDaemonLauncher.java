@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.pair;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.MasterOrBackupModeResponse;
+import io.ssyncd.cli.response.PingResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.log.process.ProcessLauncher;
@@ -98,8 +99,9 @@ public final class DetachedDaemonLauncher {
         err.println("ssyncd: the daemon exited with code " + exit + "; see " + logFile);
         return exit == ExitCode.OK ? ExitCode.TRY_AGAIN : exit;
       }
-      Optional<JsonNode> response = OneShotControlClient.send(socket, "ping");
-      if (response.isPresent() && response.get().path("pid").asLong() == daemon.pid()) {
+      Optional<PingResponse> response =
+          OneShotControlClient.send(socket, "ping").map(PingResponse::new);
+      if (response.isPresent() && response.get().daemonPid() == daemon.pid()) {
         return awaitAndReportDaemonStartup(daemon, response.get(), startupOutput);
       }
     }
@@ -135,12 +137,12 @@ public final class DetachedDaemonLauncher {
     }
   }
 
-  private int awaitAndReportDaemonStartup(Process daemon, JsonNode response, Path startupOutput)
+  private int awaitAndReportDaemonStartup(Process daemon, PingResponse response, Path startupOutput)
       throws InterruptedException {
-    if (response.hasNonNull("waiting")) {
+    Optional<String> reasonNotJoined = response.reasonNotJoined();
+    if (reasonNotJoined.isPresent()) {
       err.println(
-          "ssyncd: the daemon is running, but is not in the cluster yet. "
-              + response.path("waiting").asText());
+          "ssyncd: the daemon is running, but is not in the cluster yet. " + reasonNotJoined.get());
     }
     long until = System.nanoTime() + LEADERSHIP_TIMEOUT.toNanos();
     while (master && daemon.isAlive() && !daemonReportsItIsLeader()) {
@@ -156,7 +158,8 @@ public final class DetachedDaemonLauncher {
 
   private boolean daemonReportsItIsLeader() {
     return OneShotControlClient.send(socket, "mode")
-        .filter(mode -> mode.path("mode").asText().equals("master"))
+        .map(MasterOrBackupModeResponse::new)
+        .filter(response -> response.masterOrBackupMode().equals("master"))
         .isPresent();
   }
 
