@@ -210,7 +210,7 @@ public final class Demo {
       for (String name : List.of("lb1", "lb2", "lb3")) {
         ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
         taken.add(free);
-        members.put(name, new LogConfig.MemberAddress("127.0.0.1", free.getLocalPort(), false));
+        members.put(name, new LogConfig.MemberAddress("127.0.0.1", free.getLocalPort()));
       }
     } finally {
       for (ServerSocket socket : taken) {

@@ -85,6 +85,15 @@ public record WriteOrder(
   }
 
   /**
+   * Creates the parameters of an operator's write that is neither a dry run nor forced.
+   *
+   * @param scopes the farms, tables or maps to write; empty for all that the sink handles
+   */
+  public static WriteOrder ofOperatorRequest(TableView table, Set<Scope> scopes, Fence fence) {
+    return new WriteOrder(table, scopes, /* dryRun= */ false, /* force= */ false, fence);
+  }
+
+  /**
    * Creates the parameters of a follower's periodic write (standby sync) to a proxy that may be
    * serving clients during the write.
    */
@@ -109,6 +118,16 @@ public record WriteOrder(
   public WriteOrder(
       TableView table, Set<Scope> scopes, boolean dryRun, boolean force, Fence fence) {
     this(table, scopes, dryRun, force, fence, /* routine= */ false);
+  }
+
+  /** Returns whether this is a follower's periodic write. Equivalent to {@link #routine}. */
+  public boolean isStandbySync() {
+    return routine;
+  }
+
+  /** Returns a copy that writes the given farms, tables or maps instead. */
+  public WriteOrder withScopes(Set<Scope> newScopes) {
+    return new WriteOrder(table, newScopes, dryRun, force, fence, routine, promotion);
   }
 
   /** Returns whether this write includes the records of {@code scope}. */

@@ -200,7 +200,7 @@ class StandbySyncTest {
         .allSatisfy(
             order -> {
               assertThat(order.scopes()).containsExactly(Scope.table("U"));
-              assertThat(order.routine()).isTrue();
+              assertThat(order.isStandbySync()).isTrue();
             });
   }
 
@@ -345,7 +345,7 @@ class StandbySyncTest {
                 .farmEndpoint("b")
                 .orders
                 .get(cluster.farmEndpoint("b").orders.size() - 1)
-                .routine())
+                .isStandbySync())
         .isFalse();
     assertThat(cluster.farmEndpoint("b").localRecords).hasSize(2);
   }

@@ -272,6 +272,6 @@ public final class FeedReadiness {
         impact == Impact.DELAY
             ? local.backlog().estimateWriteTime(unwrittenRecordCount)
             : Duration.ZERO;
-    return new Readiness(impact, reason, unwrittenRecordCount, estimate, true);
+    return new Readiness(impact, reason, unwrittenRecordCount, estimate, /* deliberate= */ true);
   }
 }

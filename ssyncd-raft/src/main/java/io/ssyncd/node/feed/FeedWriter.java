@@ -131,7 +131,7 @@ public final class FeedWriter {
     // A dry run, or an operator's write of only some farms or tables, does not bring all records up
     // to date. Such a write must therefore not reduce the backlog, which is the count of unwritten
     // records.
-    if (order.dryRun() || !(order.routine() || order.scopes().isEmpty())) {
+    if (order.dryRun() || !(order.isStandbySync() || order.scopes().isEmpty())) {
       return List.copyOf(end.sink().write(order));
     }
     if (sink.isProxyEmptyAfterRestart()) {

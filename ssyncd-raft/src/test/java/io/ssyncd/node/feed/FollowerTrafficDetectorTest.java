@@ -61,7 +61,7 @@ class FollowerTrafficDetectorTest {
   void daemonsOwnWritesToPoundDoNotCountAsClientTraffic() {
     pound.gate = new CountDownLatch(1);
     WriteOrder order =
-        new WriteOrder(new SessionTable(), Set.of(), false, false, WriteOrder.Fence.NONE);
+        WriteOrder.ofOperatorRequest(new SessionTable(), Set.of(), WriteOrder.Fence.NONE);
     CancellableTask<?> write =
         feed.writer().enqueueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.OPERATOR);
     for (int i = 0; i < 20; i++) {

@@ -139,7 +139,7 @@ class LocalFeedTest {
   private CancellableTask<List<ScopeReport>> write(
       LocalFeed to, WriteOrder.Fence fence, FeedWriter.WriteTrigger purpose) {
     return to.writer()
-        .enqueueWriteToProxyOrKernel(new WriteOrder(table, Set.of(), false, false, fence), purpose);
+        .enqueueWriteToProxyOrKernel(WriteOrder.ofOperatorRequest(table, Set.of(), fence), purpose);
   }
 
   private CancellableTask<List<ScopeReport>> write(FeedWriter.WriteTrigger purpose) {

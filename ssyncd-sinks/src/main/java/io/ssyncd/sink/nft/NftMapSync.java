@@ -101,7 +101,8 @@ final class NftMapSync {
           return current == null || !shouldRemoveBecauseDeletedInCluster(current);
         });
     tally.removed(writer.remove(dropped));
-    writer.writeElementsToKernel(writes, !order.routine() || order.allowsConcurrentClientTraffic());
+    writer.writeElementsToKernel(
+        writes, !order.isStandbySync() || order.allowsConcurrentClientTraffic());
     tally
         .unchanged(writer.skippedBecauseUpToDateCount())
         .refused(

@@ -176,8 +176,7 @@ public final class NftSink implements SessionSink {
         order.scopes().stream()
             .flatMap(scope -> scopes.destinationMapsFor(scope).stream())
             .collect(Collectors.toSet());
-    return new WriteOrder(
-        order.table(), wanted, order.dryRun(), order.force(), order.fence(), order.routine());
+    return order.withScopes(wanted);
   }
 
   private List<ScopeReport> write(WriteOrder order, NftMaps kernelMaps, ScopeFailures failures)
@@ -248,12 +247,13 @@ public final class NftSink implements SessionSink {
     }
     Optional<RecentToNftConverter> recent = scopes.findXtRecentConverterForMap(mapName);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, mapName));
-    // On a follower, only ssyncd changes the map, so a background write (order.routine()) needs to
+    // On a follower, only ssyncd changes the map, so a background write (order.isStandbySync())
+    // needs to
     // compare only the records that changed since the last write. Compare every record for any
     // other write, for the periodic write of all maps (order.scopes() is empty), and for a map that
     // is also filled from xt_recent tables.
     Map<SessionKey, SessionRecord> recordsByKey =
-        order.routine() && recent.isEmpty() ? NftRecordsToWrite.byKey(records) : Map.of();
+        order.isStandbySync() && recent.isEmpty() ? NftRecordsToWrite.byKey(records) : Map.of();
     NftRecordsToWrite changed =
         order.scopes().isEmpty() || recordsByKey.isEmpty()
             ? NftRecordsToWrite.ofAllRecords(records)
@@ -274,7 +274,7 @@ public final class NftSink implements SessionSink {
       write.updateSampleOfWrittenElements(written.sampleOfElementsWrittenTo(map));
     }
     warnOfTypeMismatchOrNearlyFullMap(map, Math.max(elements, records.size()), report);
-    return Optional.of(order.routine() ? report : logAndReturnReport(report));
+    return Optional.of(order.isStandbySync() ? report : logAndReturnReport(report));
   }
 
   /**

@@ -44,7 +44,7 @@ final class PoundSessionRewriteTracker {
    * Call this method just before the write calls {@link DirtySessionKeys#drain}.
    */
   void resetLostSessionCountBeforeWrite(WriteOrder order) {
-    standbyTable = order.routine() ? order.table() : null;
+    standbyTable = order.isStandbySync() ? order.table() : null;
     count.set(0);
   }
 

@@ -106,7 +106,7 @@ final class PoundSessionSender {
     // until Pound has processed that chunk.
     remaining = Math.max(1, totalSessionCount - sent);
     chunk.clear();
-    if (order.routine() && sent < totalSessionCount) {
+    if (order.isStandbySync() && sent < totalSessionCount) {
       pound.awaitTaken();
       if (order.allowsConcurrentClientTraffic()) {
         TimeUnit.NANOSECONDS.sleep(System.nanoTime() - began);

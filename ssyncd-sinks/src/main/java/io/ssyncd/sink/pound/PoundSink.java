@@ -245,7 +245,7 @@ public final class PoundSink implements SessionSink {
       // during the write is thus still detected.
       long clockErrorMs = link.timestampConverter().clockOffsetMs();
       boolean afterClockStep = link.timestampConverter().needsSessionRewriteAfterClockStep();
-      boolean incremental = (order.routine() || order.promotion()) && !link.isUnwritten();
+      boolean incremental = (order.isStandbySync() || order.promotion()) && !link.isUnwritten();
       lost.resetLostSessionCountBeforeWrite(order);
       Set<HttpKey> taken = changed.drain();
       boolean done = false;
@@ -263,7 +263,7 @@ public final class PoundSink implements SessionSink {
         }
       }
     }
-    if (order.routine()) {
+    if (order.isStandbySync()) {
       link.sessionsSentSinceLastDump().removeExpiredSessionsIfDue();
     }
     if (farm != null) {
@@ -293,7 +293,7 @@ public final class PoundSink implements SessionSink {
             ? order.table().records(scope)
             : DirtySessionKeys.lookUpRecords(keysToCompare, order.table(), farm);
     int refreshes =
-        order.routine()
+        order.isStandbySync()
             ? MAX_STANDBY_SYNC_REFRESHES
             : order.promotion() ? MAX_PROMOTION_REFRESHES : Integer.MAX_VALUE;
     PoundWritePlan plan =
@@ -342,13 +342,13 @@ public final class PoundSink implements SessionSink {
       }
     } else if (order.allowsConcurrentClientTraffic()) {
       tally.applied(wanted.size());
-    } else if (!wanted.isEmpty() && order.routine() && !link.shouldVerifyWritesWithDump()) {
+    } else if (!wanted.isEmpty() && order.isStandbySync() && !link.shouldVerifyWritesWithDump()) {
       tally.applied(wanted.size());
       if (order.fence().holds()) {
         pound.nothingMissed();
       }
     } else if (!wanted.isEmpty()) {
-      verifyWrittenSessions(pound, wanted, config, order.routine(), tally);
+      verifyWrittenSessions(pound, wanted, config, order.isStandbySync(), tally);
     }
   }
 
@@ -398,7 +398,7 @@ public final class PoundSink implements SessionSink {
       return last;
     }
     boolean sendingEvents = pound.isTelling();
-    boolean anyAge = order.dryRun() || order.routine() || order.promotion();
+    boolean anyAge = order.dryRun() || order.isStandbySync() || order.promotion();
     if (last != null
         && (sendingEvents || order.promotion())
         && last.proves()
@@ -411,7 +411,7 @@ public final class PoundSink implements SessionSink {
           "; ssyncd checks again in " + Math.max(1, pause.toSeconds()) + " s");
     }
     Dump now = failIfPoundSendsNoSessionEvents(pound.dump(!order.dryRun()));
-    if (order.routine() && !order.allowsConcurrentClientTraffic() && !sendingEvents) {
+    if (order.isStandbySync() && !order.allowsConcurrentClientTraffic() && !sendingEvents) {
       throw new FencedException(
           feed
               + ": writing sessions to Pound was skipped. Pound has sent no session events since an"

@@ -220,7 +220,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     order.scopes().stream()
         .filter(scope -> scope.kind() == Kind.RECENT)
         .forEach(scope -> names.add(scope.name()));
-    if (order.routine() || order.allowsConcurrentClientTraffic()) {
+    if (order.isStandbySync() || order.allowsConcurrentClientTraffic()) {
       // Also write the farm's other tables, of which there is one per backend. A client that
       // changed its backend may still have a row in the old backend's table, and iptables could
       // match that row first.

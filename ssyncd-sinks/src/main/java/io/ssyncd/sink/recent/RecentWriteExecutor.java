@@ -176,7 +176,7 @@ final class RecentWriteExecutor {
       notes.addNoteOnScheduledRowRemovals(
           removals.countRowsAwaitingRemoval(table), context.policy());
     }
-    return order.routine() ? tally.report() : logAndReturnReport(tally.report(), command);
+    return order.isStandbySync() ? tally.report() : logAndReturnReport(tally.report(), command);
   }
 
   /**
@@ -199,7 +199,7 @@ final class RecentWriteExecutor {
    * deleted from the replicated state. Does nothing after a follower's write.
    */
   private void startReplicatingKernelDeletionsIfLeader(KernelTable table) {
-    if (!order.routine() && !order.fence().equals(WriteOrder.Fence.NONE)) {
+    if (!order.isStandbySync() && !order.fence().equals(WriteOrder.Fence.NONE)) {
       table.truthFor(order.fence());
     }
   }

@@ -94,7 +94,7 @@ class NftEndpointTest {
 
   private ScopeReport write(NftEndpoint to) throws Exception {
     return to.sink()
-        .write(new WriteOrder(cluster.table(), Set.of(), false, false, WriteOrder.Fence.NONE))
+        .write(WriteOrder.ofOperatorRequest(cluster.table(), Set.of(), WriteOrder.Fence.NONE))
         .get(0);
   }
 

@@ -246,7 +246,7 @@ class NftReadinessTest {
     replicateElements(CLIENTS4, FieldType.IPV4_ADDR, 300);
     Set<Scope> map = Set.of(new Scope(Kind.NFT, CLIENTS4));
     WriteOrder standbySyncOrder =
-        new WriteOrder(cluster.table(), map, false, false, WriteOrder.Fence.NONE, true);
+        WriteOrder.ofStandbySync(cluster.table(), map, WriteOrder.Fence.NONE);
     try (NftEndpoint standby = new NftEndpoint(config(Map.of(), CLIENTS4), this::open)) {
       assertThat(standby.sink().write(standbySyncOrder).get(0).applied()).isEqualTo(300);
       // The readiness call above starts a polling thread, which inherits the test's network

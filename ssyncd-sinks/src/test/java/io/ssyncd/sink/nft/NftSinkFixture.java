@@ -126,7 +126,7 @@ abstract class NftSinkFixture {
   }
 
   List<ScopeReport> write(boolean dryRun, WriteOrder.Fence fence) throws Exception {
-    return sink.write(new WriteOrder(cluster.table(), Set.of(), dryRun, false, fence));
+    return sink.write(new WriteOrder(cluster.table(), Set.of(), dryRun, /* force= */ false, fence));
   }
 
   static Scope map(String name) {

@@ -270,8 +270,7 @@ class NftSinkTest extends NftSinkFixture {
 
   private ScopeReport standbySyncWrite(Scope... scopes) throws Exception {
     return sink.write(
-            new WriteOrder(
-                cluster.table(), Set.of(scopes), false, false, WriteOrder.Fence.NONE, true))
+            WriteOrder.ofStandbySync(cluster.table(), Set.of(scopes), WriteOrder.Fence.NONE))
         .get(0);
   }
 

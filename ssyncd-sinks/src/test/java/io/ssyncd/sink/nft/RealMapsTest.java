@@ -120,7 +120,7 @@ class RealMapsTest {
   }
 
   private ScopeReport write(MapShape map, WriteOrder.Fence fence) throws Exception {
-    return sink.write(new WriteOrder(cluster.table(), Set.of(), false, false, fence)).stream()
+    return sink.write(WriteOrder.ofOperatorRequest(cluster.table(), Set.of(), fence)).stream()
         .filter(report -> report.scope().name().equals(map.name()))
         .findFirst()
         .orElseThrow();

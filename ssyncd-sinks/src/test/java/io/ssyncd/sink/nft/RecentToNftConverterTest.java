@@ -107,13 +107,8 @@ class RecentToNftConverterTest extends NftSinkFixture {
     assertThat(sink.convertsXtRecentTableToNftMap(Scope.table("bans"))).isFalse();
     assertThat(
             sink.write(
-                new WriteOrder(
-                    cluster.table(),
-                    Set.of(Scope.table(A)),
-                    false,
-                    false,
-                    WriteOrder.Fence.NONE,
-                    true)))
+                WriteOrder.ofStandbySync(
+                    cluster.table(), Set.of(Scope.table(A)), WriteOrder.Fence.NONE)))
         .extracting(ScopeReport::scope)
         .containsExactly(map(CLIENTS), map(CLIENTS6));
     assertThat(mark("10.0.0.1")).isEqualTo(0x200);

@@ -158,7 +158,7 @@ abstract class PoundContract {
   private ScopeReport write(PoundEndpoint endpoint) throws Exception {
     return endpoint
         .sink()
-        .write(new WriteOrder(table, Set.of(), false, false, WriteOrder.Fence.NONE))
+        .write(WriteOrder.ofOperatorRequest(table, Set.of(), WriteOrder.Fence.NONE))
         .get(0);
   }
 

@@ -189,7 +189,7 @@ abstract class PoundFixture {
   }
 
   WriteOrder order(boolean dryRun) {
-    return new WriteOrder(table, Set.of(), dryRun, false, WriteOrder.Fence.NONE);
+    return new WriteOrder(table, Set.of(), dryRun, /* force= */ false, WriteOrder.Fence.NONE);
   }
 
   void replicateManySessions() {
@@ -199,7 +199,7 @@ abstract class PoundFixture {
   }
 
   static final Function<MapTable, WriteOrder> STANDBY_SYNC_WRITE =
-      table -> new WriteOrder(table, Set.of(), false, false, WriteOrder.Fence.NONE, true);
+      table -> WriteOrder.ofStandbySync(table, Set.of(), WriteOrder.Fence.NONE);
 
   /**
    * Adds the session to the replicated state and notifies the sink, as applying a Raft log entry

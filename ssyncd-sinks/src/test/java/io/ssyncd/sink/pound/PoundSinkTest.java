@@ -50,8 +50,7 @@ class PoundSinkTest extends PoundFixture {
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
     long before = pound.stats().dumps();
-    WriteOrder standbySyncOrder =
-        new WriteOrder(table, Set.of(), false, false, WriteOrder.Fence.NONE, true);
+    WriteOrder standbySyncOrder = WriteOrder.ofStandbySync(table, Set.of(), WriteOrder.Fence.NONE);
     for (int i = 1; i <= 5; i++) {
       commit(endpoint, session(0, 0, 0, "k" + i, 1));
       assertThat(endpoint.sink().write(standbySyncOrder).get(0).applied()).isEqualTo(1);
@@ -177,15 +176,14 @@ class PoundSinkTest extends PoundFixture {
     replicateManySessions();
     AtomicInteger chunks = new AtomicInteger();
     WriteOrder interruptedOrder =
-        new WriteOrder(table, Set.of(), false, false, () -> chunks.incrementAndGet() < 3, true);
+        WriteOrder.ofStandbySync(table, Set.of(), () -> chunks.incrementAndGet() < 3);
     assertThatThrownBy(() -> endpoint.sink().write(interruptedOrder))
         .hasMessageContaining("were sent");
     awaitWithTimeout().until(() -> !sessionsIn(pound).isEmpty());
     pound.addSession(0, 0, key("used-since"), 1);
     table.put(session(0, 0, 0, "used-since", 7));
 
-    WriteOrder standbySyncOrder =
-        new WriteOrder(table, Set.of(), false, false, WriteOrder.Fence.NONE, true);
+    WriteOrder standbySyncOrder = WriteOrder.ofStandbySync(table, Set.of(), WriteOrder.Fence.NONE);
     assertThatThrownBy(() -> endpoint.sink().write(standbySyncOrder))
         .isInstanceOf(FencedException.class)
         .hasMessageContaining("interrupted write");
@@ -204,7 +202,7 @@ class PoundSinkTest extends PoundFixture {
     replicateManySessions();
     AtomicInteger chunks = new AtomicInteger();
     WriteOrder interruptedOrder =
-        new WriteOrder(table, Set.of(), false, false, () -> chunks.incrementAndGet() < 4);
+        WriteOrder.ofOperatorRequest(table, Set.of(), () -> chunks.incrementAndGet() < 4);
     assertThatThrownBy(() -> endpoint.sink().write(interruptedOrder))
         .hasMessageContaining("were sent");
     awaitWithTimeout().until(() -> pound.stats().writes() > 1000);
@@ -394,7 +392,7 @@ class PoundSinkTest extends PoundFixture {
     replicateManySessions();
     AtomicInteger chunks = new AtomicInteger();
     WriteOrder order =
-        new WriteOrder(table, Set.of(), false, false, () -> chunks.incrementAndGet() < 3);
+        WriteOrder.ofOperatorRequest(table, Set.of(), () -> chunks.incrementAndGet() < 3);
     assertThatThrownBy(() -> endpoint.sink().write(order))
         .isInstanceOf(FencedException.class)
         .hasMessageContaining("of " + MANY)
@@ -435,7 +433,7 @@ class PoundSinkTest extends PoundFixture {
   void ignoresWriteRequestForAnotherFarm() throws Exception {
     PoundEndpoint endpoint = endpoint();
     WriteOrder order =
-        new WriteOrder(table, Set.of(Scope.farm("f2")), false, false, WriteOrder.Fence.NONE);
+        WriteOrder.ofOperatorRequest(table, Set.of(Scope.farm("f2")), WriteOrder.Fence.NONE);
     assertThat(endpoint.sink().write(order)).isEmpty();
   }
 }

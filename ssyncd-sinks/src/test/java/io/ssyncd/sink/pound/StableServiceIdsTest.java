@@ -148,9 +148,7 @@ class StableServiceIdsTest extends PoundFixture {
               var unused =
                   endpoint
                       .sink()
-                      .write(
-                          new WriteOrder(
-                              table, Set.of(), false, false, WriteOrder.Fence.NONE, true));
+                      .write(WriteOrder.ofStandbySync(table, Set.of(), WriteOrder.Fence.NONE));
               return !sessionsIn(pound).isEmpty();
             });
     assertThat(sessionsIn(pound).get(httpKey(0, 0, "anna")).backend()).isEqualTo(1);

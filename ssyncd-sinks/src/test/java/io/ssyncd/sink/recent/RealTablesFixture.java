@@ -110,7 +110,7 @@ abstract class RealTablesFixture {
 
   ScopeReport write(RecentEndpoint to, String table) throws Exception {
     WriteOrder order =
-        new WriteOrder(cluster.table(), Set.of(), false, false, WriteOrder.Fence.NONE);
+        WriteOrder.ofOperatorRequest(cluster.table(), Set.of(), WriteOrder.Fence.NONE);
     return to.sink().write(order).stream()
         .filter(report -> report.scope().equals(Scope.table(table)))
         .findFirst()

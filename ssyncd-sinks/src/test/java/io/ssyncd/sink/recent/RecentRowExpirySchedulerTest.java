@@ -105,7 +105,7 @@ class RecentRowExpirySchedulerTest {
 
   private ScopeReport write(WriteOrder.Fence fence) throws Exception {
     return sink.write(
-            new WriteOrder(cluster.table(), Set.of(Scope.table("T")), false, false, fence))
+            WriteOrder.ofOperatorRequest(cluster.table(), Set.of(Scope.table("T")), fence))
         .get(0);
   }
 

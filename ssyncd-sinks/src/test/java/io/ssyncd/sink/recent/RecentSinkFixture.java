@@ -81,7 +81,8 @@ abstract class RecentSinkFixture {
     tables.clock().moment();
     kernel.commands.clear();
     return sink.write(
-        new WriteOrder(cluster.table(), Set.of(), dryRun, false, WriteOrder.Fence.NONE));
+        new WriteOrder(
+            cluster.table(), Set.of(), dryRun, /* force= */ false, WriteOrder.Fence.NONE));
   }
 
   ScopeReport writeTableT() throws Exception {
@@ -98,7 +99,7 @@ abstract class RecentSinkFixture {
 
   ScopeReport write(WriteOrder.Fence fence) throws Exception {
     return sink.write(
-            new WriteOrder(cluster.table(), Set.of(Scope.table("T")), false, false, fence))
+            WriteOrder.ofOperatorRequest(cluster.table(), Set.of(Scope.table("T")), fence))
         .get(0);
   }
 }

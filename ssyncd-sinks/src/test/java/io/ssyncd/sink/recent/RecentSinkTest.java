@@ -86,8 +86,7 @@ class RecentSinkTest extends RecentSinkFixture {
     assertThat(sink.warnings()).extracting(w -> w.code()).containsExactly("table-missing");
 
     sink.write(
-        new WriteOrder(
-            cluster.table(), Set.of(Scope.table("T")), false, false, WriteOrder.Fence.NONE, true));
+        WriteOrder.ofStandbySync(cluster.table(), Set.of(Scope.table("T")), WriteOrder.Fence.NONE));
     assertThat(sink.warnings()).extracting(w -> w.code()).containsExactly("table-missing");
 
     kernel.createTable("NoRule");
@@ -212,7 +211,7 @@ class RecentSinkTest extends RecentSinkFixture {
     replicateEntry("_web_0x201_sessions", v4(1), 5000);
 
     Set<Scope> changed = Set.of(Scope.table("_web_0x201_sessions"));
-    sink.write(new WriteOrder(cluster.table(), changed, false, false, WriteOrder.Fence.NONE, true));
+    sink.write(WriteOrder.ofStandbySync(cluster.table(), changed, WriteOrder.Fence.NONE));
 
     assertThat(kernel.rows("_web_0x200_sessions")).isEmpty();
     assertThat(kernel.rows("_web_0x201_sessions")).containsKey(v4(1));
@@ -301,8 +300,8 @@ class RecentSinkTest extends RecentSinkFixture {
     }
     AtomicInteger fenceChecks = new AtomicInteger();
     WriteOrder order =
-        new WriteOrder(
-            cluster.table(), Set.of(), false, false, () -> fenceChecks.incrementAndGet() < 3);
+        WriteOrder.ofOperatorRequest(
+            cluster.table(), Set.of(), () -> fenceChecks.incrementAndGet() < 3);
 
     assertThatThrownBy(() -> sink.write(order))
         .isInstanceOf(FencedException.class)
@@ -319,8 +318,8 @@ class RecentSinkTest extends RecentSinkFixture {
 
     List<ScopeReport> reports =
         sink.write(
-            new WriteOrder(
-                cluster.table(), Set.of(Scope.table("U")), false, false, WriteOrder.Fence.NONE));
+            WriteOrder.ofOperatorRequest(
+                cluster.table(), Set.of(Scope.table("U")), WriteOrder.Fence.NONE));
 
     assertThat(reports).hasSize(1);
     assertThat(kernel.rows("T")).isEmpty();
@@ -338,8 +337,8 @@ class RecentSinkTest extends RecentSinkFixture {
 
     ScopeReport report =
         sink.write(
-                new WriteOrder(
-                    cluster.table(), Set.of(Scope.table("T")), false, false, WriteOrder.Fence.NONE))
+                WriteOrder.ofOperatorRequest(
+                    cluster.table(), Set.of(Scope.table("T")), WriteOrder.Fence.NONE))
             .get(0);
 
     assertThat(report.applied()).isEqualTo(1);

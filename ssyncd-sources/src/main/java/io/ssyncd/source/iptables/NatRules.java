@@ -8,7 +8,7 @@ package io.ssyncd.source.iptables;
  * @param snat whether a rule has the target SNAT or MASQUERADE
  */
 public record NatRules(boolean dnat, boolean snat) {
-  static final NatRules NONE = new NatRules(false, false);
+  static final NatRules NONE = new NatRules(/* dnat= */ false, /* snat= */ false);
 
   NatRules union(NatRules other) {
     return new NatRules(dnat || other.dnat, snat || other.snat);
