@@ -37,7 +37,7 @@ final class ScopeRecordStore {
     put(buffer.array(), buffer.position());
   }
 
-  /** Stores the encoded record in the first {@code length} bytes of the array. */
+  /** Adds or replaces a record. The first {@code length} bytes of the array hold its encoding. */
   void put(byte[] record, int length) {
     if (records.put(record, length, this::subtractRecordFromDigest)) {
       hashSum += TableDigest.hash(seed, record, 0, length);

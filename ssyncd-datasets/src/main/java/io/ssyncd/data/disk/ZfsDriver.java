@@ -185,10 +185,9 @@ final class ZfsDriver implements DatasetDriver {
     // it. If both exist, pool.live must be an unrelated dataset that ssyncd does not replicate.
     boolean isUnrelatedDataset = pool.exists(pool.replica);
     if (!isUnrelatedDataset) {
-      for (ZfsDatasetInfo part :
-          // Replay the ZFS intent log of each dataset, so that the last snapshot before the
-          // handover contains every write that fsync acknowledged.
-          parts) {
+      // Replay the ZFS intent log of each dataset, so that the last snapshot before the
+      // handover contains every write that fsync acknowledged.
+      for (ZfsDatasetInfo part : parts) {
         pool.intentLogs.replayIntentLog(part);
       }
     }
@@ -203,10 +202,9 @@ final class ZfsDriver implements DatasetDriver {
         unmounted.push(part);
       }
     } catch (DatasetException e) {
-      for (ZfsDatasetInfo part :
-          // One unmount failed, so remount the datasets that were already unmounted. Otherwise new
-          // files under their mount points would be written into the parent dataset.
-          unmounted) {
+      // One unmount failed, so remount the datasets that were already unmounted. Otherwise new
+      // files under their mount points would be written into the parent dataset.
+      for (ZfsDatasetInfo part : unmounted) {
         zfs.run("mount", part.name());
       }
       throw e;

@@ -91,10 +91,9 @@ final class ZfsPreservedCopies {
   void moveFilesToPreservedCopy(String path, long epoch) throws IOException {
     List<String> taken = new ArrayList<>(pool.usedPreservedCopyNames());
     String copyName = null;
-    for (String name :
-        // An earlier attempt may have stored the files' destination in the ZFS property
-        // ssyncd:files (see below), but stopped before moving them. If so, reuse that destination.
-        taken) {
+    // An earlier attempt may have stored the files' destination in the ZFS property
+    // ssyncd:files (see below), but stopped before moving them. If so, reuse that destination.
+    for (String name : taken) {
       if (pool.copyNames.isPreservedCopyName(name)
           && findDirectoryOfPreservedCopy(name)
               .equals(Optional.of(directoryPathForPreservedCopy(path, name)))

@@ -179,10 +179,9 @@ final class ZfsSnapshotPruner {
       }
     }
     List<String> done = new ArrayList<>();
-    for (ZfsDatasetInfo part :
-        // Run a separate recursive destroy for each subtree that has the snapshot, because "zfs
-        // destroy -r" on zfs-fuse does not recurse from a dataset that lacks the snapshot.
-        tree) {
+    // Run a separate recursive destroy for each subtree that has the snapshot, because "zfs
+    // destroy -r" on zfs-fuse does not recurse from a dataset that lacks the snapshot.
+    for (ZfsDatasetInfo part : tree) {
       if (part.snapshot(name).isPresent() && done.stream().noneMatch(part.name()::startsWith)) {
         destroyUnlessBusy(part.snapshotName(name), proof);
         done.add(part.name() + "/");

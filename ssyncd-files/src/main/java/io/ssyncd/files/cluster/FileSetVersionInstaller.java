@@ -71,7 +71,7 @@ final class FileSetVersionInstaller {
     return installer.preparationProgress();
   }
 
-  /** Returns the progress of the newest version that the local service had to reload. */
+  /** Returns the progress of the latest reload of the service that uses the file set. */
   FileSetRolloutStepProgress reloadProgress() {
     return reloadState.progress();
   }

@@ -72,8 +72,8 @@ public final class UnrestorableRecordsCheck {
   }
 
   /**
-   * Returns the failover readiness of each farm or record kind that this member would not restore,
-   * keyed by its display name. The cause is classified as follows:
+   * Finds the farms and record kinds that this member would not restore after a failover. Maps the
+   * display name of each to a "not ready" result, which reports one of two causes:
    *
    * <ul>
    *   <li>A misconfiguration: another member replicates the record kind, but this member has not

@@ -154,7 +154,7 @@ public final class KernelTables {
     return tables.computeIfAbsent(name, KernelTable::new);
   }
 
-  /** Returns a new list of all row caches that {@link #table} has created. */
+  /** Returns the xt_recent tables requested through {@link #table} so far. The list is a copy. */
   public List<KernelTable> known() {
     return List.copyOf(tables.values());
   }
