@@ -2,11 +2,11 @@ package io.ssyncd.bench;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.SimulatedDatasetHost;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -113,7 +113,7 @@ final class DatasetCopyBenchmark {
         "btrfs subvolume create live; head -c 1GB /dev/urandom | split -b 1MB - live/; sync -f .");
     cluster.startPounds().start().awaitLeader();
     cluster.members().get(0).runCtl("switch", "master").assertSuccess();
-    DaemonMember leader = cluster.awaitLeader();
+    TestClusterMember leader = cluster.awaitLeader();
     ReplicationLatencyProbe latency = new ReplicationLatencyProbe(cluster, leader);
     latency.measure("warm", RATE, SECONDS);
     recordLatency("alone", latency.measure("alone", RATE, SECONDS).untilSeenOnAllMembers());
@@ -140,8 +140,8 @@ final class DatasetCopyBenchmark {
   }
 
   private static void copyDatasetToFollowers(
-      List<DaemonMember> members,
-      DaemonMember leader,
+      List<TestClusterMember> members,
+      TestClusterMember leader,
       List<SimulatedDatasetHost> disks,
       CopyMethod method) {
     int leaderIndex = members.indexOf(leader);
@@ -163,7 +163,7 @@ final class DatasetCopyBenchmark {
 
   private static void copyDatasetToFollower(
       SimulatedDatasetHost leaderDisk,
-      DaemonMember follower,
+      TestClusterMember follower,
       SimulatedDatasetHost followerDisk,
       CopyMethod method) {
     if (method == CopyMethod.PIPE) {
@@ -188,11 +188,13 @@ final class DatasetCopyBenchmark {
         .assertSuccess();
   }
 
-  private static void sendDatasetCommand(DaemonMember member, String commandName) {
+  private static void sendDatasetCommand(TestClusterMember member, String commandName) {
     try {
-      ControlCall.Reply reply =
-          ControlCall.send(
-              member.controlSocket(), ControlCall.newRequest(commandName).put("set", SET), TIMEOUT);
+      ControlSocketClient.Reply reply =
+          ControlSocketClient.send(
+              member.controlSocket(),
+              ControlSocketClient.newRequest(commandName).put("set", SET),
+              TIMEOUT);
       if (reply.exitCode() != 0) {
         throw new IOException(
             commandName + ": " + reply.error() + member.describeStatusAndLogTail());

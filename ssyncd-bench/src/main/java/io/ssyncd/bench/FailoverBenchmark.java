@@ -3,7 +3,7 @@ package io.ssyncd.bench;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -69,14 +69,14 @@ final class FailoverBenchmark {
   private static long measureOneFailover(Path directory, int sessions, BenchmarkResults results)
       throws IOException, InterruptedException {
     try (FailoverBenchmarkCluster balancers = new FailoverBenchmarkCluster(directory, sessions)) {
-      DaemonMember serving = balancers.startAndAwaitFailoverReadiness();
-      try (FailoverClients clients = balancers.startClients(CLIENT_TIMEOUT)) {
+      TestClusterMember serving = balancers.startAndAwaitFailoverReadiness();
+      try (SimulatedClientTraffic clients = balancers.startClients(CLIENT_TIMEOUT)) {
         awaitClientsServedSince(clients, Instant.now());
         Instant crashTime = Instant.now();
         balancers.crash(serving);
         JsonNode change = balancers.awaitFailoverReport();
         awaitClientsServedSince(clients, Instant.now());
-        List<FailoverClients.Response> responses = clients.responses();
+        List<SimulatedClientTraffic.Response> responses = clients.responses();
         Instant last = recordLongestOutage(responses, crashTime, results);
         Instant elected = Instant.parse(change.path("at").asText());
         results.add("electedMs", millisBetween(last, elected));
@@ -89,7 +89,7 @@ final class FailoverBenchmark {
     }
   }
 
-  static void awaitClientsServedSince(FailoverClients clients, Instant since) {
+  static void awaitClientsServedSince(SimulatedClientTraffic clients, Instant since) {
     Awaitility.await("clients are served")
         .atMost(DaemonCluster.TIMEOUT)
         .until(() -> clients.countResponsesSince(since) >= REQUIRED_RESPONSES);
@@ -102,7 +102,9 @@ final class FailoverBenchmark {
    * @return the time of the last response before the outage
    */
   private static Instant recordLongestOutage(
-      List<FailoverClients.Response> responses, Instant crashTime, BenchmarkResults results) {
+      List<SimulatedClientTraffic.Response> responses,
+      Instant crashTime,
+      BenchmarkResults results) {
     Instant began = crashTime;
     double longest = 0;
     for (int i = 1; i < responses.size(); i++) {

@@ -8,11 +8,11 @@ import io.ssyncd.testkit.BackendServers;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.KeepalivedExample;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.NetworkNamespace;
-import io.ssyncd.testkit.SyncFrame;
+import io.ssyncd.testkit.PoundSyncFrame;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -50,8 +50,8 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
   private final Farm farm = farm();
   private final int sessions;
   private final DaemonCluster cluster;
-  private final Map<DaemonMember, HttpServingPound> pounds = new LinkedHashMap<>();
-  private final Map<DaemonMember, KeepalivedProcess> keepalived = new LinkedHashMap<>();
+  private final Map<TestClusterMember, HttpServingPound> pounds = new LinkedHashMap<>();
+  private final Map<TestClusterMember, KeepalivedProcess> keepalived = new LinkedHashMap<>();
 
   /**
    * Creates the network and starts the backends. {@link #startAndAwaitFailoverReadiness} starts the
@@ -117,7 +117,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
   }
 
   /** Returns the balancers that are not serving clients. */
-  List<DaemonMember> standbys() {
+  List<TestClusterMember> standbys() {
     return cluster.members().stream().filter(member -> !isServing(member)).toList();
   }
 
@@ -125,7 +125,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
    * Restarts a member's daemon with another ssyncd version, while the member's Pound keeps running.
    * Waits until the member is healthy and some balancer serves clients.
    */
-  void restartWithSsyncdVersion(DaemonMember member, UnpackedDistribution version) {
+  void restartWithSsyncdVersion(TestClusterMember member, UnpackedDistribution version) {
     System.err.println("bench: " + member.name() + " gets " + version.home());
     int unused = member.stop();
     member.setInstalledDistribution(version);
@@ -141,8 +141,8 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
    * Starts all balancers and waits until both standbys are ready for a failover. Returns the
    * serving balancer.
    */
-  DaemonMember startAndAwaitFailoverReadiness() throws IOException, InterruptedException {
-    for (DaemonMember member : cluster.members()) {
+  TestClusterMember startAndAwaitFailoverReadiness() throws IOException, InterruptedException {
+    for (TestClusterMember member : cluster.members()) {
       pounds.put(member, new HttpServingPound(network.namespaceOf(member), member, farm));
     }
     preloadSessions();
@@ -152,7 +152,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
             .home()
             .resolve("deploy/keepalived/vip-follows-leader.conf");
     KeepalivedExample example = new KeepalivedExample(Files.readString(file));
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       int priority = KeepalivedExample.EXAMPLE_PRIORITY - keepalived.size();
       KeepalivedProcess process =
           new KeepalivedProcess(
@@ -178,11 +178,11 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
    */
   private void preloadSessions() throws IOException, InterruptedException {
     long now = System.currentTimeMillis() / 1000;
-    List<SyncFrame> frames =
+    List<PoundSyncFrame> frames =
         IntStream.range(0, sessions)
             .mapToObj(
                 i ->
-                    SyncFrame.createWriteFrame(
+                    PoundSyncFrame.createWriteFrame(
                             farm.name(), 0, 0, i % BACKENDS, sessionCookie(i), now)
                         .withContent(
                             (assignedBackend(service(), i).address() + "\0")
@@ -209,7 +209,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
     }
   }
 
-  private static boolean isServing(DaemonMember member) {
+  private static boolean isServing(TestClusterMember member) {
     return member
         .status()
         .filter(status -> status.path("state").asText().equals("INGESTING"))
@@ -222,7 +222,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
    * sessions continuously to the standby's own Pound. With such a version, those writes must be
    * complete and verified too.
    */
-  private boolean isStandbyInSync(DaemonMember standby) {
+  private boolean isStandbyInSync(TestClusterMember standby) {
     return standby
         .status()
         .filter(s -> s.path("sessions").path("http").path(farm.name()).asInt() >= sessions)
@@ -246,16 +246,16 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
   }
 
   /** Starts clients that send continuous requests to the VIP. */
-  FailoverClients startClients(Duration timeout) throws IOException, InterruptedException {
+  SimulatedClientTraffic startClients(Duration timeout) throws IOException, InterruptedException {
     InetSocketAddress vip = new InetSocketAddress(KeepalivedExample.VIP, HTTP);
-    return new FailoverClients(clientNamespace(), vip, service(), sessions, timeout);
+    return new SimulatedClientTraffic(clientNamespace(), vip, service(), sessions, timeout);
   }
 
   /**
    * Simulates a host crash: cuts the member's network link and kills its keepalived, daemon and
    * Pound.
    */
-  void crash(DaemonMember member) throws IOException, InterruptedException {
+  void crash(TestClusterMember member) throws IOException, InterruptedException {
     network.disconnectFromNetwork(member);
     Objects.requireNonNull(keepalived.get(member)).kill();
     member.kill();

@@ -3,8 +3,8 @@ package io.ssyncd.bench;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -59,7 +59,7 @@ final class FileSetInitialSyncBenchmark {
           "files.sets." + SET + " { path = \"" + memberDirectory + "\", collect = by-hand }");
     }
     try (DaemonCluster cluster = spec.build()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       ReplicationLatencyProbe latency = new ReplicationLatencyProbe(cluster, leader);
       latency.measure("warm", RATE, SECONDS);
       ReplicationLatencyProbe.Latencies baseline = latency.measure("alone", RATE, SECONDS);
@@ -88,7 +88,7 @@ final class FileSetInitialSyncBenchmark {
   /**
    * Runs {@code ssyncdctl files write}, which blocks until the new version is accepted or rejected.
    */
-  private static ExternalCommand.ExitCodeAndOutput publishFileSet(DaemonMember member) {
+  private static ExternalCommand.ExitCodeAndOutput publishFileSet(TestClusterMember member) {
     String tool = UnpackedDistribution.currentBuild().ssyncdctlPath().toString();
     String socket = member.controlSocket().toString();
     return ExternalCommand.run(

@@ -2,13 +2,13 @@ package io.ssyncd.bench;
 
 import com.sun.net.httpserver.HttpServer;
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.FarmConfigChangeTestCase;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.PoundProcess;
 import io.ssyncd.testkit.PoundSessionSocketClient;
 import io.ssyncd.testkit.PoundSimulatorProcess;
-import io.ssyncd.testkit.SyncFrame;
+import io.ssyncd.testkit.PoundSyncFrame;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -49,7 +49,7 @@ final class HttpServingPound implements AutoCloseable {
    * Starts Pound for the member, with its session socket in the directory that the member's daemon
    * watches.
    */
-  HttpServingPound(NetworkNamespace host, DaemonMember member, Farm farm)
+  HttpServingPound(NetworkNamespace host, TestClusterMember member, Farm farm)
       throws IOException, InterruptedException {
     if (usesRealPound()) {
       pound =
@@ -102,12 +102,12 @@ final class HttpServingPound implements AutoCloseable {
    * Writes the sessions to Pound's session socket, then requests a dump to verify that Pound holds
    * all of them.
    */
-  void preloadSessions(List<SyncFrame> sessions) throws IOException {
+  void preloadSessions(List<PoundSyncFrame> sessions) throws IOException {
     String farm = pound.farm().name();
     try (PoundSessionSocketClient client =
         PoundSessionSocketClient.connect(pound.sessionSocket())) {
       ByteArrayOutputStream batch = new ByteArrayOutputStream();
-      for (SyncFrame session : sessions) {
+      for (PoundSyncFrame session : sessions) {
         batch.writeBytes(session.encode());
         if (batch.size() > BATCH_BYTES) {
           client.send(batch.toByteArray());

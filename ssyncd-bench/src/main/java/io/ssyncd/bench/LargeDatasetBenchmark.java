@@ -4,12 +4,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.SimulatedDatasetHost;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -112,7 +112,7 @@ final class LargeDatasetBenchmark {
   }
 
   private void measureAllReplicationScenarios(int directoryCount) throws IOException {
-    DaemonMember first = cluster.members().get(0);
+    TestClusterMember first = cluster.members().get(0);
     runShell(datasetDiskOf(first), "btrfs subvolume create live");
     for (int i = 0; i < directoryCount; i++) {
       writeFiles(first, "d" + i, FILES_PER_DIRECTORY);
@@ -124,13 +124,13 @@ final class LargeDatasetBenchmark {
     measureInitialReplication(first);
     verifyReplicaChecksums(checksum);
 
-    DaemonMember leader = awaitLeaderWithWritableDataset();
+    TestClusterMember leader = awaitLeaderWithWritableDataset();
     checksum = overwriteFilesAndComputeChecksum(leader);
     runAndRecordDuration("changeS", () -> snapshotAndAwaitReplicas(leader));
     verifyReplicaChecksums(checksum);
 
-    DaemonMember formerLeader = awaitLeaderWithWritableDataset();
-    DaemonMember successor =
+    TestClusterMember formerLeader = awaitLeaderWithWritableDataset();
+    TestClusterMember successor =
         cluster.members().stream().filter(m -> m != formerLeader).findFirst().orElseThrow();
     checksum = overwriteFilesAndComputeChecksum(formerLeader);
     runAndRecordDuration(
@@ -138,7 +138,7 @@ final class LargeDatasetBenchmark {
     verifyChecksum(awaitLeaderWithWritableDataset(), "live", checksum);
     awaitReplicasUpToDate();
 
-    DaemonMember victim = awaitLeaderWithWritableDataset();
+    TestClusterMember victim = awaitLeaderWithWritableDataset();
     runAndRecordDuration(
         "failoverS",
         () -> {
@@ -158,7 +158,7 @@ final class LargeDatasetBenchmark {
     verifyReplicaChecksums(checksum);
   }
 
-  private void measureInitialReplication(DaemonMember leader) throws IOException {
+  private void measureInitialReplication(TestClusterMember leader) throws IOException {
     runAndRecordDuration(
         "startS", () -> sendControlRequest(leader, newDatasetRequest("data-start")));
     long term = highestRaftTerm();
@@ -174,28 +174,28 @@ final class LargeDatasetBenchmark {
   /**
    * Overwrites some files in the leader's writable dataset and returns the dataset's new checksum.
    */
-  private String overwriteFilesAndComputeChecksum(DaemonMember leader) {
+  private String overwriteFilesAndComputeChecksum(TestClusterMember leader) {
     writeFiles(leader, "d0", CHANGED_FILES);
     return computeDirectoryChecksum(leader, "live");
   }
 
-  private void writeFiles(DaemonMember member, String directory, int count) {
+  private void writeFiles(TestClusterMember member, String directory, int count) {
     runShell(
         datasetDiskOf(member),
         "mkdir -p live/%s; head -c %d /dev/urandom | split -d -a 4 -b %d - live/%1$s/"
             .formatted(directory, count * FILE_BYTES, FILE_BYTES));
   }
 
-  private void snapshotAndAwaitReplicas(DaemonMember leader) {
+  private void snapshotAndAwaitReplicas(TestClusterMember leader) {
     sendControlRequest(leader, newDatasetRequest("data-snapshot"));
     awaitReplicasUpToDate();
   }
 
-  private DaemonMember awaitLeaderWithWritableDataset() {
+  private TestClusterMember awaitLeaderWithWritableDataset() {
     return cluster.await("the dataset is live on the leader", this::findServingLeader);
   }
 
-  private Optional<DaemonMember> findServingLeader() {
+  private Optional<TestClusterMember> findServingLeader() {
     return cluster.runningMembers().stream()
         .filter(
             member -> {
@@ -219,16 +219,16 @@ final class LargeDatasetBenchmark {
   }
 
   private void verifyReplicaChecksums(String expectedChecksum) {
-    DaemonMember leader = awaitLeaderWithWritableDataset();
+    TestClusterMember leader = awaitLeaderWithWritableDataset();
     String generation = fetchStatus(leader).path("data").path(0).path("generation").asText();
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       if (member != leader) {
         verifyChecksum(member, "copies/" + SET + "@ssyncd-" + generation, expectedChecksum);
       }
     }
   }
 
-  private void verifyChecksum(DaemonMember member, String directory, String expected) {
+  private void verifyChecksum(TestClusterMember member, String directory, String expected) {
     if (!computeDirectoryChecksum(member, directory).equals(expected)) {
       throw new IllegalStateException(
           directory + " on " + member.name() + " differs from the files that were written");
@@ -236,7 +236,7 @@ final class LargeDatasetBenchmark {
   }
 
   /** Returns a checksum over the name, size and CRC of every file in the directory. */
-  private String computeDirectoryChecksum(DaemonMember member, String directory) {
+  private String computeDirectoryChecksum(TestClusterMember member, String directory) {
     return runShell(
         datasetDiskOf(member),
         "cd " + directory + "; find . -type f -exec cksum {} + | sort | sha256sum");
@@ -249,7 +249,7 @@ final class LargeDatasetBenchmark {
   private CpuTime readCpuTimeOfAllDaemons() throws IOException {
     long daemonTicks = 0;
     long children = 0;
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       String stat = Files.readString(Path.of("/proc/" + member.daemonProcess().pid() + "/stat"));
       // Split /proc/PID/stat after the command name. The CPU times utime, stime, cutime and cstime
       // are then at the indexes 11 to 14.
@@ -266,25 +266,26 @@ final class LargeDatasetBenchmark {
     rounds.add(name, LatencyBenchmark.secondsSince(start));
   }
 
-  private SimulatedDatasetHost datasetDiskOf(DaemonMember member) {
+  private SimulatedDatasetHost datasetDiskOf(TestClusterMember member) {
     return disks.get(cluster.members().indexOf(member));
   }
 
-  private static JsonNode fetchStatus(DaemonMember member) {
+  private static JsonNode fetchStatus(TestClusterMember member) {
     return member.status().orElse(MissingNode.getInstance());
   }
 
   private static ObjectNode newBecomeLeaderRequest() {
-    return ControlCall.newRequest("switch").put("to", "master");
+    return ControlSocketClient.newRequest("switch").put("to", "master");
   }
 
   private static ObjectNode newDatasetRequest(String commandName) {
-    return ControlCall.newRequest(commandName).put("set", SET);
+    return ControlSocketClient.newRequest(commandName).put("set", SET);
   }
 
-  private void sendControlRequest(DaemonMember member, ObjectNode request) {
+  private void sendControlRequest(TestClusterMember member, ObjectNode request) {
     try {
-      ControlCall.Reply reply = ControlCall.send(member.controlSocket(), request, TIMEOUT);
+      ControlSocketClient.Reply reply =
+          ControlSocketClient.send(member.controlSocket(), request, TIMEOUT);
       if (reply.exitCode() != 0) {
         throw new IllegalStateException(
             request + ": " + reply.error() + cluster.describeMemberStatusesAndLogTails());

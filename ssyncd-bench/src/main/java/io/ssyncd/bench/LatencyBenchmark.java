@@ -2,7 +2,7 @@ package io.ssyncd.bench;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -57,7 +57,7 @@ final class LatencyBenchmark {
 
   private void measureRound(DaemonCluster cluster) throws IOException {
     long start = System.nanoTime();
-    DaemonMember leader = cluster.start().awaitLeader();
+    TestClusterMember leader = cluster.start().awaitLeader();
     rounds.add("startS", secondsSince(start));
     ReplicationLatencyProbe latency = new ReplicationLatencyProbe(cluster, leader);
     ReplicationLatencyProbe.Latencies first = latency.measure("first", RATE, FIRST_SECONDS);
@@ -70,7 +70,7 @@ final class LatencyBenchmark {
     rounds.add(
         "p50MsAt20",
         latency.measure("slow", SLOW_RATE, SLOW_SECONDS).untilSeenOnAllMembers().percentileMs(50));
-    DaemonMember killed = cluster.followers().get(0);
+    TestClusterMember killed = cluster.followers().get(0);
     killed.kill();
     start = System.nanoTime();
     killed.start();

@@ -3,8 +3,8 @@ package io.ssyncd.bench;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -60,8 +60,8 @@ final class NftMapBenchmark {
       for (NetworkNamespace balancer : network.namespaces()) {
         balancer.run("nft", "-f", rules.toString());
       }
-      DaemonMember leader = cluster.start().awaitLeader();
-      DaemonMember follower = cluster.followers().get(0);
+      TestClusterMember leader = cluster.start().awaitLeader();
+      TestClusterMember follower = cluster.followers().get(0);
       out.put("elements", ELEMENTS);
       measureIdleCpu("idleWithoutElements", leader, follower);
 
@@ -87,7 +87,8 @@ final class NftMapBenchmark {
     }
   }
 
-  private void measureIdleCpu(String resultName, DaemonMember leader, DaemonMember follower)
+  private void measureIdleCpu(
+      String resultName, TestClusterMember leader, TestClusterMember follower)
       throws InterruptedException {
     TimeUnit.SECONDS.sleep(WARM_UP_SECONDS);
     Duration[] before = {readDaemonCpuTime(leader), readDaemonCpuTime(follower)};
@@ -107,11 +108,11 @@ final class NftMapBenchmark {
         Math.round(1e9 * (Double.parseDouble(parts[0]) + Double.parseDouble(parts[1]))));
   }
 
-  private static double cpuSecondsSince(Duration cpuTimeAtStart, DaemonMember member) {
+  private static double cpuSecondsSince(Duration cpuTimeAtStart, TestClusterMember member) {
     return toRoundedSeconds(readDaemonCpuTime(member).minus(cpuTimeAtStart).toNanos());
   }
 
-  private static Duration readDaemonCpuTime(DaemonMember member) {
+  private static Duration readDaemonCpuTime(TestClusterMember member) {
     return ProcessHandle.of(member.daemonProcess().pid())
         .flatMap(process -> process.info().totalCpuDuration())
         .orElseThrow();

@@ -7,10 +7,10 @@ import io.ssyncd.testkit.BackendServers;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.FarmConfigChangeTestCase;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -52,15 +52,15 @@ public final class PoundDrill {
   private final List<FarmConfigChangeTestCase> changes;
   private final DaemonCluster cluster;
   private final List<RealPoundProcess> pounds = new ArrayList<>();
-  private final DrillClients clients;
+  private final FailoverTestClients clients;
   private final PoundDrillReport report;
 
   private PoundDrill(Path binary, List<FarmConfigChangeTestCase> changes, DaemonCluster cluster) {
     this.changes = changes;
     this.cluster = cluster;
-    this.clients = new DrillClients(changes);
+    this.clients = new FailoverTestClients(changes);
     this.report = new PoundDrillReport(changes, clients);
-    for (DaemonMember member : membersExceptWitness()) {
+    for (TestClusterMember member : membersExceptWitness()) {
       changes.forEach(change -> pounds.add(new RealPoundProcess(binary, member, change)));
     }
   }
@@ -106,7 +106,7 @@ public final class PoundDrill {
           change -> backends.addAll(FarmConfigChangeTestCase.allBackendsOf(change.before())));
       testCases.forEach(
           change -> backends.addAll(FarmConfigChangeTestCase.allBackendsOf(change.after())));
-      Set<String> addresses = new LinkedHashSet<>(DrillClients.clientSourceAddresses());
+      Set<String> addresses = new LinkedHashSet<>(FailoverTestClients.clientSourceAddresses());
       backends.forEach(backend -> addresses.add(backend.address()));
       network.connectTestProcessToBridge(addresses);
       for (Farm.SimulatedBackend backend : backends) {
@@ -144,14 +144,14 @@ public final class PoundDrill {
 
   private void run() throws IOException, InterruptedException {
     cluster.start();
-    for (DaemonMember member : membersExceptWitness()) {
+    for (TestClusterMember member : membersExceptWitness()) {
       for (RealPoundProcess pound : poundsRunningOn(member)) {
         pound.writeConfigFile(pound.testCase().before());
       }
       restartPounds(member, changes);
     }
     cluster.awaitThat("all answer", () -> cluster.statuses().size() == cluster.members().size());
-    DaemonMember first = awaitServingLeader();
+    TestClusterMember first = awaitServingLeader();
     printProgress("all clients ask " + first.name() + ", which leads");
     clients.probeForReassignedClients(first.host().address(), changes);
     awaitSessionsReplicated();
@@ -160,7 +160,7 @@ public final class PoundDrill {
     applyConfigChanges(first);
     // Look up the leader again, because restarting the leader's Pound may have made that member
     // transfer its leadership.
-    DaemonMember second = awaitServingLeader();
+    TestClusterMember second = awaitServingLeader();
     checkSessionStickiness(
         "restart",
         second,
@@ -184,7 +184,7 @@ public final class PoundDrill {
    * Waits for the balancer that would hold the VIP: a leader that has written all sessions to its
    * Pounds.
    */
-  private DaemonMember awaitServingLeader() {
+  private TestClusterMember awaitServingLeader() {
     return cluster.await(
         "a leader that is ready to serve",
         () ->
@@ -199,8 +199,8 @@ public final class PoundDrill {
                             .isPresent()));
   }
 
-  private void applyConfigChanges(DaemonMember leader) throws IOException {
-    for (DaemonMember member : membersExceptWitness()) {
+  private void applyConfigChanges(TestClusterMember leader) throws IOException {
+    for (TestClusterMember member : membersExceptWitness()) {
       for (RealPoundProcess pound : poundsRunningOn(member)) {
         if (pound.testCase().poundsToRestart()
             != FarmConfigChangeTestCase.PoundsToRestart.UNTOUCHED) {
@@ -219,7 +219,7 @@ public final class PoundDrill {
     }
   }
 
-  private void restartPounds(DaemonMember member, List<FarmConfigChangeTestCase> testCases)
+  private void restartPounds(TestClusterMember member, List<FarmConfigChangeTestCase> testCases)
       throws IOException {
     List<RealPoundProcess> some =
         poundsRunningOn(member).stream()
@@ -231,16 +231,16 @@ public final class PoundDrill {
     some.forEach(RealPoundProcess::awaitAcceptingConnections);
   }
 
-  private List<DaemonMember> membersExceptWitness() {
+  private List<TestClusterMember> membersExceptWitness() {
     return cluster.members().stream().filter(one -> !one.name().equals(WITNESS)).toList();
   }
 
-  private List<RealPoundProcess> poundsRunningOn(DaemonMember member) {
+  private List<RealPoundProcess> poundsRunningOn(TestClusterMember member) {
     return pounds.stream().filter(pound -> pound.member() == member).toList();
   }
 
   private void checkSessionStickiness(
-      String stepName, DaemonMember leader, List<FarmConfigChangeTestCase> testCases)
+      String stepName, TestClusterMember leader, List<FarmConfigChangeTestCase> testCases)
       throws InterruptedException {
     report.addStep(
         stepName, testCases, clients.probeForReassignedClients(leader.host().address(), testCases));
@@ -273,14 +273,14 @@ public final class PoundDrill {
    */
   private Set<String> farmsWithMissingSessions() {
     Set<String> missing = new LinkedHashSet<>();
-    for (DaemonMember member : membersExceptWitness()) {
+    for (TestClusterMember member : membersExceptWitness()) {
       if (!member.isAlive()) {
         continue;
       }
       JsonNode status = member.status().orElse(MissingNode.getInstance());
       JsonNode known = status.path("sessions").path("http");
       changes.stream()
-          .filter(c -> known.path(c.name()).asInt() < DrillClients.expectedSessionCount(c))
+          .filter(c -> known.path(c.name()).asInt() < FailoverTestClients.expectedSessionCount(c))
           .forEach(c -> missing.add(c.name()));
     }
     return missing;

@@ -1,6 +1,6 @@
 package io.ssyncd.bench;
 
-import io.ssyncd.bench.DrillClients.ReassignedClient;
+import io.ssyncd.bench.FailoverTestClients.ReassignedClient;
 import io.ssyncd.testkit.FarmConfigChangeTestCase;
 import java.io.PrintStream;
 import java.util.ArrayList;
@@ -15,7 +15,7 @@ final class PoundDrillReport {
   private static final int EXAMPLES = 3;
 
   private final List<FarmConfigChangeTestCase> changes;
-  private final DrillClients clients;
+  private final FailoverTestClients clients;
   private final List<StepResult> steps = new ArrayList<>();
 
   /**
@@ -41,7 +41,7 @@ final class PoundDrillReport {
     }
   }
 
-  PoundDrillReport(List<FarmConfigChangeTestCase> changes, DrillClients clients) {
+  PoundDrillReport(List<FarmConfigChangeTestCase> changes, FailoverTestClients clients) {
     this.changes = changes;
     this.clients = clients;
   }

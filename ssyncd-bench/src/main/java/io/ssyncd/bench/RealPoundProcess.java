@@ -2,8 +2,8 @@ package io.ssyncd.bench;
 
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgWriter;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.FarmConfigChangeTestCase;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -23,17 +23,17 @@ final class RealPoundProcess implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
   private final Path binary;
-  private final DaemonMember member;
+  private final TestClusterMember member;
   private final FarmConfigChangeTestCase change;
   private @Nullable Process process;
 
-  RealPoundProcess(Path binary, DaemonMember member, FarmConfigChangeTestCase change) {
+  RealPoundProcess(Path binary, TestClusterMember member, FarmConfigChangeTestCase change) {
     this.binary = binary;
     this.member = member;
     this.change = change;
   }
 
-  DaemonMember member() {
+  TestClusterMember member() {
     return member;
   }
 

@@ -1,8 +1,8 @@
 package io.ssyncd.bench;
 
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.WatchStream;
+import io.ssyncd.testkit.TestClusterMember;
+import io.ssyncd.testkit.WatchCommandClient;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -25,7 +25,7 @@ final class ReplicationLatencyProbe {
   private static final long NANOS_PER_SECOND = 1_000_000_000L;
 
   private final DaemonCluster cluster;
-  private final DaemonMember leader;
+  private final TestClusterMember leader;
 
   /**
    * The latencies of one run. Each is measured from the time at which a session was scheduled to be
@@ -42,7 +42,7 @@ final class ReplicationLatencyProbe {
       LatencySamples untilSeenOnQuorum,
       LatencySamples untilSeenOnAllMembers) {}
 
-  ReplicationLatencyProbe(DaemonCluster cluster, DaemonMember leader) {
+  ReplicationLatencyProbe(DaemonCluster cluster, TestClusterMember leader) {
     this.cluster = cluster;
     this.leader = leader;
   }
@@ -68,12 +68,12 @@ final class ReplicationLatencyProbe {
     String prefix = keys.prefix();
     int events = sessionsPerSecond * seconds;
     List<AtomicLongArray> arrivals = new ArrayList<>();
-    List<WatchStream> streams = new ArrayList<>();
-    for (DaemonMember member : cluster.members()) {
+    List<WatchCommandClient> streams = new ArrayList<>();
+    for (TestClusterMember member : cluster.members()) {
       AtomicLongArray arrived = new AtomicLongArray(events);
       arrivals.add(arrived);
       streams.add(
-          WatchStream.open(
+          WatchCommandClient.open(
               member.controlSocket(),
               (key, nanos) -> {
                 if (key.startsWith(prefix)) {
@@ -87,7 +87,7 @@ final class ReplicationLatencyProbe {
     cluster.awaitThat(
         "the last event everywhere",
         () -> arrivals.stream().allMatch(arrived -> arrived.get(sent - 1) != 0));
-    for (WatchStream stream : streams) {
+    for (WatchCommandClient stream : streams) {
       stream.close();
     }
     return computeLatencies(Arrays.copyOf(due, sent), toPound, arrivals);

@@ -1,9 +1,9 @@
 package io.ssyncd.bench;
 
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
-import io.ssyncd.testkit.MemberPound;
-import io.ssyncd.testkit.WatchStream;
+import io.ssyncd.testkit.RestartablePoundSimulator;
+import io.ssyncd.testkit.TestClusterMember;
+import io.ssyncd.testkit.WatchCommandClient;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,8 +19,8 @@ final class ReplicationPauseMonitor implements AutoCloseable {
   private static final int MAX_SECONDS = 600;
   private static final double NANOS_PER_MS = 1e6;
 
-  private final MemberPound pound;
-  private final List<WatchStream> streams = new ArrayList<>();
+  private final RestartablePoundSimulator pound;
+  private final List<WatchCommandClient> streams = new ArrayList<>();
   private final List<MemberPauseTracker> trackers = new ArrayList<>();
 
   /**
@@ -42,14 +42,14 @@ final class ReplicationPauseMonitor implements AutoCloseable {
    *
    * @param name the text with which the keys of the new sessions start
    */
-  ReplicationPauseMonitor(DaemonCluster cluster, DaemonMember leader, String name)
+  ReplicationPauseMonitor(DaemonCluster cluster, TestClusterMember leader, String name)
       throws IOException {
     pound = leader.pound(SystemBench.FARM);
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       MemberPauseTracker tracker = new MemberPauseTracker();
       trackers.add(tracker);
       streams.add(
-          WatchStream.open(
+          WatchCommandClient.open(
               member.controlSocket(), (key, nanos) -> tracker.onChangeReceived(nanos)));
     }
     pound.runSimulatorCommand(
@@ -85,7 +85,7 @@ final class ReplicationPauseMonitor implements AutoCloseable {
     // request just one session per second for one second, and wait for that to finish.
     pound.runSimulatorCommand("rate 1 1 end");
     pound.runSimulatorCommand("wait");
-    for (WatchStream stream : streams) {
+    for (WatchCommandClient stream : streams) {
       stream.close();
     }
   }

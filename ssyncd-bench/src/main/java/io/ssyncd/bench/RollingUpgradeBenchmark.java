@@ -1,7 +1,7 @@
 package io.ssyncd.bench;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -31,9 +31,9 @@ final class RollingUpgradeBenchmark {
     UnpackedDistribution to = UnpackedDistribution.currentBuild();
     try (FailoverBenchmarkCluster balancers =
         new FailoverBenchmarkCluster(directory, sessions).useSsyncdVersion(from)) {
-      DaemonMember serving = balancers.startAndAwaitFailoverReadiness();
-      List<DaemonMember> standbys = balancers.standbys();
-      try (FailoverClients clients = balancers.startClients(CLIENT_TIMEOUT)) {
+      TestClusterMember serving = balancers.startAndAwaitFailoverReadiness();
+      List<TestClusterMember> standbys = balancers.standbys();
+      try (SimulatedClientTraffic clients = balancers.startClients(CLIENT_TIMEOUT)) {
         Instant began = Instant.now();
         balancers.restartWithSsyncdVersion(standbys.get(0), to);
         balancers.restartWithSsyncdVersion(standbys.get(1), to);

@@ -2,9 +2,9 @@ package io.ssyncd.bench;
 
 import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -71,7 +71,7 @@ final class SessionScalingBenchmark {
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "-Xmx4g")
             .build()) {
       cluster.startPounds().start().awaitLeader();
-      out.put("emptyMb", toMebibytes(LiveHeap.measureBytes(cluster.followers().get(0))));
+      out.put("emptyMb", toMebibytes(LiveHeapMeter.measureBytes(cluster.followers().get(0))));
       for (int size : sizes) {
         System.err.println("bench: " + size + " sessions");
         measureAtSessionCount(cluster, size, out.withArray("sizes").addObject());
@@ -83,13 +83,13 @@ final class SessionScalingBenchmark {
       throws IOException, InterruptedException {
     out.put("sessions", sessionCount);
     addSessionsAndMeasureRate(cluster, sessionCount, out);
-    DaemonMember leader = cluster.awaitLeader();
-    DaemonMember follower = cluster.followers().get(0);
+    TestClusterMember leader = cluster.awaitLeader();
+    TestClusterMember follower = cluster.followers().get(0);
     printAndRecordResult(out, "leaderResidentMb", leader.daemonProcess().residentKb() / 1024.0);
     printAndRecordResult(out, "followerResidentMb", follower.daemonProcess().residentKb() / 1024.0);
 
     long start = System.nanoTime();
-    leader.sendRequest(ControlCall.newRequest("digest"));
+    leader.sendRequest(ControlSocketClient.newRequest("digest"));
     printAndRecordResult(out, "digestS", LatencyBenchmark.secondsSince(start));
     measureRaftSnapshotUnderLoad(cluster, leader, sessionCount, out);
     printAndRecordResult(out, "diskMb", toMebibytes(directorySizeBytes(follower.dataDirectory())));
@@ -99,14 +99,14 @@ final class SessionScalingBenchmark {
     follower.kill();
     follower.deleteDataDirectory();
     printAndRecordResult(out, "freshMemberS", measureStartupCatchUpSeconds(cluster, follower));
-    printAndRecordResult(out, "followerLiveMb", toMebibytes(LiveHeap.measureBytes(follower)));
+    printAndRecordResult(out, "followerLiveMb", toMebibytes(LiveHeapMeter.measureBytes(follower)));
     // Measure the leader's heap last, because the full garbage collection may make it lose
     // leadership.
-    printAndRecordResult(out, "leaderLiveMb", toMebibytes(LiveHeap.measureBytes(leader)));
+    printAndRecordResult(out, "leaderLiveMb", toMebibytes(LiveHeapMeter.measureBytes(leader)));
     cluster.awaitReplicatedStateConvergence();
     cluster.awaitThat("a standby is current", () -> isAnyStandbyInSync(cluster));
 
-    DaemonMember next = cluster.awaitLeader();
+    TestClusterMember next = cluster.awaitLeader();
     next.kill();
     start = System.nanoTime();
     cluster.awaitLeader();
@@ -116,7 +116,7 @@ final class SessionScalingBenchmark {
 
   private static void addSessionsAndMeasureRate(
       DaemonCluster cluster, int targetSessionCount, ObjectNode out) {
-    DaemonMember leader = cluster.awaitLeader();
+    TestClusterMember leader = cluster.awaitLeader();
     int missing =
         targetSessionCount - ThroughputBenchmark.awaitConvergenceAndCountSessions(cluster);
     int timed = Math.min(MAX_TIMED_SESSIONS, missing / 2);
@@ -142,7 +142,7 @@ final class SessionScalingBenchmark {
    * command triggers the snapshot.
    */
   private static void measureRaftSnapshotUnderLoad(
-      DaemonCluster cluster, DaemonMember leader, int sessionCount, ObjectNode out)
+      DaemonCluster cluster, TestClusterMember leader, int sessionCount, ObjectNode out)
       throws IOException {
     long before = countCompletedPurges(leader);
     try (ReplicationPauseMonitor gapMonitor =
@@ -157,18 +157,18 @@ final class SessionScalingBenchmark {
     }
   }
 
-  private static void triggerRaftSnapshot(DaemonMember leader) {
+  private static void triggerRaftSnapshot(TestClusterMember leader) {
     try {
-      ControlCall.send(
+      ControlSocketClient.send(
           leader.controlSocket(),
-          ControlCall.newRequest("purge").put("address", UNUSED_ADDRESS),
+          ControlSocketClient.newRequest("purge").put("address", UNUSED_ADDRESS),
           TIMEOUT);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
-  private static long countCompletedPurges(DaemonMember leader) {
+  private static long countCompletedPurges(TestClusterMember leader) {
     return leader
         .readDaemonLog()
         .lines()
@@ -176,7 +176,8 @@ final class SessionScalingBenchmark {
         .count();
   }
 
-  private static double measureStartupCatchUpSeconds(DaemonCluster cluster, DaemonMember member) {
+  private static double measureStartupCatchUpSeconds(
+      DaemonCluster cluster, TestClusterMember member) {
     long start = System.nanoTime();
     member.start();
     cluster.awaitReplicatedStateConvergence();

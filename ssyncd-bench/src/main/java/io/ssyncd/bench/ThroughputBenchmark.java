@@ -2,7 +2,7 @@ package io.ssyncd.bench;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -125,10 +125,10 @@ final class ThroughputBenchmark {
 
   private void measureSsyncd(Path directory) throws IOException, InterruptedException {
     try (DaemonCluster cluster = clusterWithoutStandbySync.apply(directory)) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
-      DaemonMember follower = cluster.followers().get(0);
-      long emptyFollower = LiveHeap.measureBytes(follower);
-      long emptyLeader = LiveHeap.measureBytes(leader);
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember follower = cluster.followers().get(0);
+      long emptyFollower = LiveHeapMeter.measureBytes(follower);
+      long emptyLeader = LiveHeapMeter.measureBytes(leader);
       double unused = measureSessionRate(cluster, leader, "warm", SESSIONS);
       long pound = leader.pound(SystemBench.FARM).process().pid();
       runAndRecordThroughput(
@@ -136,14 +136,15 @@ final class ThroughputBenchmark {
       // Measure the heap last, because a full garbage collection may make the leader lose
       // leadership.
       double held = 2 * SESSIONS;
-      rounds.add("followerBytesASession", (LiveHeap.measureBytes(follower) - emptyFollower) / held);
-      rounds.add("leaderBytesASession", (LiveHeap.measureBytes(leader) - emptyLeader) / held);
+      rounds.add(
+          "followerBytesASession", (LiveHeapMeter.measureBytes(follower) - emptyFollower) / held);
+      rounds.add("leaderBytesASession", (LiveHeapMeter.measureBytes(leader) - emptyLeader) / held);
     }
   }
 
   private void measureWithStandbySync(Path directory) {
     try (DaemonCluster cluster = clusterWithStandbySync.apply(directory)) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       double unused = measureSessionRate(cluster, leader, "warm", SESSIONS);
       rounds.add(
           "withStandbysPoundsPerSecond", measureSessionRate(cluster, leader, "client", SESSIONS));
@@ -155,7 +156,7 @@ final class ThroughputBenchmark {
    * three members have applied all sessions.
    */
   static double measureSessionRate(
-      DaemonCluster cluster, DaemonMember leader, String keyPrefix, int sessions) {
+      DaemonCluster cluster, TestClusterMember leader, String keyPrefix, int sessions) {
     int expectedSessions = sessions + awaitConvergenceAndCountSessions(cluster);
     long start = System.nanoTime();
     leader

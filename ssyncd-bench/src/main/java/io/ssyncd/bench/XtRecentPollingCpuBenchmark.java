@@ -3,7 +3,7 @@ package io.ssyncd.bench;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -80,7 +80,7 @@ final class XtRecentPollingCpuBenchmark {
   private CpuUsage measureCpuUsage(ClusterSpec spec, int expectedEntryCount)
       throws IOException, InterruptedException {
     try (DaemonCluster cluster = spec.build()) {
-      DaemonMember member = cluster.start().awaitLeader();
+      TestClusterMember member = cluster.start().awaitLeader();
       cluster.awaitThat(
           "all entries collected", () -> countRecentEntries(member) == expectedEntryCount);
       double first = measureCpuCoresUsed(member, WARM_UP_SECONDS);
@@ -103,7 +103,7 @@ final class XtRecentPollingCpuBenchmark {
     return Double.parseDouble(found.group(1));
   }
 
-  private static double measureCpuCoresUsed(DaemonMember member, long seconds)
+  private static double measureCpuCoresUsed(TestClusterMember member, long seconds)
       throws InterruptedException {
     Duration before = readDaemonCpuTime(member);
     long start = System.nanoTime();
@@ -112,7 +112,7 @@ final class XtRecentPollingCpuBenchmark {
     return (double) spent.toNanos() / (System.nanoTime() - start);
   }
 
-  private static int countRecentEntries(DaemonMember member) {
+  private static int countRecentEntries(TestClusterMember member) {
     int held = 0;
     for (var count : member.status().orElseThrow().path("sessions").path("recent")) {
       held += count.asInt();
@@ -120,7 +120,7 @@ final class XtRecentPollingCpuBenchmark {
     return held;
   }
 
-  private static Duration readDaemonCpuTime(DaemonMember member) {
+  private static Duration readDaemonCpuTime(TestClusterMember member) {
     return ProcessHandle.of(member.daemonProcess().pid())
         .flatMap(process -> process.info().totalCpuDuration())
         .orElseThrow();

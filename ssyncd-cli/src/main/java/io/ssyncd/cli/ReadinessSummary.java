@@ -57,7 +57,7 @@ public final class ReadinessSummary {
   public static Optional<ComponentReadiness> worstReadinessProblem(MemberView member) {
     ComponentReadiness worst = null;
     for (ComponentReadiness subject : member.readinessReport().readinessPerComponent()) {
-      if (!subject.isCausedByDeliberateSetting()
+      if (!subject.isProblemDueToDeliberateSetting()
           && failoverImpactSeverity(subject)
               > (worst == null ? 0 : failoverImpactSeverity(worst))) {
         worst = subject;
@@ -96,7 +96,7 @@ public final class ReadinessSummary {
       ReadinessView readiness = member.readinessReport();
       boolean older = !readiness.wasReportedByMember();
       for (ComponentReadiness subject : readiness.readinessPerComponent()) {
-        if (older || subject.isCausedByDeliberateSetting()) {
+        if (older || subject.isProblemDueToDeliberateSetting()) {
           lines.add(
               "A failover to "
                   + member.name()

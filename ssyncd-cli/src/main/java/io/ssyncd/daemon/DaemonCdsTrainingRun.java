@@ -115,8 +115,7 @@ final class DaemonCdsTrainingRun {
     Main.commandLine().execute("--check", "--config", file.toString());
     Settings settings = SettingsFile.read(file);
     daemons.add(
-        DaemonRunner.createWithoutRenamingProcess(
-            settings, FilePermissionMonitor.forDaemon(settings, file)));
+        DaemonRunner.forCdsTrainingRun(settings, FilePermissionMonitor.forDaemon(settings, file)));
   }
 
   private static int runDaemon(DaemonRunner daemon) {

@@ -61,7 +61,7 @@ final class DaemonRunner {
    * Creates a daemon for {@link DaemonCdsTrainingRun}. It does not rename its process to "ssyncd",
    * because keepalived would mistake a process with that name for the real daemon.
    */
-  static DaemonRunner createWithoutRenamingProcess(
+  static DaemonRunner forCdsTrainingRun(
       Settings settings, FilePermissionMonitor permissionMonitor) {
     return new DaemonRunner(settings, permissionMonitor, /* setsProcessName= */ false);
   }
@@ -150,8 +150,7 @@ final class DaemonRunner {
         ProcessRenamer.renameCurrentProcess("ssyncd");
         Path link = settings.control().socket().resolveSibling("ssyncd");
         markerProcess =
-            ProcessRenamer.startKeepalivedMarkerProcessIfNeeded(
-                System.getProperty("os.version"), link);
+            ProcessRenamer.startHelperProcessForKeepalived(System.getProperty("os.version"), link);
       }
       reload
           .registerComponent(
@@ -162,7 +161,7 @@ final class DaemonRunner {
               ReloadableKeys.METRICS,
               (next, changed) -> restartMetricsServer(node, hooks, legacy, optionalServices))
           .registerComponent(
-              ReloadableKeys.regexForReloadableReplicationKeys(),
+              ReloadableKeys.replicationKeysRegex(),
               (next, changed) ->
                   node.exchange(next.node(), next.kinds(), new ReconnectOnReloadPolicy(changed)));
       synchronized (this) {
@@ -214,7 +213,7 @@ final class DaemonRunner {
     for (FileSet set : settings.files().orElse(List.of())) {
       boolean replicatedHere = set.isReplicatedTo(log.member(), log.self().witness());
       reload.registerComponent(
-          ReloadableKeys.regexForReloadableKeysOfFileSet(set.name()),
+          ReloadableKeys.reloadableFileSetKeyRegex(set.name()),
           (next, changed) -> {
             // A member that does not replicate this file set has nothing to reconfigure. On such a
             // member, the reload succeeds without any effect.
@@ -243,7 +242,7 @@ final class DaemonRunner {
     dispatcher.register(legacy.handlersByName());
     dispatcher.register(optionalServices.controlHandlers());
     dispatcher.register(Map.of("reload", reload));
-    legacy.setRequestHandler(dispatcher);
+    legacy.setRequestDispatcher(dispatcher);
     return new ControlSockets(settings.control(), dispatcher);
   }
 

@@ -1,6 +1,6 @@
 package io.ssyncd.daemon;
 
-import io.ssyncd.daemon.control.NotInClusterHandler;
+import io.ssyncd.daemon.control.WaitingToJoinHandler;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.socket.ControlSockets;
 import io.ssyncd.daemon.settings.Settings;
@@ -65,7 +65,7 @@ final class FreeDiskSpaceWaiter {
   /**
    * Updates the status message and returns whether the free space is still too low for a restart.
    */
-  private boolean recheckWhetherSpaceIsLow() {
+  private boolean isDiskSpaceStillLow() {
     long bytes = freeBytes();
     statusMessage =
         String.format(
@@ -96,19 +96,19 @@ final class FreeDiskSpaceWaiter {
    */
   void awaitFreeSpace(CompletableFuture<Integer> stopRequest)
       throws IOException, InterruptedException {
-    NotInClusterHandler waiting =
-        new NotInClusterHandler(
+    WaitingToJoinHandler waiting =
+        new WaitingToJoinHandler(
             settings.node().name(),
             settings.node().log().cluster(),
             WarningCatalogue.DISK_FULL.code(),
             () -> statusMessage,
             () -> stopRequest.complete(ExitCode.OK));
     try (ControlSockets socket = new ControlSockets(settings.control(), waiting)) {
-      boolean keepWaiting = recheckWhetherSpaceIsLow();
+      boolean keepWaiting = isDiskSpaceStillLow();
       log.error("{}", statusMessage);
       socket.start();
       while (keepWaiting && !waitBrieflyForStopRequest(stopRequest)) {
-        keepWaiting = recheckWhetherSpaceIsLow();
+        keepWaiting = isDiskSpaceStillLow();
       }
     }
   }

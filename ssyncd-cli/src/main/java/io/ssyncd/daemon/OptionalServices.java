@@ -4,9 +4,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.OptionalService;
 import io.ssyncd.daemon.data.DatasetServiceFactory;
-import io.ssyncd.daemon.data.NoDatasetsHandler;
+import io.ssyncd.daemon.data.DatasetsNotConfiguredHandler;
 import io.ssyncd.daemon.files.FileSetControlAndMonitoring;
-import io.ssyncd.daemon.files.NoFileSetsHandler;
+import io.ssyncd.daemon.files.FileSetsNotConfiguredHandler;
 import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.node.ClusterService;
@@ -50,8 +50,9 @@ final class OptionalServices implements AutoCloseable {
    * that the service is not configured.
    */
   Map<String, ControlHandler> controlHandlers() {
-    Map<String, ControlHandler> handlers = new TreeMap<>(NoFileSetsHandler.handlersByName());
-    handlers.putAll(NoDatasetsHandler.handlersByName());
+    Map<String, ControlHandler> handlers =
+        new TreeMap<>(FileSetsNotConfiguredHandler.handlersByName());
+    handlers.putAll(DatasetsNotConfiguredHandler.handlersByName());
     parts.forEach(part -> handlers.putAll(part.controlHandlers()));
     return handlers;
   }

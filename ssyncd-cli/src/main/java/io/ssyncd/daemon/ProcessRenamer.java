@@ -60,11 +60,10 @@ public final class ProcessRenamer {
    * @return the child, or null if none is needed or its start failed, which is logged. The caller
    *     must keep the reference, or else the child exits.
    */
-  static @Nullable Process startKeepalivedMarkerProcessIfNeeded(
+  static @Nullable Process startHelperProcessForKeepalived(
       String kernelRelease, Path executableSymlink) {
     Matcher release = RELEASE.matcher(kernelRelease);
-    if (!release.lookingAt()
-        || kernelNotifiesOfProcessRenames(release.group(1), release.group(2))) {
+    if (!release.lookingAt() || kernelReportsProcessRenames(release.group(1), release.group(2))) {
       return null;
     }
     try {
@@ -93,7 +92,7 @@ public final class ProcessRenamer {
     }
   }
 
-  private static boolean kernelNotifiesOfProcessRenames(String major, String minor) {
+  private static boolean kernelReportsProcessRenames(String major, String minor) {
     int version = Integer.parseInt(major);
     return version > 5 || version == 5 && Integer.parseInt(minor) >= 15;
   }

@@ -1,7 +1,7 @@
 package io.ssyncd.manual;
 
 import io.ssyncd.daemon.settings.Setting;
-import io.ssyncd.daemon.settings.SettingsReference;
+import io.ssyncd.daemon.settings.SettingsDocumentation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -73,7 +73,7 @@ public final class ConfigurationPage {
     page.append("## Example\n\n").append(EXAMPLE_TITLE).append("\n\n```hocon\n");
     page.append(EXAMPLE).append("```\n");
     String section = null;
-    for (Setting setting : SettingsReference.all()) {
+    for (Setting setting : SettingsDocumentation.all()) {
       if (!setting.topLevelSectionName().equals(section)) {
         section = setting.topLevelSectionName();
         page.append("\n## ")

@@ -2,7 +2,7 @@ package io.ssyncd.manual;
 
 import io.ssyncd.daemon.Version;
 import io.ssyncd.daemon.settings.Setting;
-import io.ssyncd.daemon.settings.SettingsReference;
+import io.ssyncd.daemon.settings.SettingsDocumentation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -160,7 +160,7 @@ public final class ManPageGenerator {
     page.appendPreformattedBlock(ConfigurationPage.EXAMPLE.lines().toList());
     page.appendSectionHeading("KEYS");
     String before = "";
-    for (Setting setting : SettingsReference.all()) {
+    for (Setting setting : SettingsDocumentation.all()) {
       String group = setting.topLevelSectionName();
       if (!group.equals(before)) {
         page.appendSubsectionHeading(group);

@@ -8,7 +8,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.ctl.client.JsonText;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.socket.ControlSocket;
-import io.ssyncd.node.warning.Redaction;
+import io.ssyncd.node.warning.ClientDataRedactor;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -38,7 +38,7 @@ class SupportTest {
         Files.writeString(
             dir.resolve("ssyncd.log"),
             "WARN Any: any wording "
-                + Redaction.markAsPrivateText("a\n" + CLIENT)
+                + ClientDataRedactor.markAsPrivateText("a\n" + CLIENT)
                 + "\nWARN RecentSink: recent T1 is not complete, for example: "
                 + CLIENT
                 + "\nINFO Hooks: hook changed: token="
@@ -78,7 +78,7 @@ class SupportTest {
     status
         .withArray("warnings")
         .addObject()
-        .put("text", "any wording " + Redaction.markAsPrivateText(CLIENT));
+        .put("text", "any wording " + ClientDataRedactor.markAsPrivateText(CLIENT));
     return status;
   }
 

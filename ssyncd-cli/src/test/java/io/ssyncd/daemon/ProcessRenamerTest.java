@@ -34,17 +34,16 @@ class ProcessRenamerTest {
    */
   @Test
   @EnabledOnOs(OS.LINUX)
-  void startsHelperProcessOnlyOnOldKernels(@TempDir Path directory) throws Exception {
+  void startsKeepalivedMarkerProcessOnlyOnOldKernels(@TempDir Path directory) throws Exception {
     for (String recent : List.of("5.15.0-91-generic", "6.1.0-18-amd64", "10.0")) {
       assertThat(
-              ProcessRenamer.startKeepalivedMarkerProcessIfNeeded(
-                  recent, directory.resolve("ssyncd")))
+              ProcessRenamer.startHelperProcessForKeepalived(recent, directory.resolve("ssyncd")))
           .as(recent)
           .isNull();
     }
     for (String old : List.of("5.10.0-28-amd64", "4.18.0-553.el8_10.x86_64")) {
       Process companion =
-          ProcessRenamer.startKeepalivedMarkerProcessIfNeeded(old, directory.resolve("ssyncd"));
+          ProcessRenamer.startHelperProcessForKeepalived(old, directory.resolve("ssyncd"));
       Path comm = Path.of("/proc", Long.toString(companion.pid()), "comm");
       await().atMost(30, TimeUnit.SECONDS).until(() -> Files.readString(comm).equals("ssyncd\n"));
       // Closing the companion's standard input simulates the daemon's exit, including by kill -9.

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.daemon.settings.Setting;
-import io.ssyncd.daemon.settings.SettingsReference;
+import io.ssyncd.daemon.settings.SettingsDocumentation;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -34,7 +34,7 @@ class ManPageGeneratorTest {
       }
     }
     String conf = file("man/man5/ssyncd.conf.5");
-    for (Setting setting : SettingsReference.all()) {
+    for (Setting setting : SettingsDocumentation.all()) {
       assertThat(conf).contains("\\fB" + setting.path().replace("-", "\\-") + "\\fR");
     }
     assertThat(file("man/man8/ssyncd.8")).contains("\\fBssyncd tls init", "\\-\\-check");
@@ -71,7 +71,7 @@ class ManPageGeneratorTest {
   }
 
   @Test
-  void manRendersPagesWithoutWarnings() throws Exception {
+  void manPagesRenderWithoutWarnings() throws Exception {
     assumeTrue(isInstalled("man"), "no man here");
     for (String name : FILES.keySet()) {
       if (name.startsWith("man/")) {

@@ -52,9 +52,9 @@ public final class FileSetContentValidator {
     for (TreeEntry entry : entries) {
       String path = entry.path();
       checkPath(path);
-      rejectAsUnsafeUnless(
+      requireSafe(
           Manifest.comparePaths(before, path) < 0, path, "is out of order in the file list");
-      rejectAsUnsafeUnless(
+      requireSafe(
           directories.contains(parentPath(path)), path, "has no parent directory in the file list");
       before = path;
       checkEntry(entry);
@@ -108,18 +108,18 @@ public final class FileSetContentValidator {
               + MAX_PATH_BYTES
               + " bytes");
     }
-    rejectAsUnsafeUnless(isPrintable(path), path, "is empty or contains a control character");
+    requireSafe(isPrintable(path), path, "is empty or contains a control character");
     String[] parts = path.split("/", -1);
     if (parts.length > MAX_DEPTH) {
       throw new FileSetRefusedException(
           RefusalReason.BOUND, path + " exceeds the limit of " + MAX_DEPTH + " directory levels");
     }
     for (String part : parts) {
-      rejectAsUnsafeUnless(
+      requireSafe(
           !part.isEmpty() && !part.equals(".") && !part.equals(".."),
           path,
           "must be a relative path without empty, . or .. components");
-      rejectAsUnsafeUnless(
+      requireSafe(
           !part.equals(METADATA_DIRECTORY), path, "uses a name that is reserved for ssyncd");
     }
   }
@@ -127,25 +127,25 @@ public final class FileSetContentValidator {
   private static void checkEntry(TreeEntry entry) throws FileSetRefusedException {
     String path = entry.path();
     boolean file = entry.type() == Type.FILE;
-    rejectAsUnsafeUnless(
+    requireSafe(
         (entry.mode() & ~PERMISSIONS) == 0,
         path,
         "has mode bits other than read, write and execute");
-    rejectAsUnsafeUnless(
+    requireSafe(
         isValidAccountName(entry.owner()) && isValidAccountName(entry.group()),
         path,
         "has an invalid owner or group name");
-    rejectAsUnsafeUnless(
+    requireSafe(
         file == (entry.hash() != null),
         path,
         "must have a content hash if and only if it is a regular file");
-    rejectAsUnsafeUnless(file ? entry.size() >= 0 : entry.size() == 0, path, "has an invalid size");
+    requireSafe(file ? entry.size() >= 0 : entry.size() == 0, path, "has an invalid size");
     String target = entry.target();
-    rejectAsUnsafeUnless(
+    requireSafe(
         (entry.type() == Type.LINK) == (target != null),
         path,
         "must have a link target if and only if it is a symbolic link");
-    rejectAsUnsafeUnless(
+    requireSafe(
         target == null || isPrintable(target),
         path,
         "has a link target that is empty or contains a control character");
@@ -246,8 +246,8 @@ public final class FileSetContentValidator {
     return 3 * text.length() > maxBytes && Bytes.utf8(text).length() > maxBytes;
   }
 
-  private static void rejectAsUnsafeUnless(
-      boolean condition, String path, String problemDescription) throws FileSetRefusedException {
+  private static void requireSafe(boolean condition, String path, String problemDescription)
+      throws FileSetRefusedException {
     if (!condition) {
       throw new FileSetRefusedException(
           RefusalReason.UNSAFE, replaceControlCharacters(path) + " " + problemDescription);

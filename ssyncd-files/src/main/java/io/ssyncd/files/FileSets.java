@@ -74,7 +74,7 @@ public interface FileSets extends AutoCloseable {
    * Returns, for each file set, the locally changed paths that this member cannot publish at
    * present, such as files that are still being written. Never blocks.
    */
-  SortedMap<String, List<UnpublishablePath>> withheldPaths();
+  SortedMap<String, List<UnpublishablePath>> unpublishablePaths();
 
   /**
    * Returns the file list of a version or of a member's directory.

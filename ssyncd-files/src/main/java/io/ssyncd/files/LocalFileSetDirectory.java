@@ -143,7 +143,7 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    * version are kept.
    *
    * @param cause the reason for the installation; see {@link
-   *     OverwrittenLocalEdit.OverwriteCause#mergesNonConflictingLocalEdits}
+   *     OverwrittenLocalEdit.OverwriteCause#keepsNonConflictingLocalEdits}
    * @param backUpReplacedVersion whether to also save the replaced version's files as conflict
    *     copies. This is needed if this member published the replaced version and its rollout never
    *     completed.

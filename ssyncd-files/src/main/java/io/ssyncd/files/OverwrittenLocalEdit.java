@@ -59,7 +59,7 @@ public record OverwrittenLocalEdit(
      * Returns whether an installation with this cause keeps the local edits that do not conflict
      * with the new version. If false, the installation replaces all local edits.
      */
-    public boolean mergesNonConflictingLocalEdits() {
+    public boolean keepsNonConflictingLocalEdits() {
       return this == CONFLICT || this == ROLLED_BACK;
     }
   }

@@ -34,14 +34,14 @@ public record UnpublishablePath(String path, UnpublishableReason cause) {
   }
 
   /** Returns a message that lists the first few paths with their causes, and counts the rest. */
-  public static String describe(List<UnpublishablePath> withheldPaths) {
+  public static String describe(List<UnpublishablePath> unpublishablePaths) {
     String named =
-        withheldPaths.stream()
+        unpublishablePaths.stream()
             .limit(MAX_LISTED_PATHS)
             .map(each -> each.path + " " + each.cause.text)
             .collect(Collectors.joining("; "));
-    return withheldPaths.size() > MAX_LISTED_PATHS
-        ? named + "; and " + (withheldPaths.size() - MAX_LISTED_PATHS) + " more files"
+    return unpublishablePaths.size() > MAX_LISTED_PATHS
+        ? named + "; and " + (unpublishablePaths.size() - MAX_LISTED_PATHS) + " more files"
         : named;
   }
 
@@ -50,9 +50,9 @@ public record UnpublishablePath(String path, UnpublishableReason cause) {
    * at present. The list must not be empty.
    */
   public static FileSetRefusedException toException(
-      String messagePrefix, List<UnpublishablePath> withheldPaths) {
+      String messagePrefix, List<UnpublishablePath> unpublishablePaths) {
     boolean temporary =
-        withheldPaths.stream()
+        unpublishablePaths.stream()
             .allMatch(
                 each ->
                     each.cause == UnpublishableReason.OPEN
@@ -61,6 +61,6 @@ public record UnpublishablePath(String path, UnpublishableReason cause) {
         temporary
             ? FileSetRefusedException.RefusalReason.BUSY
             : FileSetRefusedException.RefusalReason.UNSAFE,
-        messagePrefix + describe(withheldPaths));
+        messagePrefix + describe(unpublishablePaths));
   }
 }

@@ -80,7 +80,7 @@ class ThreeWayMergeTest {
   }
 
   @Test
-  void incomingCopyOfEarlierEditDoesNotOverwriteLatestEdit() {
+  void outdatedRemoteEditDoesNotOverwriteNewerLocalEdit() {
     observe("a=0", "a=1");
     observe("a=0", "a=2");
     assertThat(merge("a=0", "a=2", "a=1")).isEqualTo(tree("a=2"));
@@ -96,7 +96,7 @@ class ThreeWayMergeTest {
   }
 
   @Test
-  void forgetsOldestLocalEditWhenFileExceedsEditHistoryLimit() {
+  void forgetsOldestLocalEditWhenHistoryIsFull() {
     for (int step = 1; step <= LocalEditHistory.MAX_HISTORY_PER_PATH + 1; step++) {
       observe("a=0", "a=" + step);
     }

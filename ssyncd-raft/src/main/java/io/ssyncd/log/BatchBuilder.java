@@ -122,7 +122,7 @@ public final class BatchBuilder {
    */
   public int size() {
     return EntryCodec.MAX_BATCH_HEADER
-        + EntryCodec.formatExtensionListSize(forms.size())
+        + EntryCodec.sizeOfFormatExtensionList(forms.size())
         + scopes.position()
         + mutations.position();
   }
@@ -189,7 +189,7 @@ public final class BatchBuilder {
    * @param last whether this is the final entry of the purge
    */
   public byte[] encodePurge(int padding, boolean last) {
-    int length = EntryCodec.PURGE_HEADER + EntryCodec.formatExtensionListSize(forms.size());
+    int length = EntryCodec.PURGE_HEADER + EntryCodec.sizeOfFormatExtensionList(forms.size());
     length += scopes.position() + mutations.position() + padding;
     if (padding < 0 || length > EntryCodec.MAX_ENTRY_BYTES) {
       throw new IllegalArgumentException(

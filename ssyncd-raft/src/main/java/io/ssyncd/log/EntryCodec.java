@@ -312,7 +312,7 @@ public final class EntryCodec {
   static ByteBuffer allocateEntryBufferWithHeader(
       Set<Integer> formatExtensions, int type, int length) {
     ByteBuffer to =
-        ByteBuffer.allocate(2 + formatExtensionListSize(formatExtensions.size()) + length);
+        ByteBuffer.allocate(2 + sizeOfFormatExtensionList(formatExtensions.size()) + length);
     if (formatExtensions.isEmpty()) {
       to.put((byte) VERSION);
     } else {
@@ -326,7 +326,7 @@ public final class EntryCodec {
    * Returns the size in bytes of the list of format extensions in a log entry's header. A member
    * must support every listed extension to apply the entry. An empty list is omitted.
    */
-  static int formatExtensionListSize(int extensionCount) {
+  static int sizeOfFormatExtensionList(int extensionCount) {
     return extensionCount == 0 ? 0 : 1 + extensionCount;
   }
 

@@ -66,7 +66,7 @@ final class LogEntryDecoder {
       case EntryCodec.PURGE:
         return readPurge();
       case EntryCodec.SERVICE:
-        return readAuxiliaryStateMachineEntry();
+        return readPluginStateMachineEntry();
       default:
         throw new UnsupportedEntryException("the log entry has the unknown type " + type);
     }
@@ -93,7 +93,7 @@ final class LogEntryDecoder {
     return all;
   }
 
-  private Entry readAuxiliaryStateMachineEntry() throws MalformedEntryException {
+  private Entry readPluginStateMachineEntry() throws MalformedEntryException {
     if (forms.size() != 1) {
       throw reader.malformedException(
           "the log entry names " + forms.size() + " state machines instead of one");

@@ -43,7 +43,7 @@ public interface SessionSink {
    * not lose new local changes or overwrite newer local records.
    *
    * @param order the write parameters for the affected farms, tables or maps, as created by {@link
-   *     WriteOrder#ofStandbySyncAllowingClientTraffic}
+   *     WriteOrder#ofStandbySyncToLiveProxy}
    * @param records the forwarded sessions, with their current values in the replicated state
    */
   default void writeForwardedRecords(WriteOrder order, List<SessionRecord> records)

@@ -446,7 +446,7 @@ public final class SyncNode implements AutoCloseable {
    *
    * @param member the successor; null selects the best other member
    */
-  public TransferCheck checkLeadershipTransfer(@Nullable String member) {
+  public LeadershipTransferDecision checkLeadershipTransfer(@Nullable String member) {
     return requireStartedComponents().transferChecks.check(member);
   }
 

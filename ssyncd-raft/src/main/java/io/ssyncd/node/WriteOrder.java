@@ -97,7 +97,7 @@ public record WriteOrder(
    * Creates the parameters of a follower's periodic write (standby sync) to a proxy that may be
    * serving clients during the write.
    */
-  public static WriteOrder ofStandbySyncAllowingClientTraffic(
+  public static WriteOrder ofStandbySyncToLiveProxy(
       TableView table, Set<Scope> scopes, Fence fence) {
     return new WriteOrder(
         table, scopes, /* dryRun= */ false, /* force= */ true, fence, /* routine= */ true);
@@ -105,7 +105,7 @@ public record WriteOrder(
 
   /**
    * Returns whether the destination may be serving clients during the write; see {@link
-   * #ofStandbySyncAllowingClientTraffic}.
+   * #ofStandbySyncToLiveProxy}.
    */
   public boolean allowsConcurrentClientTraffic() {
     return routine && force;

@@ -54,8 +54,7 @@ final class AppliedRequests {
       throw new IllegalStateException("request " + request + " was applied twice");
     }
     hashSum += hash(request, result);
-    ClearOrPurgeWatermark.decodeFromRequestId(request)
-        .ifPresent(this::rememberLatestClearOrPurgeTime);
+    ClearOrPurgeWatermark.decodeFromRequestId(request).ifPresent(this::advanceWatermark);
     if (requests.size() > MAX_REQUESTS) {
       Map.Entry<UUID, RequestResult> oldest = requests.entrySet().iterator().next();
       hashSum -= hash(oldest.getKey(), oldest.getValue());
@@ -70,12 +69,12 @@ final class AppliedRequests {
             .forEach(
                 id ->
                     ClearOrPurgeWatermark.decodeFromRequestId(id)
-                        .ifPresent(this::rememberLatestClearOrPurgeTime));
+                        .ifPresent(this::advanceWatermark));
       }
     }
   }
 
-  private void rememberLatestClearOrPurgeTime(ClearOrPurgeWatermark watermark) {
+  private void advanceWatermark(ClearOrPurgeWatermark watermark) {
     watermarks.merge(watermark.target(), watermark.atMs(), Math::max);
   }
 

@@ -5,7 +5,7 @@ import io.ssyncd.log.RecordCodec;
 import io.ssyncd.session.Interner;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.packed.PackedView;
+import io.ssyncd.table.packed.PackedMapView;
 import java.util.AbstractList;
 import java.util.HashMap;
 import java.util.Iterator;
@@ -20,12 +20,12 @@ import org.jspecify.annotations.Nullable;
 final class PackedRecordList extends AbstractList<SessionRecord> {
   private final Scope scope;
   private final long hashSum;
-  private final PackedView records;
+  private final PackedMapView records;
 
   /**
    * @param hashSum the sum of the records' hashes
    */
-  PackedRecordList(Scope scope, long hashSum, PackedView records) {
+  PackedRecordList(Scope scope, long hashSum, PackedMapView records) {
     this.scope = scope;
     this.hashSum = hashSum;
     this.records = records;
@@ -58,7 +58,7 @@ final class PackedRecordList extends AbstractList<SessionRecord> {
   }
 
   /** Returns a cursor over the encoded records. */
-  PackedView.Cursor encodedCursor() {
+  PackedMapView.Cursor encodedCursor() {
     return records.cursor();
   }
 
@@ -69,7 +69,7 @@ final class PackedRecordList extends AbstractList<SessionRecord> {
   Map<SessionRecord, Integer> countRecordsByKeyPrefix() {
     int length = RecordCodec.countedAt(scope.kind());
     Map<Long, KeyPrefixGroup> found = new HashMap<>();
-    PackedView.Cursor each = records.cursor();
+    PackedMapView.Cursor each = records.cursor();
     for (int i = 0; each.next(); i++) {
       long part = 0;
       for (int at = each.offset(); at < each.offset() + length; at++) {
@@ -106,7 +106,7 @@ final class PackedRecordList extends AbstractList<SessionRecord> {
     return decode(records.cursor(index), null);
   }
 
-  private SessionRecord decode(PackedView.Cursor recordCursor, @Nullable Interner interner) {
+  private SessionRecord decode(PackedMapView.Cursor recordCursor, @Nullable Interner interner) {
     return decode(
         scope, recordCursor.bytes(), recordCursor.offset(), recordCursor.length(), interner);
   }
@@ -114,7 +114,7 @@ final class PackedRecordList extends AbstractList<SessionRecord> {
   /** Returns an iterator whose records share equal backend addresses, to save memory. */
   @Override
   public Iterator<SessionRecord> iterator() {
-    PackedView.Cursor cursor = records.cursor();
+    PackedMapView.Cursor cursor = records.cursor();
     Interner interner = new Interner();
     return new Iterator<>() {
       private boolean more = cursor.next();

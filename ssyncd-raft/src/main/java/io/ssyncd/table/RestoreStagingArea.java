@@ -58,7 +58,7 @@ final class RestoreStagingArea {
    * Returns the restored records, merged with the live records that were used after the backup was
    * saved. Those live records win because they belong to active clients.
    */
-  ReplicatedRecordStore mergeWithRecordsUsedSinceBackup(ReplicatedRecordStore live) {
+  ReplicatedRecordStore mergeNewerLiveRecords(ReplicatedRecordStore live) {
     live.records().forEach(records -> records.forEach(this::addLiveRecordIfNewerThanBackup));
     return scopes;
   }

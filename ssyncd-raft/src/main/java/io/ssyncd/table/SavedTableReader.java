@@ -56,14 +56,15 @@ public final class SavedTableReader {
     long recent = from.readLong("number of xt_recent entries");
     SortedMap<Kind, Long> others = new TreeMap<>();
     if (version == SavedTable.VERSION_WITH_OTHERS) {
-      readRecordCountsOfNewerKinds(others);
+      readCountsOfRecordsUnknownToFirstRelease(others);
     }
     String digest = TableDigest.toHex(from.readLong("digest"));
     from.verifyChecksum();
     header = new SavedTable(cluster, member, index, epoch, savedAtMs, http, recent, digest, others);
   }
 
-  private void readRecordCountsOfNewerKinds(Map<Kind, Long> countsByKind) throws IOException {
+  private void readCountsOfRecordsUnknownToFirstRelease(Map<Kind, Long> countsByKind)
+      throws IOException {
     int count = from.readU8("number of record kinds besides http and recent");
     for (int i = 0; i < count; i++) {
       int code = from.readU8("kind");

@@ -51,10 +51,10 @@ public final class SavedTableWriter {
             table.index(),
             table.epoch(),
             savedAtMs,
-            countPoundAndXtRecentRecords(table, Kind::isProxy),
-            countPoundAndXtRecentRecords(table, kind -> !kind.isProxy()),
+            countRecordsKnownToFirstRelease(table, Kind::isProxy),
+            countRecordsKnownToFirstRelease(table, kind -> !kind.isProxy()),
             table.digest(),
-            countRecordsOfNewerKinds(table));
+            countRecordsUnknownToFirstRelease(table));
     SavedTableWriter writer = new SavedTableWriter(target);
     writer.writeHeader(saved);
     for (Map.Entry<Scope, List<SessionRecord>> each : table.records().entrySet()) {
@@ -70,14 +70,14 @@ public final class SavedTableWriter {
    * Counts the Pound sessions, the xt_recent entries or both, depending on which of these two
    * record kinds {@code kindFilter} accepts.
    */
-  private static long countPoundAndXtRecentRecords(TableCopy table, Predicate<Kind> kindFilter) {
+  private static long countRecordsKnownToFirstRelease(TableCopy table, Predicate<Kind> kindFilter) {
     return Arrays.stream(Kind.values())
         .filter(kind -> kind.isReadByAll() && kindFilter.test(kind))
         .mapToLong(table::count)
         .sum();
   }
 
-  private static SortedMap<Kind, Long> countRecordsOfNewerKinds(TableCopy table) {
+  private static SortedMap<Kind, Long> countRecordsUnknownToFirstRelease(TableCopy table) {
     SortedMap<Kind, Long> others = new TreeMap<>();
     for (Kind kind : Kind.values()) {
       if (!kind.isReadByAll() && table.count(kind) > 0) {

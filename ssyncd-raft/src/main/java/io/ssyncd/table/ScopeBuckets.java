@@ -3,7 +3,7 @@ package io.ssyncd.table;
 import io.ssyncd.log.RecordCodec;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.packed.PackedView;
+import io.ssyncd.table.packed.PackedMapView;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -49,7 +49,7 @@ public final class ScopeBuckets {
     int[] buckets = new int[recordIndexes.length];
     long seed = TableDigest.hashSeedFor(records.scope());
     int countedAt = RecordCodec.countedAt(records.scope().kind());
-    PackedView.Cursor each = records.encodedCursor();
+    PackedMapView.Cursor each = records.encodedCursor();
     for (int i = 0; each.next(); i++) {
       int keyLength = countedAt + 1 + (each.bytes()[each.offset() + countedAt] & 0xFF);
       long keyHash = TableDigest.hash(0, each.bytes(), each.offset(), keyLength);

@@ -79,7 +79,7 @@ final class SnapshotReader {
     readRequestDeduplicationTable();
     readDigestCheckpoints();
     if (version > 1) {
-      readUnfinishedBackupRestore();
+      readRestoreInProgress();
     }
     readRecordsOfAllScopes(state.scopes);
     if (forms) {
@@ -183,7 +183,7 @@ final class SnapshotReader {
     return count;
   }
 
-  private void readUnfinishedBackupRestore() throws IOException {
+  private void readRestoreInProgress() throws IOException {
     if (readFlag("whether a backup is being restored")) {
       UUID request = from.readUuid("restore");
       RestoreStagingArea restoring =

@@ -3,7 +3,7 @@ package io.ssyncd.table;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.session.Feed;
-import io.ssyncd.table.packed.PackedView;
+import io.ssyncd.table.packed.PackedMapView;
 import java.io.BufferedOutputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
@@ -95,7 +95,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     writeFeedList(state.stoppedFeeds);
     writeRequestDeduplicationTable(state.requests.resultsByRequestId());
     writeDigestCheckpoints(state.digestCheckpoints);
-    writeUnfinishedBackupRestore(state.restoring);
+    writeRestoreInProgress(state.restoring);
     records.add(state.scopes.records());
   }
 
@@ -136,8 +136,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     }
   }
 
-  private void writeUnfinishedBackupRestore(@Nullable RestoreStagingArea restoring)
-      throws IOException {
+  private void writeRestoreInProgress(@Nullable RestoreStagingArea restoring) throws IOException {
     to.writeByte(restoring == null ? 0 : 1);
     if (restoring != null) {
       writeUuid(restoring.requestId());
@@ -154,7 +153,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     to.writeInt(recordList.size());
     long seed = TableDigest.hashSeedFor(recordList.scope());
     long sum = 0;
-    PackedView.Cursor each = recordList.encodedCursor();
+    PackedMapView.Cursor each = recordList.encodedCursor();
     while (each.next()) {
       to.writeShort(each.length());
       to.write(each.bytes(), each.offset(), each.length());

@@ -29,7 +29,7 @@ class OwnFilesTest {
   }
 
   @Test
-  void makesFilesOwnerOnlyWithoutFollowingSymlinksInDirectory() throws IOException {
+  void restrictsPermissionsToOwnerButSkipsSymlinkedFiles() throws IOException {
     Path file = setMode("rw-rw-rw-", Files.createFile(directory.resolve("a")));
     Path script = setMode("rwxr-xr-x", Files.createFile(directory.resolve("b")));
     Path outside = setMode("rw-r--r--", Files.createFile(temporary.resolve("c")));

@@ -299,7 +299,7 @@ public abstract class ReplicatedLogContract {
   }
 
   @Test
-  void aClusterThatIsRestartedAfterASnapshotKeepsEverything() throws Exception {
+  void clusterRestartedFromSnapshotKeepsAllEntries() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       for (int i = 0; i < 20; i++) {
         cluster.leader().propose("before " + i);

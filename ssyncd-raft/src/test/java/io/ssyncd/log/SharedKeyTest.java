@@ -29,7 +29,7 @@ class SharedKeyTest {
   }
 
   @Test
-  void authenticationCodeDependsOnBoundariesBetweenInputFields() throws IOException {
+  void movingAFieldBoundaryChangesTheAuthenticationCode() throws IOException {
     SharedKey key = SharedKey.read(file(SECRET, "rw-------"));
     assertThat(key.proof(SharedKey.part("lb1"), SharedKey.part("2")))
         .isNotEqualTo(key.proof(SharedKey.part("lb"), SharedKey.part("12")));

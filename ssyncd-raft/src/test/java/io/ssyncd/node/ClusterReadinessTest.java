@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Entry;
+import io.ssyncd.node.LeadershipTransferDecision.Verdict;
 import io.ssyncd.node.Readiness.Impact;
-import io.ssyncd.node.TransferCheck.Verdict;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import java.nio.file.Files;
@@ -132,7 +132,7 @@ class ClusterReadinessTest {
           .isEqualTo(Verdict.REFUSE);
     }
     assertThat(cluster.node("a").checkLeadershipTransfer(null))
-        .isEqualTo(new TransferCheck("c", Verdict.PROCEED, ""));
+        .isEqualTo(new LeadershipTransferDecision("c", Verdict.PROCEED, ""));
 
     cluster.endpoint("b", Feed.RECENT).readiness = Readiness.READY;
     awaitHealthy();
@@ -174,7 +174,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void handoverWaitsUntilStandbyWritesSessionBacklogToPound() throws Exception {
+  void handoverWaitsUntilStandbyPoundHasCaughtUp() throws Exception {
     start();
     CountDownLatch stalled = new CountDownLatch(1);
     cluster.farmEndpoint("b").gate = stalled;
@@ -216,7 +216,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void leaderWithRestartedProxyHandsOverToStandbyThatHasAllSessions() throws Exception {
+  void leaderHandsOverToReadyStandbyAfterProxyRestart() throws Exception {
     start();
     addSessions();
     await()
@@ -233,7 +233,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void memberIsNotReadyIfItAloneHasPoundReplicationDisabled() throws Exception {
+  void memberWithPoundReplicationDisabledIsNotReady() throws Exception {
     start("a", List.of(F1));
     start("b", List.of(F1));
     start("c", List.of(Feed.RECENT));
@@ -287,7 +287,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void unreachableStandbyProxyIsReportedOnlyIfItWasRunningEarlier() throws Exception {
+  void neverStartedProxyDoesNotBlockHandover() throws Exception {
     cluster.usesTrackFile = false;
     ScriptedEndpoint absent = cluster.hosts.get("b").prepare(F1);
     absent.unreachable = true;
@@ -349,7 +349,7 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void memberCountsAsReadyIfItsPlugInDoesNotReportReadiness() throws Exception {
+  void memberCountsAsReadyIfItsPluginDoesNotReportReadiness() throws Exception {
     start();
     cluster.farmEndpoint("b").readiness = null;
     cluster.farmEndpoint("b").gate = new CountDownLatch(1);

@@ -104,7 +104,7 @@ class ClusterServiceTest {
   }
 
   @Test
-  void newLeaderStartsReplicatingOnlyWhenPlugInIsReady() throws Exception {
+  void newLeaderStartsReplicatingOnlyWhenPluginIsReady() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "w");
     cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new SummingService()));
     cluster.startAll();
@@ -132,7 +132,7 @@ class ClusterServiceTest {
   }
 
   @Test
-  void plugInCanVetoLeadershipHandover() throws Exception {
+  void pluginCanVetoLeadershipHandover() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new SummingService()));
     cluster.startAll();
@@ -157,7 +157,7 @@ class ClusterServiceTest {
   }
 
   @Test
-  void plugInProposalFailsWhileOneMemberLacksThePlugIn() throws Exception {
+  void proposalFailsIfAnyMemberLacksThePlugin() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.tuning = TestCluster.tuningWithShortCommandTimeout();
     cluster.services =

@@ -51,7 +51,7 @@ class CrossKindWriteTest extends PromotionFixture {
   }
 
   @Test
-  void reportsNoSessionMirroringWhenXtRecentWritesAreDisabled() throws Exception {
+  void sessionsAreNotMirroredToXtRecentIfItsWritesAreDisabled() throws Exception {
     cluster.order = List.of(Kind.HTTP);
     cluster.startAll();
     mirrorFarmIntoRecentTables("b");

@@ -38,7 +38,7 @@ class HostClockTest {
   }
 
   @Test
-  void reportsForwardClockStepOnlyWithinRequestedPeriod() {
+  void detectsWhetherClockWasRecentlySetForward() {
     wallOffsetMs += HOUR;
     assertThat(clock.wasSetForwardWithin(300_000)).isTrue();
     advance(300_000);
@@ -117,7 +117,7 @@ class HostClockTest {
   }
 
   @Test
-  void sumsForwardClockStepsWithinRequestedPeriod() {
+  void sumsRecentForwardClockSteps() {
     for (int i = 0; i < 40; i++) {
       wallOffsetMs += 3_000;
       advance(1_000);

@@ -116,7 +116,7 @@ class LeadersClockTest {
   }
 
   @Test
-  void followersConvertRecordTimestampsFromLeadersClock() {
+  void followerConvertsTimestampsToItsLocalClock() {
     addEntriesOnLeaderAndAwaitSync();
     RecentEntry written = (RecentEntry) recent("b").localRecords.get(entry(7, 0).key());
 
@@ -131,7 +131,7 @@ class LeadersClockTest {
    * again.
    */
   @Test
-  void newLeaderConvertsEachTimestampToItsClockOnlyOnce() {
+  void newLeaderAppliesClockOffsetToTimestampsOnlyOnce() {
     OpaqueKey key = new OpaqueKey(new Scope(Kind.CUSTOM, "m"), Bytes.utf8("k"));
     cluster
         .endpoint("a", CUSTOM_FEED)

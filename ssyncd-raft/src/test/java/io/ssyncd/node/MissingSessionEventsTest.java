@@ -70,7 +70,7 @@ class MissingSessionEventsTest {
   }
 
   @Test
-  void warnsWithoutHandoverIfAllBalancersLackSessionEvents() throws Exception {
+  void leaderWarnsAndKeepsLeadingIfNoPoundSendsEvents() throws Exception {
     start("a", "b", "w");
     cluster.farmEndpoint("b").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
@@ -99,7 +99,7 @@ class MissingSessionEventsTest {
   }
 
   @Test
-  void handsOverOnlyToMemberWithMoreHealthyFarms() throws Exception {
+  void handsOverOnlyToMemberWithFewerFailingFarms() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.feeds = List.of(F1, F2);
     cluster.startAll();
@@ -150,7 +150,7 @@ class MissingSessionEventsTest {
   }
 
   @Test
-  void manualHandoverPicksMemberThatReceivesSessionEvents() throws Exception {
+  void manualHandoverSkipsMemberWhosePoundSendsNoEvents() throws Exception {
     start("a", "b", "c");
     cluster.farmEndpoint("b").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
@@ -178,7 +178,7 @@ class MissingSessionEventsTest {
 
   /** Many installations start a standby's Pound only after the standby becomes the leader. */
   @Test
-  void allowsHandoverToMemberWithStoppedPoundIfVipIsUnmanaged() throws Exception {
+  void stoppedPoundDoesNotBlockHandoverIfVipIsUnmanaged() throws Exception {
     cluster = new TestCluster(directory, "a", "b");
     cluster.usesTrackFile = false;
     cluster.startAll();

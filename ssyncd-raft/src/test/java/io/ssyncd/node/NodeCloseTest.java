@@ -62,7 +62,7 @@ class NodeCloseTest {
   }
 
   @Test
-  void closeInterruptsNewLeadersSessionRestore() throws Exception {
+  void closingNodeInterruptsSessionRestore() throws Exception {
     cluster.hosts.get("a").prepare(F1).gate = new CountDownLatch(1);
     cluster.startAll();
     cluster.log.elect("a");

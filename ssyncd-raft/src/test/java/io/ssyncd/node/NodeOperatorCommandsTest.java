@@ -155,7 +155,7 @@ class NodeOperatorCommandsTest {
    * records.
    */
   @Test
-  void isolatedMemberRaisesVrrpPriorityOnlyAfterFullManualRestore() throws Exception {
+  void partialManualRestoreDoesNotRaiseVrrpPriority() throws Exception {
     cluster.deadline = Duration.ofMillis(300);
     startLeaderWithTwoSessions();
     cluster.log.isolate("b");
@@ -232,7 +232,7 @@ class NodeOperatorCommandsTest {
   }
 
   @Test
-  void newLeaderWaitsForManualRestoreBeforeRestoringSessions() throws Exception {
+  void promotionWaitsForManualRestoreToFinish() throws Exception {
     startLeaderWithTwoSessions();
     CountDownLatch gate = new CountDownLatch(1);
     cluster.farmEndpoint("b").gate = gate;
@@ -312,7 +312,7 @@ class NodeOperatorCommandsTest {
   }
 
   @Test
-  void farmThatCannotBeOpenedRaisesWarningButOthersReplicate() throws Exception {
+  void failureToOpenOneFarmDoesNotStopOtherFarms() throws Exception {
     cluster.hosts.get("a").refused = F2;
     startLeaderWithTwoSessions();
     cluster.node("a").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
@@ -327,7 +327,7 @@ class NodeOperatorCommandsTest {
   }
 
   @Test
-  void aCommandIsAppliedOnceHoweverOftenItWasProposed() throws Exception {
+  void retriedCommandIsAppliedOnlyOnce() throws Exception {
     startLeaderWithTwoSessions();
     cluster.log.loseProposals("b", 2);
     cluster.log.dropResponses("b", 2);
@@ -367,7 +367,7 @@ class NodeOperatorCommandsTest {
   }
 
   @Test
-  void restartedMemberDoesNotRepeatOldClearCommandOnPound() throws Exception {
+  void restartedMemberDoesNotClearItsPoundAgain() throws Exception {
     startLeaderWithTwoSessions();
     clear("a");
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("c").count("clear") == 1);

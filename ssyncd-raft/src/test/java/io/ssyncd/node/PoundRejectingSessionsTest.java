@@ -90,7 +90,7 @@ class PoundRejectingSessionsTest {
    * rejects them.
    */
   @Test
-  void newLeaderWhosePoundRefusesSessionsHandsOverWithoutTakingVip() throws Exception {
+  void newLeaderHandsOverIfItsPoundRejectsSessions() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.gate = NodeConfig.Gate.STRICT;
     cluster.startAll();
@@ -171,7 +171,7 @@ class PoundRejectingSessionsTest {
   }
 
   @Test
-  void memberWithHealthyPoundIsPreferredAsSuccessorDespiteLogLag() throws Exception {
+  void handoverPrefersHealthyPoundOverUpToDateLog() throws Exception {
     start("a", "b", "c", "d");
     cluster.electAndAwaitIngest("a");
     cluster.log.isolate("c");

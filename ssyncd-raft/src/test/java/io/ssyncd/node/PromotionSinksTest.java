@@ -67,7 +67,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void leaderDoesNotReplicateIfNoFarmIsRestoredByDeadline() throws Exception {
+  void promotionWaitsPastDeadlineIfNoFarmIsRestored() throws Exception {
     cluster.deadline = Duration.ofMillis(100);
     cluster.startAll();
     setPoundUnreachableOnAllMembers(true);
@@ -78,7 +78,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void leaderPausesIngestOnQuorumLossEvenIfRestoreIsIncomplete() throws Exception {
+  void quorumLossPausesReplicationDuringIncompleteRestore() throws Exception {
     cluster.feeds = List.of(F1, F2);
     cluster.deadline = Duration.ofMillis(100);
     cluster.startAll();
@@ -148,7 +148,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void clearCommandRemovesWarningAboutRejectedSessions() throws Exception {
+  void clearingSessionsRemovesPartialWriteWarning() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.farmEndpoint("b").refusals = 2;
     cluster.electAndAwaitIngest("b");
@@ -202,7 +202,7 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void retriesRestoreOnceIfSessionsReadBackFromPoundDiffer() throws Exception {
+  void retriesSessionRestoreOnceIfVerificationFails() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.farmEndpoint("b").mismatches.set(1);
     cluster.electAndAwaitIngest("b");

@@ -260,7 +260,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void restartedPoundReceivesSessionsThatWereStillUncommitted() throws Exception {
+  void poundRestartDoesNotLoseUncommittedSessions() throws Exception {
     startWithSessionsOnLeaderA(1);
     ScriptedEndpoint pound = cluster.farmEndpoint("a");
     cluster.log.loseProposals("a", 2);
@@ -305,7 +305,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderResendsSessionsIfAcknowledgedBatchNeverCommitted() throws Exception {
+  void leaderResendsSessionsThatWereNeverCommitted() throws Exception {
     startWithSessionsOnLeaderA(1);
     long epoch = cluster.node("a").table().epoch();
     cluster.log.acknowledgeWithoutCommitting("a", 1);
@@ -333,7 +333,7 @@ class PromotionTest extends PromotionFixture {
   }
 
   @Test
-  void leaderRecoversFromStaleLeadershipClaimInLog() throws Exception {
+  void leaderRepeatsPromotionIfAnotherMemberOpensAnEpoch() throws Exception {
     startWithSessionsOnLeaderA(1);
     cluster.log.commit(EntryCodec.encode(new Entry.Open("b", UUID.randomUUID())));
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("start") == 2);

@@ -46,7 +46,7 @@ class QuorumLossRecoveryTest {
   }
 
   @Test
-  void sessionsCreatedWithoutQuorumReplicateEvenIfAnotherMemberIsElected() throws Exception {
+  void sessionsCreatedWithoutQuorumSurviveLeaderChange() throws Exception {
     cluster.gate = NodeConfig.Gate.STRICT;
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
@@ -188,7 +188,7 @@ class QuorumLossRecoveryTest {
   }
 
   @Test
-  void refillsRestartedPoundWithoutQuorum() throws Exception {
+  void isolatedVipHolderRestoresSessionsAfterPoundRestarts() throws Exception {
     cluster.feeds = List.of(F1, F2);
     startLeaderWithSessions();
     isolateAndMoveVipTo("b");
@@ -200,7 +200,7 @@ class QuorumLossRecoveryTest {
   }
 
   @Test
-  void refillsRestartedPoundOfLeaderThatLostQuorum() throws Exception {
+  void leaderWithoutQuorumRestoresSessionsAfterPoundRestarts() throws Exception {
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");

@@ -146,7 +146,7 @@ class RecordMergeTest {
   }
 
   @Test
-  void formerVipHolderForwardsSessionThatPoundReportsLate() throws Exception {
+  void forwardsSessionReportedAfterLosingVip() throws Exception {
     long before = System.currentTimeMillis();
     startWithVipOnB();
     cluster.farmEndpoint("b").putRecord(session("first", before));
@@ -215,7 +215,7 @@ class RecordMergeTest {
   }
 
   @Test
-  void forwardedSessionsDoNotUndoClearOrPurgeMadeDuringPartition() throws Exception {
+  void healedPartitionDoesNotResurrectClearedOrPurgedSessions() throws Exception {
     startLedByA();
     until(cluster.node("a")::hasCaughtUpWithLogSinceStartup);
     cluster.farmEndpoint("a").putRecord(session("purged", 1_000));
@@ -267,7 +267,7 @@ class RecordMergeTest {
   }
 
   @Test
-  void leaderRetriesFailedWriteOfSessionsForwardedByFollower() throws Exception {
+  void leaderRetriesWritingForwardedSessions() throws Exception {
     startLedByA();
     cluster.farmEndpoint("a").failures.set(3);
     cluster.farmEndpoint("b").putRecord(session("k", 5));
@@ -278,7 +278,7 @@ class RecordMergeTest {
 
   /** The leader moves sessions to labelled keys as soon as all members support labels. */
   @Test
-  void leaderMergesForwardedSessionWhoseKeyWasMigrated() throws Exception {
+  void leaderMergesForwardedSessionEvenIfItsKeyFormatChanges() throws Exception {
     startLedByA();
     ScriptedEndpoint pound = cluster.farmEndpoint("a");
     HttpSession first = session("first", 5);
@@ -324,7 +324,7 @@ class RecordMergeTest {
   }
 
   @Test
-  void followerDoesNotWatchProxyThatLacksStandbySupport() throws Exception {
+  void followerDoesNotEnableStandbyModeIfProxyDoesNotSupportIt() throws Exception {
     cluster.hosts.get("b").prepare(F1).supportsStandby = false;
     cluster.startAll();
     cluster.electAndAwaitIngest("b");

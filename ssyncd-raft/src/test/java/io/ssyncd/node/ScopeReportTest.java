@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class ScopeReportTest {
   @Test
-  void writeReportListsIdenticalRefusalMessagesOnce() {
+  void deduplicatesRefusalMessages() {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.farm("shop"));
     for (int i = 0; i < 50; i++) {
       tally.refused(Reason.NO_CONFIGURATION, "/etc/pound/shop.cfg does not exist");
@@ -24,7 +24,7 @@ class ScopeReportTest {
   }
 
   @Test
-  void writeReportLimitsExampleMessagesPerRefusalReason() {
+  void limitsNumberOfExamplesForEachRefusalReason() {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.farm("shop"));
     for (int i = 0; i < 1_000; i++) {
       tally.refused(Reason.UNKNOWN_SERVICE, "session " + i);

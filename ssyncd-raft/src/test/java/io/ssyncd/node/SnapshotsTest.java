@@ -65,7 +65,7 @@ class SnapshotsTest {
   }
 
   @Test
-  void backupRestoreBringsClearedSessionsBackIntoClusterAndPound() throws Exception {
+  void restoringABackupRecoversClearedSessions() throws Exception {
     byte[] file = save("b");
     cluster.node("b").execute(new Entry.Operation.Clear(Kind.HTTP, null)).join();
     cluster.awaitSessionCountOnAll(0);

@@ -205,7 +205,7 @@ class StandbySyncTest {
   }
 
   @Test
-  void standbyWritesNothingToFarmWhoseStandbySyncIsDisabled() throws Exception {
+  void standbySyncCanBeDisabledPerFarm() throws Exception {
     cluster.materialise =
         new NodeConfig.Materialise(Set.of(Kind.RECENT, Kind.HTTP), Map.of(F1, false), Map.of(), 50);
     startWithLeaderA();
@@ -274,7 +274,7 @@ class StandbySyncTest {
   }
 
   @Test
-  void syncsPoundOfFormerLeaderOnceVipHasLeft() throws Exception {
+  void formerLeaderStartsStandbySyncAfterLosingTheVip() throws Exception {
     InetAddress address = InetAddress.getByName("192.0.2.1");
     cluster.vip = List.of(address);
     cluster.addresses.get("a").add(address);
@@ -351,7 +351,7 @@ class StandbySyncTest {
   }
 
   @Test
-  void promotionSurvivesLateFailureOfStandbySync() throws Exception {
+  void promotionCompletesEvenIfEarlierStandbyWriteFails() throws Exception {
     cluster.startAll();
     CountDownLatch first = new CountDownLatch(1);
     CountDownLatch second = new CountDownLatch(1);

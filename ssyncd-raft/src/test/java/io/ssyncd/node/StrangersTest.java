@@ -62,7 +62,7 @@ public class StrangersTest {
    * a missing one.
    */
   @Test
-  void worldWritableStickyDirectoryIsSafeOnlyIfFileExists() throws IOException {
+  void stickyBitProtectsOnlyExistingFiles() throws IOException {
     Path file = Files.createFile(dir.resolve("f"));
     chmod(01777, dir);
     assertThat(permissionProblems(file)).isEmpty();
@@ -94,7 +94,7 @@ public class StrangersTest {
   }
 
   @Test
-  void reportsSymlinkInWorldWritableDirectoryOrOwnedByAnotherUser() throws IOException {
+  void reportsSymlinkThatAnotherUserControls() throws IOException {
     Path open = Files.createDirectory(dir.resolve("open"));
     Path link = Files.createSymbolicLink(open.resolve("link"), Files.createFile(dir.resolve("f")));
     assertThat(Strangers.link(link)).isEmpty();

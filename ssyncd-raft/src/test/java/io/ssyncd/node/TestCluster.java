@@ -8,7 +8,7 @@ import io.ssyncd.log.LoopbackLog;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.members.ClusterMemberView;
-import io.ssyncd.node.members.UpgradeGate;
+import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;
@@ -118,10 +118,10 @@ public final class TestCluster implements AutoCloseable {
   }
 
   /** Returns an upgrade gate that admits the entry formats that all releases can read. */
-  public static UpgradeGate gate(ReplicatedLog log, SessionTable table) {
+  public static RollingUpgradeGate gate(ReplicatedLog log, SessionTable table) {
     ClusterMemberView members =
         new ClusterMemberView(log, "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
-    return new UpgradeGate(members, table, List.of());
+    return new RollingUpgradeGate(members, table, List.of());
   }
 
   NodeConfig config(String name) {

@@ -58,7 +58,7 @@ class UnwrittenRecordsTest extends PromotionFixture {
   }
 
   @Test
-  void warnsIfPoundSessionsExistButTheirRestoreIsDisabled() throws Exception {
+  void newLeaderWarnsIfRestoringPoundSessionsIsDisabled() throws Exception {
     cluster.order = List.of(Kind.RECENT);
     leadWithSession();
     cluster.electAndAwaitIngest("b");
@@ -68,7 +68,7 @@ class UnwrittenRecordsTest extends PromotionFixture {
 
   @Test
   @Tag("long")
-  void doesNotWarnAboutSessionsThatAnotherEndpointWrites() throws Exception {
+  void doesNotWarnIfSessionsAreWrittenToXtRecentInsteadOfPound() throws Exception {
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.order = List.of(Kind.RECENT);
     leadWithSession();

@@ -39,7 +39,7 @@ class DeletionHistoryTest {
   }
 
   @Test
-  void recordsDeletionTimeWhenOneOrAllFarmsAreCleared() {
+  void remembersWhenFarmsWereCleared() {
     dropped.onEntryApplied(clear(Scope.farm("shop")), 100);
     assertThat(dropped.lastDeletedAtMs(session("shop", "a"))).hasValue(100);
     assertThat(dropped.lastDeletedAtMs(session("api", "a"))).isEmpty();

@@ -101,7 +101,7 @@ class NewerRecordKindsTest {
   }
 
   @Test
-  void digestAndSnapshotIncludePlugInStateMachine() throws Exception {
+  void digestAndSnapshotIncludePluginState() throws Exception {
     String before = table.digest();
 
     assertThat(table.apply(1, serviceEntry(0))).isEqualTo(Outcome.CONFLICT);
@@ -117,7 +117,7 @@ class NewerRecordKindsTest {
   }
 
   @Test
-  void errorIdentifiesStateMachineWhosePlugInIsMissing() throws Exception {
+  void errorNamesTheMissingStateMachine() throws Exception {
     SessionTable without = new SessionTable();
     assertThatThrownBy(() -> without.apply(1, serviceEntry(1)))
         .isInstanceOf(UnsupportedEntryException.class)

@@ -81,7 +81,7 @@ class RestoreTest {
   }
 
   @Test
-  void restoringBackupKeepsOnlyExistingRecordsThatAreNewer() {
+  void backupRestoreKeepsRecordsNewerThanTheBackup() {
     putSessions(session("same", SAVED + 1), session("older", SAVED), session("new", SAVED + 2));
     fixture.apply(new Mutation.Put(entry(1, 5, SAVED + 1, 7)), new Mutation.Put(entry(2, 5, 6)));
     HttpSession same = session("same", SAVED - 1);
@@ -118,7 +118,7 @@ class RestoreTest {
   }
 
   @Test
-  void detectsDuplicateAndOutOfOrderLogEntriesOfBackupRestore() {
+  void detectsDuplicateAndOutOfOrderRestoreSteps() {
     HttpSession one = session("one", 10);
     assertThat(applyStep(part(1, one))).as("without a begin").isEqualTo(Outcome.STALE_EPOCH);
     applyStep(new RestoreStep.Begin(SAVED));
@@ -147,7 +147,7 @@ class RestoreTest {
   }
 
   @Test
-  void unfinishedRestoreIsDiscardedWhenAbandonedOrWhenNewRestoreBegins() {
+  void discardsAbandonedOrSupersededRestore() {
     applyStep(new RestoreStep.Begin(SAVED));
     applyStep(part(1, session("one", 1)));
     UUID other = new UUID(8, 8);
@@ -162,7 +162,7 @@ class RestoreTest {
   }
 
   @Test
-  void digestAndSnapshotIncludeUnfinishedBackupRestore() throws Exception {
+  void unfinishedRestoreIsPartOfReplicatedState() throws Exception {
     String before = fixture.table.digest();
     applyStep(new RestoreStep.Begin(SAVED));
     String begun = fixture.table.digest();

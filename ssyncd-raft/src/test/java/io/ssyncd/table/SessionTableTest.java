@@ -164,7 +164,7 @@ class SessionTableTest {
   }
 
   @Test
-  void fullDeduplicationHistoryEvictsOldestRequestId() {
+  void forgetsOldestRequestIdWhenHistoryIsFull() {
     Entry.Command first = command(new Entry.Operation.StartFeed(Feed.RECENT));
     Entry.Command second = command(new Entry.Operation.StartFeed(Feed.RECENT));
     apply(first);
@@ -178,7 +178,7 @@ class SessionTableTest {
   }
 
   @Test
-  void tracksWhichFarmsHaveReplicationStartedOrStopped() {
+  void tracksWhetherEachFarmIsBeingReplicated() {
     apply(command(new Entry.Operation.StartFeed(Feed.farm("f1"))));
     apply(command(new Entry.Operation.StopFeed(Feed.RECENT)));
     assertThat(table.startedFeeds()).containsExactly(Feed.farm("f1"));

@@ -126,7 +126,7 @@ class SnapshotTest {
   }
 
   @Test
-  void restoringSnapshotNotifiesListenersAndCompletesAwaitApplied() throws Exception {
+  void restoringSnapshotNotifiesListenersAndWaiters() throws Exception {
     SessionTable read = new SessionTable();
     List<Long> restored = new ArrayList<>();
     read.onApplied(

@@ -72,10 +72,10 @@ public final class ScopeWarnings {
     warnings.putAll(found);
     warnings
         .keySet()
-        .removeIf(old -> isWarningRecheckedByWrite(order, old) && !found.containsKey(old));
+        .removeIf(old -> isWarningInScopeOfWrite(order, old) && !found.containsKey(old));
   }
 
-  private boolean isWarningRecheckedByWrite(WriteOrder order, WarningKey warningKey) {
+  private boolean isWarningInScopeOfWrite(WriteOrder order, WarningKey warningKey) {
     return warningKey.table().isEmpty() || order.wants(new Scope(kind, warningKey.table()));
   }
 

@@ -94,7 +94,7 @@ public final class BalancerNetwork implements AutoCloseable {
   }
 
   /** Returns the network namespace in which the member runs. */
-  public NetworkNamespace namespaceOf(DaemonMember member) {
+  public NetworkNamespace namespaceOf(TestClusterMember member) {
     return namespaces.get(
         hosts().stream().map(Host::address).toList().indexOf(member.host().address()));
   }
@@ -107,29 +107,31 @@ public final class BalancerNetwork implements AutoCloseable {
   }
 
   /** Disconnects the member from the network by setting its bridge port down. */
-  public void disconnectFromNetwork(DaemonMember member) throws IOException, InterruptedException {
+  public void disconnectFromNetwork(TestClusterMember member)
+      throws IOException, InterruptedException {
     setLinkUp(namespaceOf(member), false);
   }
 
   /** Reconnects an isolated member by setting its bridge port up. */
-  public void reconnectToNetwork(DaemonMember member) throws IOException, InterruptedException {
+  public void reconnectToNetwork(TestClusterMember member)
+      throws IOException, InterruptedException {
     setLinkUp(namespaceOf(member), true);
   }
 
   /** Drops all packets from the sender to the receiver. The opposite direction is unaffected. */
-  public void dropPackets(DaemonMember sender, DaemonMember receiver)
+  public void dropPackets(TestClusterMember sender, TestClusterMember receiver)
       throws IOException, InterruptedException {
     addOrDeleteDropRule("-A", sender, receiver);
   }
 
   /** Undoes {@link #dropPackets}. */
-  public void stopDroppingPackets(DaemonMember sender, DaemonMember receiver)
+  public void stopDroppingPackets(TestClusterMember sender, TestClusterMember receiver)
       throws IOException, InterruptedException {
     addOrDeleteDropRule("-D", sender, receiver);
   }
 
   private void addOrDeleteDropRule(
-      String iptablesOperation, DaemonMember sender, DaemonMember receiver)
+      String iptablesOperation, TestClusterMember sender, TestClusterMember receiver)
       throws IOException, InterruptedException {
     String from = sender.host().address();
     namespaceOf(receiver)
@@ -141,7 +143,7 @@ public final class BalancerNetwork implements AutoCloseable {
    *
    * @param phaseDuration the duration of each down phase and each up phase
    */
-  public void flapLink(DaemonMember member, int times, Duration phaseDuration)
+  public void flapLink(TestClusterMember member, int times, Duration phaseDuration)
       throws IOException, InterruptedException {
     String port = "port" + (namespaces.indexOf(namespaceOf(member)) + 1);
     String seconds = "%d.%03d".formatted(phaseDuration.toSeconds(), phaseDuration.toMillisPart());

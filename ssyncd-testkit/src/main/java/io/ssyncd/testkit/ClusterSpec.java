@@ -62,8 +62,7 @@ public final class ClusterSpec {
   /**
    * Sets the members listed in one member's configuration file. By default all members are listed.
    */
-  public ClusterSpec overrideMemberListInConfigOf(
-      String memberToConfigure, String... listedMembers) {
+  public ClusterSpec overrideConfiguredMembers(String memberToConfigure, String... listedMembers) {
     configuredMembers.put(memberToConfigure, List.of(listedMembers));
     return this;
   }

@@ -18,7 +18,7 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 public final class CommittedSessionKeyCollector implements AutoCloseable {
   private final Map<String, Long> firstSeen = new ConcurrentHashMap<>();
-  private final Map<Long, WatchStream> streamsByPid = new HashMap<>();
+  private final Map<Long, WatchCommandClient> streamsByPid = new HashMap<>();
 
   /**
    * Starts collecting the keys of committed sessions from each running daemon, by opening a {@code
@@ -27,11 +27,11 @@ public final class CommittedSessionKeyCollector implements AutoCloseable {
    */
   public CommittedSessionKeyCollector startCollectingCommittedKeys(DaemonCluster cluster) {
     try {
-      for (DaemonMember member : cluster.runningMembers()) {
+      for (TestClusterMember member : cluster.runningMembers()) {
         if (!streamsByPid.containsKey(member.daemonProcess().pid())) {
           streamsByPid.put(
               member.daemonProcess().pid(),
-              WatchStream.open(member.controlSocket(), firstSeen::putIfAbsent));
+              WatchCommandClient.open(member.controlSocket(), firstSeen::putIfAbsent));
         }
       }
       return this;
@@ -67,12 +67,12 @@ public final class CommittedSessionKeyCollector implements AutoCloseable {
   }
 
   /** Returns the committed keys that are missing from the member's replicated state, sorted. */
-  public Set<String> findKeysMissingOnMember(DaemonMember member, String farm) {
+  public Set<String> findKeysMissingOnMember(TestClusterMember member, String farm) {
     Set<String> missing = new TreeSet<>(firstSeen.keySet());
     try {
-      ControlCall.Reply table =
+      ControlSocketClient.Reply table =
           member.sendRequest(
-              ControlCall.newRequest("show")
+              ControlSocketClient.newRequest("show")
                   .put("kind", "http")
                   .put("scope", farm)
                   .put("reveal", true));
@@ -88,7 +88,7 @@ public final class CommittedSessionKeyCollector implements AutoCloseable {
   @Override
   public void close() {
     try {
-      for (WatchStream stream : streamsByPid.values()) {
+      for (WatchCommandClient stream : streamsByPid.values()) {
         stream.close();
       }
     } catch (IOException e) {

@@ -41,9 +41,9 @@ public final class DaemonCluster implements AutoCloseable {
   private static final Duration POLL = Duration.ofMillis(20);
   private static final Set<DaemonCluster> ALL_CLUSTERS = ConcurrentHashMap.newKeySet();
 
-  private final List<DaemonMember> members;
+  private final List<TestClusterMember> members;
 
-  private DaemonCluster(List<DaemonMember> members) {
+  private DaemonCluster(List<TestClusterMember> members) {
     this.members = List.copyOf(members);
     ALL_CLUSTERS.add(this);
   }
@@ -57,7 +57,7 @@ public final class DaemonCluster implements AutoCloseable {
     if (spec.tls) {
       makeCertificates(spec);
     }
-    List<DaemonMember> members = new ArrayList<>();
+    List<TestClusterMember> members = new ArrayList<>();
     for (int i = 0; i < hosts.size(); i++) {
       String name = spec.names.get(i);
       MemberFiles files = new MemberFiles(spec.directory.resolve(name));
@@ -72,12 +72,12 @@ public final class DaemonCluster implements AutoCloseable {
               .map(MovableClock::create);
       Map<String, String> clockEnvironment =
           clock.map(MovableClock::environmentVariables).orElse(Map.of());
-      Map<String, MemberPound> pounds = new TreeMap<>();
+      Map<String, RestartablePoundSimulator> pounds = new TreeMap<>();
       spec.farms.forEach(
           (farm, what) ->
               pounds.put(
                   farm,
-                  new MemberPound(
+                  new RestartablePoundSimulator(
                       files.poundDirectory(),
                       what,
                       clockEnvironment,
@@ -86,7 +86,7 @@ public final class DaemonCluster implements AutoCloseable {
       Map<String, String> environment = new HashMap<>(spec.environment);
       environment.putAll(spec.environmentOf.getOrDefault(name, Map.of()));
       environment.putAll(clockEnvironment);
-      members.add(new DaemonMember(name, hosts.get(i), files, pounds, environment, clock));
+      members.add(new TestClusterMember(name, hosts.get(i), files, pounds, environment, clock));
     }
     return new DaemonCluster(members);
   }
@@ -116,12 +116,12 @@ public final class DaemonCluster implements AutoCloseable {
   }
 
   /** Returns all members, in the order of the cluster specification. */
-  public List<DaemonMember> members() {
+  public List<TestClusterMember> members() {
     return members;
   }
 
   /** Returns the member with the given name, or throws if there is none. */
-  public DaemonMember member(String name) {
+  public TestClusterMember member(String name) {
     return members.stream()
         .filter(member -> member.name().equals(name))
         .findFirst()
@@ -129,8 +129,8 @@ public final class DaemonCluster implements AutoCloseable {
   }
 
   /** Returns the members whose daemons are running and not suspended. */
-  public List<DaemonMember> runningMembers() {
-    return members.stream().filter(DaemonMember::isAliveAndNotSuspended).toList();
+  public List<TestClusterMember> runningMembers() {
+    return members.stream().filter(TestClusterMember::isAliveAndNotSuspended).toList();
   }
 
   /** Starts the Pound of each configured farm on every member, unless it is already running. */
@@ -138,13 +138,13 @@ public final class DaemonCluster implements AutoCloseable {
     members.stream()
         .flatMap(member -> member.pounds().values().stream())
         .filter(pound -> !pound.isAlive())
-        .forEach(MemberPound::start);
+        .forEach(RestartablePoundSimulator::start);
     return this;
   }
 
   /** Starts every daemon that is not running, without waiting for startup. */
   public DaemonCluster start() {
-    members.stream().filter(member -> !member.isAlive()).forEach(DaemonMember::start);
+    members.stream().filter(member -> !member.isAlive()).forEach(TestClusterMember::start);
     return this;
   }
 
@@ -165,7 +165,7 @@ public final class DaemonCluster implements AutoCloseable {
    * Shifts the wall clock of a member's running daemon and Pounds forward or backward. The cluster
    * must have been built with {@link ClusterSpec#enableMovableClocks}.
    */
-  public void shiftClock(DaemonMember member, Duration by) {
+  public void shiftClock(TestClusterMember member, Duration by) {
     member.clock().shiftTime(by);
   }
 
@@ -176,18 +176,18 @@ public final class DaemonCluster implements AutoCloseable {
    * <p>This is needed because killing a daemon can make its Pound stop sending events until that
    * Pound is restarted.
    */
-  public void ensureEachFarmSendsSessionEvents(DaemonMember killedMember) {
+  public void restartPoundIfFarmSendsNoEvents(TestClusterMember killedMember) {
     killedMember
         .pounds()
         .forEach(
             (farm, pound) -> {
-              List<MemberPound> alive =
+              List<RestartablePoundSimulator> alive =
                   members.stream()
                       .map(member -> member.pound(farm))
-                      .filter(MemberPound::isAlive)
+                      .filter(RestartablePoundSimulator::isAlive)
                       .toList();
               if (pound.isAlive()
-                  && alive.stream().allMatch(MemberPound::hasStoppedSendingEvents)) {
+                  && alive.stream().allMatch(RestartablePoundSimulator::hasStoppedSendingEvents)) {
                 log.info(
                     "all Pounds of {} are deaf: that of {} is restarted",
                     farm,
@@ -200,24 +200,24 @@ public final class DaemonCluster implements AutoCloseable {
 
   /** Sends SIGKILL to every running daemon. */
   public void killAll() {
-    members.stream().filter(DaemonMember::isAlive).forEach(DaemonMember::kill);
+    members.stream().filter(TestClusterMember::isAlive).forEach(TestClusterMember::kill);
   }
 
   /**
    * Waits until all running members agree on a leader and that leader replicates its local changes
    * (state INGESTING). Returns the leader.
    */
-  public DaemonMember awaitLeader() {
+  public TestClusterMember awaitLeader() {
     return await("a leader that ingests, known to all", this::findLeaderAgreedByAllMembers);
   }
 
   /** Waits for a leader and returns the other running members. */
-  public List<DaemonMember> followers() {
-    DaemonMember leader = awaitLeader();
+  public List<TestClusterMember> followers() {
+    TestClusterMember leader = awaitLeader();
     return runningMembers().stream().filter(member -> member != leader).toList();
   }
 
-  private Optional<DaemonMember> findLeaderAgreedByAllMembers() {
+  private Optional<TestClusterMember> findLeaderAgreedByAllMembers() {
     List<JsonNode> statuses = statuses();
     Set<String> leaders =
         statuses.stream().map(s -> s.path("leader").asText("")).collect(Collectors.toSet());
@@ -317,13 +317,13 @@ public final class DaemonCluster implements AutoCloseable {
   /** Returns every member's status and the end of its log, for failure messages. */
   public String describeMemberStatusesAndLogTails() {
     return members.stream()
-        .map(DaemonMember::describeStatusAndLogTail)
+        .map(TestClusterMember::describeStatusAndLogTail)
         .collect(Collectors.joining());
   }
 
   /** Kills all daemons and Pounds that are still running. */
   @Override
   public void close() {
-    members.forEach(DaemonMember::close);
+    members.forEach(TestClusterMember::close);
   }
 }

@@ -84,14 +84,14 @@ public final class KeepalivedExample {
    * symlink to the Java home. keepalived uses the path to tell the simulator apart from other Java
    * processes.
    */
-  public static Path createPoundSimulatorJavaSymlink(DaemonMember member) throws IOException {
+  public static Path createJavaSymlinkForSimulator(TestClusterMember member) throws IOException {
     return createSymlinkToJavaHome(Path.of(member.directory() + "-pound")).resolve("bin/java");
   }
 
   /**
    * Returns the FIFO through which keepalived reports VRRP state changes to the member's daemon.
    */
-  public static Path notifyFifoPath(DaemonMember member) {
+  public static Path notifyFifoPath(TestClusterMember member) {
     return notifyFifoPath(member.directory());
   }
 
@@ -100,7 +100,7 @@ public final class KeepalivedExample {
   }
 
   /** Returns the text of the member's keepalived.conf, with the given VRRP priority. */
-  public String buildConfigText(DaemonMember member, int vrrpPriority) {
+  public String buildConfigText(TestClusterMember member, int vrrpPriority) {
     Path directory = member.directory();
     String text = replaceRequiredText(example, "router_id lb1", "router_id " + member.name());
     text =

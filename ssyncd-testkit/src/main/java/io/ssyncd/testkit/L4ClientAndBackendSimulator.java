@@ -97,12 +97,11 @@ final class L4ClientAndBackendSimulator {
     System.out.println(READY);
     for (String line = requests.readLine(); line != null; line = requests.readLine()) {
       String[] request = line.split(" ");
-      System.out.println(connectAndReturnResponseOrError(request[0], request[1]));
+      System.out.println(fetchResponseOrErrorText(request[0], request[1]));
     }
   }
 
-  private static String connectAndReturnResponseOrError(
-      String clientAddress, String serverAddress) {
+  private static String fetchResponseOrErrorText(String clientAddress, String serverAddress) {
     try (Socket socket = new Socket()) {
       socket.setSoTimeout(TIMEOUT_MS);
       socket.bind(new InetSocketAddress(InetAddress.getByName(clientAddress), 0));

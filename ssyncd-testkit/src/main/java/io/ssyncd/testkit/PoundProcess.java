@@ -51,13 +51,11 @@ public interface PoundProcess extends AutoCloseable {
    */
   void restartWorker() throws IOException;
 
-  /**
-   * Rewrites the pound.cfg. The change takes effect on {@link #restartAllProcessesAndRereadConfig}.
-   */
+  /** Rewrites the pound.cfg. The change takes effect on {@link #restartWithCurrentConfig}. */
   void writeConfigFile(Farm newFarm) throws IOException;
 
   /** Stops all of Pound's processes and starts Pound with the current pound.cfg. */
-  void restartAllProcessesAndRereadConfig() throws IOException;
+  void restartWithCurrentConfig() throws IOException;
 
   /** Makes a client request with the given session key, which refreshes or creates the session. */
   void sendClientRequest(int listener, int service, byte[] key) throws IOException;

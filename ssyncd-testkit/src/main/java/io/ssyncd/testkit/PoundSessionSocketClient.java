@@ -102,8 +102,8 @@ public final class PoundSessionSocketClient implements Closeable {
   }
 
   /** Reads until no data has arrived for the given duration, and returns the parsed frames. */
-  public List<SyncFrame> readFrames(Duration idleTime) throws IOException {
-    return SyncFrame.parse(readUntilQuiet(idleTime));
+  public List<PoundSyncFrame> readFrames(Duration idleTime) throws IOException {
+    return PoundSyncFrame.parse(readUntilQuiet(idleTime));
   }
 
   /**
@@ -111,16 +111,16 @@ public final class PoundSessionSocketClient implements Closeable {
    *
    * @return all received frames, which may be more than expected, or fewer after a timeout
    */
-  public List<SyncFrame> readFrames(int expectedFrameCount, Duration timeout, Duration idleTime)
-      throws IOException {
+  public List<PoundSyncFrame> readFrames(
+      int expectedFrameCount, Duration timeout, Duration idleTime) throws IOException {
     long end = System.nanoTime() + timeout.toNanos();
     byte[] all = readUntilQuiet(idleTime);
     while (countCompleteFrames(all) < expectedFrameCount
         && !closedByPeer
         && System.nanoTime() < end) {
-      all = SyncFrame.concat(all, readUntilQuiet(idleTime));
+      all = PoundSyncFrame.concat(all, readUntilQuiet(idleTime));
     }
-    return SyncFrame.parse(all);
+    return PoundSyncFrame.parse(all);
   }
 
   /**
@@ -129,7 +129,7 @@ public final class PoundSessionSocketClient implements Closeable {
    */
   private static int countCompleteFrames(byte[] bytes) {
     try {
-      return SyncFrame.parse(bytes).size();
+      return PoundSyncFrame.parse(bytes).size();
     } catch (IllegalArgumentException e) {
       // The last frame has probably not fully arrived yet. If the bytes are malformed instead, the
       // caller fails when it parses them again after its timeout.
@@ -138,16 +138,16 @@ public final class PoundSessionSocketClient implements Closeable {
   }
 
   /** Requests a dump of the farm's sessions and returns the frames. */
-  public List<SyncFrame> requestDump(String farm, Duration idleTime) throws IOException {
+  public List<PoundSyncFrame> requestDump(String farm, Duration idleTime) throws IOException {
     return requestDump(farm, 0, Duration.ZERO, idleTime);
   }
 
   /**
    * Requests a dump of the farm's sessions and waits for at least the expected number of frames.
    */
-  public List<SyncFrame> requestDump(
+  public List<PoundSyncFrame> requestDump(
       String farm, int expectedFrameCount, Duration timeout, Duration idleTime) throws IOException {
-    send(SyncFrame.encodeDumpRequest(farm));
+    send(PoundSyncFrame.encodeDumpRequest(farm));
     return readFrames(expectedFrameCount, timeout, idleTime);
   }
 

@@ -232,7 +232,7 @@ public final class PoundSimulatorProcess implements PoundProcess {
   }
 
   @Override
-  public void restartAllProcessesAndRereadConfig() throws IOException {
+  public void restartWithCurrentConfig() throws IOException {
     restartWorker();
     farm = configured;
   }

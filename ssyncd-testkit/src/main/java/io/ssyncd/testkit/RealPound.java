@@ -82,7 +82,7 @@ public final class RealPound implements PoundProcess {
   }
 
   @Override
-  public void restartAllProcessesAndRereadConfig() throws IOException {
+  public void restartWithCurrentConfig() throws IOException {
     killAllProcesses();
     Files.deleteIfExists(sessionSocket());
     Files.deleteIfExists(directory.resolve("pound.ctl"));
@@ -254,7 +254,7 @@ public final class RealPound implements PoundProcess {
 
   @Override
   public void sendClientRequest(int listener, int service, byte[] key) throws IOException {
-    PoundTraffic.fetchStatusLine(farm, listener, service, key);
+    PoundHttpClient.fetchStatusLine(farm, listener, service, key);
   }
 
   @Override

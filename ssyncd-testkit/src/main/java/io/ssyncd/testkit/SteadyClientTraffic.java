@@ -35,7 +35,7 @@ public final class SteadyClientTraffic {
    * #currentSessionKeyPrefix} returns.
    */
   public void start() {
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       if (member.pound(farm).isAlive()) {
         membersWithTraffic.add(member.name());
         rounds.merge(member.name(), 1, Integer::sum);
@@ -46,7 +46,7 @@ public final class SteadyClientTraffic {
   }
 
   /** Returns the session key prefix of the traffic most recently started at the member's Pound. */
-  public String currentSessionKeyPrefix(DaemonMember member) {
+  public String currentSessionKeyPrefix(TestClusterMember member) {
     return member.name() + "-" + rounds.getOrDefault(member.name(), 0) + "-";
   }
 
@@ -56,7 +56,7 @@ public final class SteadyClientTraffic {
   }
 
   /** Stops the traffic at the member's Pound, if any. No further request refreshes its sessions. */
-  public void stopTrafficTo(DaemonMember member) {
+  public void stopTrafficTo(TestClusterMember member) {
     if (membersWithTraffic.remove(member.name()) && member.pound(farm).isAlive()) {
       // A new "rate" command cancels the one that the Pound simulator is running. With a duration
       // of zero, the new command makes one last request and then ends the traffic.
@@ -66,7 +66,7 @@ public final class SteadyClientTraffic {
   }
 
   private void setSimulatedRequestRate(
-      DaemonMember member, int requestsPerSecond, int seconds, String sessionKeyPrefix) {
+      TestClusterMember member, int requestsPerSecond, int seconds, String sessionKeyPrefix) {
     member
         .pound(farm)
         .runSimulatorCommand("rate " + requestsPerSecond + " " + seconds + " " + sessionKeyPrefix);

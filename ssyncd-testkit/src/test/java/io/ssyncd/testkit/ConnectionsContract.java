@@ -42,7 +42,7 @@ abstract class ConnectionsContract extends PoundConformance {
     assertThat(old.readFrames(QUIET)).isEmpty();
     assertThat(young.readFrames(QUIET)).isEmpty();
 
-    old.send(SyncFrame.encodeDumpRequest(FARM));
+    old.send(PoundSyncFrame.encodeDumpRequest(FARM));
     assertThat(keys(frames(young, 2))).containsExactlyInAnyOrder("a", "young");
     assertThat(old.readFrames(QUIET)).isEmpty();
     pound.addSession(0, 3, encodeSessionKeyAsLatin1("b"), 1);
@@ -112,7 +112,7 @@ abstract class ConnectionsContract extends PoundConformance {
   }
 
   @Test
-  void afterFailedSendPoundStopsSendingEventsButAcceptsWrites() throws IOException {
+  void sendFailureStopsSessionEventsButNotWrites() throws IOException {
     PoundSessionSocketClient client = subscribeToEvents();
     breakEventStream(client);
 
@@ -143,7 +143,7 @@ abstract class ConnectionsContract extends PoundConformance {
   }
 
   @Test
-  void poundBlocksHttpTrafficWhileItsSessionEventsAreNotRead() throws IOException {
+  void poundStallsUntilItsSessionEventsAreRead() throws IOException {
     PoundSessionSocketClient client = subscribeToEvents();
     Thread traffic = startBackgroundTraffic(600);
     awaitTrafficBlocked();

@@ -13,7 +13,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Specifies the malformed frames that crash both the real Pound and the simulator. */
 abstract class CrashesContract extends PoundConformance {
   static Stream<Arguments> deadly() {
-    SyncFrame good = write(0, 3, 1, "key");
+    PoundSyncFrame good = write(0, 3, 1, "key");
     return Stream.of(
         Arguments.of("capture 34: empty key", ProtocolCaptures.readCapture("34")),
         Arguments.of("capture 35: service 9 of 4", ProtocolCaptures.readCapture("35")),

@@ -19,14 +19,14 @@ abstract class ExpiryContract extends PoundConformance {
     PoundSessionSocketClient client = subscribeToEvents();
     byte[] captured = ProtocolCaptures.readCapture("28");
     long now = System.currentTimeMillis() / 1000;
-    for (SyncFrame gone : SyncFrame.parse(captured)) {
+    for (PoundSyncFrame gone : PoundSyncFrame.parse(captured)) {
       client.send(
-          SyncFrame.createWriteFrame(
+          PoundSyncFrame.createWriteFrame(
                   FARM, 1, 1, gone.backend(), gone.keyText(), now - Fixture.SHORT_TTL_SECONDS - 2)
               .encode());
     }
-    client.send(SyncFrame.createWriteFrame(FARM, 1, 1, 0, "fresh", now + 1_000).encode());
-    client.send(SyncFrame.createWriteFrame(FARM, 0, 3, 1, "long TTL", now - 1_000).encode());
+    client.send(PoundSyncFrame.createWriteFrame(FARM, 1, 1, 0, "fresh", now + 1_000).encode());
+    client.send(PoundSyncFrame.createWriteFrame(FARM, 0, 3, 1, "long TTL", now - 1_000).encode());
     assertThat(dump(client, 5)).hasSize(5);
 
     sweep();

@@ -82,7 +82,7 @@ abstract class PoundConformance {
    */
   PoundSessionSocketClient subscribeToEvents() throws IOException {
     PoundSessionSocketClient client = connect();
-    client.send(SyncFrame.encodeDumpRequest(FARM));
+    client.send(PoundSyncFrame.encodeDumpRequest(FARM));
     Awaitility.await("the client hears")
         .atMost(TIMEOUT)
         .until(
@@ -96,7 +96,7 @@ abstract class PoundConformance {
         .until(
             () ->
                 client.readFrames(1, TIMEOUT, QUIET).stream()
-                    .anyMatch(f -> f.action() == SyncFrame.DELETE));
+                    .anyMatch(f -> f.action() == PoundSyncFrame.DELETE));
     return client;
   }
 
@@ -104,7 +104,8 @@ abstract class PoundConformance {
    * Reads the expected number of frames, plus any further frames that arrive before the stream goes
    * idle.
    */
-  static List<SyncFrame> frames(PoundSessionSocketClient client, int expected) throws IOException {
+  static List<PoundSyncFrame> frames(PoundSessionSocketClient client, int expected)
+      throws IOException {
     return client.readFrames(expected, TIMEOUT, QUIET);
   }
 
@@ -112,7 +113,8 @@ abstract class PoundConformance {
    * Requests a session dump and reads the expected number of frames, plus any that arrive before
    * the stream goes idle.
    */
-  static List<SyncFrame> dump(PoundSessionSocketClient client, int expected) throws IOException {
+  static List<PoundSyncFrame> dump(PoundSessionSocketClient client, int expected)
+      throws IOException {
     return client.requestDump(FARM, expected, TIMEOUT, QUIET);
   }
 
@@ -130,12 +132,12 @@ abstract class PoundConformance {
   /**
    * Sends WRITE frames and returns Pound's session dump, which is expected to contain one session.
    */
-  List<SyncFrame> writeAndDump(byte[] frames) throws IOException {
+  List<PoundSyncFrame> writeAndDump(byte[] frames) throws IOException {
     return writeAndDump(frames, 1);
   }
 
   /** Sends WRITE frames and returns Pound's session dump. */
-  List<SyncFrame> writeAndDump(byte[] frames, int expected) throws IOException {
+  List<PoundSyncFrame> writeAndDump(byte[] frames, int expected) throws IOException {
     PoundSessionSocketClient client = connect();
     client.send(frames);
     return dump(client, expected);
@@ -152,12 +154,12 @@ abstract class PoundConformance {
     Awaitility.await("death").atMost(TIMEOUT).until(() -> !pound.isAlive());
   }
 
-  static SyncFrame write(int listener, int service, int backend, String key) {
-    return SyncFrame.createWriteFrame(
+  static PoundSyncFrame write(int listener, int service, int backend, String key) {
+    return PoundSyncFrame.createWriteFrame(
         FARM, listener, service, backend, key, System.currentTimeMillis() / 1000);
   }
 
-  static SyncFrame only(List<SyncFrame> frames) {
+  static PoundSyncFrame only(List<PoundSyncFrame> frames) {
     assertThat(frames).hasSize(1);
     return frames.get(0);
   }
@@ -166,17 +168,17 @@ abstract class PoundConformance {
    * Returns a captured frame with its backend and last access time replaced by those of {@code
    * from}. These fields may differ between two Pounds that handled the same request.
    */
-  static byte[] withBackendAndLastAccess(byte[] capture, SyncFrame from) {
+  static byte[] withBackendAndLastAccess(byte[] capture, PoundSyncFrame from) {
     int backendAt = 5 + 1 + 1 + FARM.length() + 8;
     ByteBuffer b = ByteBuffer.wrap(capture.clone()).order(ByteOrder.LITTLE_ENDIAN);
     b.putInt(backendAt, from.backend());
-    if (from.action() != SyncFrame.DELETE) {
+    if (from.action() != PoundSyncFrame.DELETE) {
       b.putLong(capture.length - 8, from.lastAccess());
     }
     return b.array();
   }
 
-  static List<String> keys(List<SyncFrame> frames) {
-    return frames.stream().map(SyncFrame::keyText).toList();
+  static List<String> keys(List<PoundSyncFrame> frames) {
+    return frames.stream().map(PoundSyncFrame::keyText).toList();
   }
 }

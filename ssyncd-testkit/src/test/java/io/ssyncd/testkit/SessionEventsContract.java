@@ -50,10 +50,10 @@ abstract class SessionEventsContract extends PoundConformance {
     pound.sendClientRequest(listener, service, encodeSessionKeyAsLatin1(text));
 
     byte[] announced = client.read(captured.length, TIMEOUT);
-    SyncFrame frame = only(SyncFrame.parse(announced));
+    PoundSyncFrame frame = only(PoundSyncFrame.parse(announced));
     assertThat(announced).isEqualTo(withBackendAndLastAccess(captured, frame));
     assertThat(frame.lastAccess())
-        .isBetween(SyncFrame.parse(captured).get(0).lastAccess() / 2, Long.MAX_VALUE);
+        .isBetween(PoundSyncFrame.parse(captured).get(0).lastAccess() / 2, Long.MAX_VALUE);
     assertThat(client.readFrames(QUIET)).isEmpty();
   }
 
@@ -62,9 +62,9 @@ abstract class SessionEventsContract extends PoundConformance {
     PoundSessionSocketClient client = subscribeToEvents();
     byte[] captured = ProtocolCaptures.readCapture("11");
     pound.sendClientRequest(0, 3, encodeSessionKeyAsLatin1("abc"));
-    SyncFrame added = only(SyncFrame.parse(client.read(captured.length, TIMEOUT)));
+    PoundSyncFrame added = only(PoundSyncFrame.parse(client.read(captured.length, TIMEOUT)));
 
-    List<SyncFrame> updates = new ArrayList<>();
+    List<PoundSyncFrame> updates = new ArrayList<>();
     int[] requests = {0};
     Awaitility.await()
         .atMost(TIMEOUT)
@@ -77,7 +77,7 @@ abstract class SessionEventsContract extends PoundConformance {
               return updates.size() >= 2;
             });
 
-    for (SyncFrame update : updates) {
+    for (PoundSyncFrame update : updates) {
       assertThat(update.encode(5)).isEqualTo(withBackendAndLastAccess(captured, update));
       assertThat(update.backend()).isEqualTo(added.backend());
     }
@@ -92,10 +92,10 @@ abstract class SessionEventsContract extends PoundConformance {
     byte[] first = Arrays.copyOf(captured, captured.length / 2);
     pound.sendClientRequest(0, 0, encodeSessionKeyAsLatin1("127.0.0.1"));
 
-    SyncFrame added = only(SyncFrame.parse(client.read(first.length, TIMEOUT)));
+    PoundSyncFrame added = only(PoundSyncFrame.parse(client.read(first.length, TIMEOUT)));
 
     byte[] expected = withBackendAndLastAccess(first, added);
-    expected[5] = SyncFrame.ADD;
+    expected[5] = PoundSyncFrame.ADD;
     assertThat(added.encode(5)).isEqualTo(expected);
   }
 
@@ -110,7 +110,7 @@ abstract class SessionEventsContract extends PoundConformance {
     pound.addSession(0, 3, encodeSessionKeyAsLatin1("A".repeat(127)), 0);
     pound.deleteBackendSessions(0, 3, 0);
 
-    List<SyncFrame> events = frames(client, 7);
+    List<PoundSyncFrame> events = frames(client, 7);
     assertThat(events).hasSize(7);
     assertThat(events.get(0).encode(5))
         .isEqualTo(withBackendAndLastAccess(ProtocolCaptures.readCapture("22"), events.get(0)));
@@ -119,7 +119,7 @@ abstract class SessionEventsContract extends PoundConformance {
     assertThat(events.get(3).encode(5)).isEqualTo(ProtocolCaptures.readCapture("20"));
     assertThat(events.get(4).encode(5))
         .isEqualTo(withBackendAndLastAccess(ProtocolCaptures.readCapture("25"), events.get(4)));
-    assertThat(SyncFrame.concat(events.get(5).encode(5), events.get(6).encode(5)))
+    assertThat(PoundSyncFrame.concat(events.get(5).encode(5), events.get(6).encode(5)))
         .isEqualTo(ProtocolCaptures.readCapture("26"));
   }
 
@@ -136,8 +136,8 @@ abstract class SessionEventsContract extends PoundConformance {
     Awaitility.await()
         .atMost(TIMEOUT)
         .until(() -> pound.sessions().stream().noneMatch(s -> s.backend() == 0));
-    List<SyncFrame> deletes =
-        frames(client, 2).stream().filter(f -> f.action() == SyncFrame.DELETE).toList();
+    List<PoundSyncFrame> deletes =
+        frames(client, 2).stream().filter(f -> f.action() == PoundSyncFrame.DELETE).toList();
     assertThat(keys(deletes)).containsExactlyInAnyOrder("a", "b");
   }
 
@@ -156,10 +156,10 @@ abstract class SessionEventsContract extends PoundConformance {
   @Test
   void dumpMatchesCapturedBytes() throws IOException {
     byte[] captured = ProtocolCaptures.readCapture("02");
-    List<SyncFrame> sessions = SyncFrame.parse(captured);
+    List<PoundSyncFrame> sessions = PoundSyncFrame.parse(captured);
     PoundSessionSocketClient client = connect();
-    for (SyncFrame session : sessions) {
-      client.send(session.withAction(SyncFrame.WRITE).encode());
+    for (PoundSyncFrame session : sessions) {
+      client.send(session.withAction(PoundSyncFrame.WRITE).encode());
     }
 
     client.send(ProtocolCaptures.readCapture("01"));
@@ -188,7 +188,7 @@ abstract class SessionEventsContract extends PoundConformance {
     "key-49", "key-53", "key-54", "key-59", "key-52", "key-45"
   };
 
-  private static void sendUnchecked(PoundSessionSocketClient client, SyncFrame frame) {
+  private static void sendUnchecked(PoundSessionSocketClient client, PoundSyncFrame frame) {
     try {
       client.send(frame.encode());
     } catch (IOException e) {
@@ -220,9 +220,9 @@ abstract class SessionEventsContract extends PoundConformance {
     pound.addSession(0, 3, encodeSessionKeyAsLatin1("a"), 1);
     pound.addSession(1, 1, encodeSessionKeyAsLatin1("b"), 2);
 
-    List<SyncFrame> dump = dump(connect(), 2);
+    List<PoundSyncFrame> dump = dump(connect(), 2);
 
-    assertThat(dump).extracting(SyncFrame::keyText).containsExactlyInAnyOrder("a", "b");
+    assertThat(dump).extracting(PoundSyncFrame::keyText).containsExactlyInAnyOrder("a", "b");
     assertThat(pound.sessions())
         .extracting(SimulatedSession::keyText)
         .containsExactlyInAnyOrder("a", "b");

@@ -51,14 +51,14 @@ class SimulatorCapturedBytesTest {
   @ParameterizedTest
   @ValueSource(strings = {"10", "13", "14", "15", "16", "17", "18", "22", "23", "25", "36"})
   void addEventsMatchCapturedBytes(String capture) throws IOException {
-    for (SyncFrame frame : SyncFrame.parse(ProtocolCaptures.readCapture(capture))) {
+    for (PoundSyncFrame frame : PoundSyncFrame.parse(ProtocolCaptures.readCapture(capture))) {
       clock.set(frame.lastAccess());
       // Only a WRITE frame can create a key longer than 127 bytes. Capture 36 is the dump of such a
       // key.
       if (frame.key().length > 127) {
         client.send(
             frame
-                .withAction(SyncFrame.WRITE)
+                .withAction(PoundSyncFrame.WRITE)
                 .withKey(
                     (frame.keyText() + "\0").getBytes(java.nio.charset.StandardCharsets.ISO_8859_1))
                 .encode());
@@ -74,13 +74,13 @@ class SimulatorCapturedBytesTest {
   @ParameterizedTest
   @ValueSource(strings = {"11", "12"})
   void refreshEventsMatchCapturedBytes(String capture) throws IOException {
-    List<SyncFrame> frames = SyncFrame.parse(ProtocolCaptures.readCapture(capture));
-    SyncFrame first = frames.get(0);
+    List<PoundSyncFrame> frames = PoundSyncFrame.parse(ProtocolCaptures.readCapture(capture));
+    PoundSyncFrame first = frames.get(0);
     clock.set(first.lastAccess() - 1);
     pound.addSession(first.listener(), first.service(), first.key(), first.backend());
     expectFrames(1);
 
-    for (SyncFrame frame : frames) {
+    for (PoundSyncFrame frame : frames) {
       clock.set(frame.lastAccess());
       pound.routeClientRequestToBackend(frame.listener(), frame.service(), frame.key());
       pound.routeClientRequestToBackend(frame.listener(), frame.service(), frame.key());
@@ -92,13 +92,13 @@ class SimulatorCapturedBytesTest {
   @ParameterizedTest
   @ValueSource(strings = {"20", "26", "28"})
   void deleteEventsMatchCapturedBytes(String capture) throws IOException {
-    List<SyncFrame> frames = SyncFrame.parse(ProtocolCaptures.readCapture(capture));
-    for (SyncFrame frame : frames) {
+    List<PoundSyncFrame> frames = PoundSyncFrame.parse(ProtocolCaptures.readCapture(capture));
+    for (PoundSyncFrame frame : frames) {
       pound.addSession(frame.listener(), frame.service(), frame.key(), frame.backend());
     }
     expectFrames(frames.size());
 
-    SyncFrame first = frames.get(0);
+    PoundSyncFrame first = frames.get(0);
     switch (capture) {
       case "20" -> pound.deleteSession(first.listener(), first.service(), first.key());
       case "26" ->
@@ -124,7 +124,7 @@ class SimulatorCapturedBytesTest {
   @Test
   void dumpMatchesCapturedBytes() throws IOException {
     byte[] captured = ProtocolCaptures.readCapture("02");
-    for (SyncFrame frame : SyncFrame.parse(captured)) {
+    for (PoundSyncFrame frame : PoundSyncFrame.parse(captured)) {
       clock.set(frame.lastAccess());
       pound.addSession(frame.listener(), frame.service(), frame.key(), frame.backend());
     }

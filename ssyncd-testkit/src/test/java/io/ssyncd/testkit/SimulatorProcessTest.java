@@ -83,7 +83,7 @@ class SimulatorProcessTest {
   }
 
   @Test
-  void dumpsAllOf100000Sessions(@TempDir Path directory) throws IOException {
+  void largeSessionDumpIsComplete(@TempDir Path directory) throws IOException {
     try (PoundSimulatorProcess pound = PoundProcess.startSimulator(directory, Fixture.farm());
         PoundSessionSocketClient client = PoundSessionSocketClient.connect(pound.sessionSocket())) {
       pound.generateTraffic(100_000, "many-");

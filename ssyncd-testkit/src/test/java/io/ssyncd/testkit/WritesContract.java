@@ -15,9 +15,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 abstract class WritesContract extends PoundConformance {
   @Test
   void poundDumpsEachSessionWithItsBackendAddress() throws IOException {
-    List<SyncFrame> dump =
+    List<PoundSyncFrame> dump =
         writeAndDump(
-            SyncFrame.concat(
+            PoundSyncFrame.concat(
                 write(1, Fixture.IPV6, 0, "six").encode(),
                 write(1, Fixture.REDIRECTING, 0, "redirect").encode(),
                 write(1, Fixture.REDIRECTING, 1, "disabled").encode()),
@@ -30,9 +30,9 @@ abstract class WritesContract extends PoundConformance {
 
   @Test
   void wellFormedWriteCreatesSession() throws IOException {
-    SyncFrame sent = SyncFrame.parse(ProtocolCaptures.readCapture("32")).get(0);
+    PoundSyncFrame sent = PoundSyncFrame.parse(ProtocolCaptures.readCapture("32")).get(0);
 
-    SyncFrame session = only(writeAndDump(ProtocolCaptures.readCapture("32")));
+    PoundSyncFrame session = only(writeAndDump(ProtocolCaptures.readCapture("32")));
 
     assertThat(session.keyText()).isEqualTo("k1");
     assertThat(session.contentText()).isEqualTo("127.0.0.1");
@@ -42,13 +42,13 @@ abstract class WritesContract extends PoundConformance {
 
   @Test
   void dumpOfSessionWith254ByteKeyMatchesCapturedBytes() throws IOException {
-    SyncFrame captured = SyncFrame.parse(ProtocolCaptures.readCapture("36")).get(0);
-    SyncFrame sent =
-        SyncFrame.createWriteFrame(FARM, 0, 3, 1, captured.keyText(), captured.lastAccess());
+    PoundSyncFrame captured = PoundSyncFrame.parse(ProtocolCaptures.readCapture("36")).get(0);
+    PoundSyncFrame sent =
+        PoundSyncFrame.createWriteFrame(FARM, 0, 3, 1, captured.keyText(), captured.lastAccess());
 
     PoundSessionSocketClient client = connect();
     client.send(sent.encode());
-    client.send(SyncFrame.encodeDumpRequest(FARM));
+    client.send(PoundSyncFrame.encodeDumpRequest(FARM));
 
     assertReceivesExactly(client, ProtocolCaptures.readCapture("36"));
   }
@@ -66,7 +66,7 @@ abstract class WritesContract extends PoundConformance {
   @ValueSource(ints = {24, 40, 56, 248})
   void poundCorruptsUnterminatedKeyThatFillsItsBuffer(int size) throws IOException {
     byte[] text = encodeSessionKeyAsLatin1("x".repeat(size));
-    SyncFrame session = only(writeAndDump(write(0, 3, 1, "").withKey(text).encode()));
+    PoundSyncFrame session = only(writeAndDump(write(0, 3, 1, "").withKey(text).encode()));
 
     assertThat(session.key().length).isGreaterThan(size);
     assertThat(session.keyText()).startsWith("x".repeat(size));
@@ -74,14 +74,14 @@ abstract class WritesContract extends PoundConformance {
 
   @Test
   void poundAppendsGarbageToSessionKeyThatLacksNulTerminator() throws IOException {
-    SyncFrame session = only(writeAndDump(ProtocolCaptures.readCapture("33")));
+    PoundSyncFrame session = only(writeAndDump(ProtocolCaptures.readCapture("33")));
 
     assertThat(session.keyText()).startsWith("x".repeat(24)).hasSizeGreaterThan(24);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {8, 23, 25, 39, 255})
-  void poundStoresUnterminatedKeyIntactIfBufferHasSpareRoom(int size) throws IOException {
+  void poundPreservesSessionKeyWithoutNulTerminator(int size) throws IOException {
     byte[] text = encodeSessionKeyAsLatin1("y".repeat(size));
 
     assertThat(only(writeAndDump(write(0, 3, 1, "").withKey(text).encode())).key()).isEqualTo(text);
@@ -89,20 +89,21 @@ abstract class WritesContract extends PoundConformance {
 
   @Test
   void writeReplacesExistingSession() throws IOException {
-    SyncFrame first = write(0, 3, 0, "k").withLastAccess(1_900_000_000);
-    SyncFrame second = write(0, 3, 1, "k").withLastAccess(1_800_000_000);
+    PoundSyncFrame first = write(0, 3, 0, "k").withLastAccess(1_900_000_000);
+    PoundSyncFrame second = write(0, 3, 1, "k").withLastAccess(1_800_000_000);
 
-    SyncFrame session = only(writeAndDump(SyncFrame.concat(first.encode(), second.encode())));
+    PoundSyncFrame session =
+        only(writeAndDump(PoundSyncFrame.concat(first.encode(), second.encode())));
 
     assertThat(session.backend()).isEqualTo(1);
     assertThat(session.lastAccess()).isEqualTo(1_800_000_000);
   }
 
   @Test
-  void poundUsesCurrentTimeIfWrittenLastAccessTimeIsZero() throws IOException {
+  void poundReplacesZeroLastAccessTimeWithCurrentTime() throws IOException {
     long before = System.currentTimeMillis() / 1000;
 
-    SyncFrame session = only(writeAndDump(write(0, 3, 0, "k").withLastAccess(0).encode()));
+    PoundSyncFrame session = only(writeAndDump(write(0, 3, 0, "k").withLastAccess(0).encode()));
 
     assertThat(session.lastAccess()).isBetween(before, System.currentTimeMillis() / 1000);
   }
@@ -118,7 +119,7 @@ abstract class WritesContract extends PoundConformance {
   @Test
   void poundSkipsSessionsForUnknownListenerOrBackendWithoutCrashing() throws IOException {
     byte[] frames =
-        SyncFrame.concat(
+        PoundSyncFrame.concat(
             write(2, 0, 0, "no-listener").encode(),
             write(0, 3, 2, "no-backend").encode(),
             write(0, 3, 1, "\0hidden").encode(),
@@ -130,17 +131,17 @@ abstract class WritesContract extends PoundConformance {
 
   @Test
   void poundTreatsNegativeListenerServiceAndBackendIdsAsZero() throws IOException {
-    SyncFrame session = only(writeAndDump(write(-1, -7, Integer.MIN_VALUE, "k").encode()));
+    PoundSyncFrame session = only(writeAndDump(write(-1, -7, Integer.MIN_VALUE, "k").encode()));
 
     assertThat(List.of(session.listener(), session.service(), session.backend()))
         .containsExactly(0, 0, 0);
   }
 
   @Test
-  void poundIgnoresFarmNameAndBackendAddressFieldsOfAWriteFrame() throws IOException {
-    SyncFrame frame = SyncFrame.createWriteFrame("another", 0, 3, 1, "k", 1_900_000_000);
+  void poundIgnoresFarmNameAndBackendAddressInWriteRequest() throws IOException {
+    PoundSyncFrame frame = PoundSyncFrame.createWriteFrame("another", 0, 3, 1, "k", 1_900_000_000);
 
-    SyncFrame session =
+    PoundSyncFrame session =
         only(writeAndDump(frame.withContent(encodeSessionKeyAsLatin1("192.0.2.1\0")).encode()));
 
     assertThat(session.farm()).isEqualTo(FARM);
@@ -161,7 +162,7 @@ abstract class WritesContract extends PoundConformance {
     for (int action : new int[] {0, 2, 3, 4, 20, 21, 22, 99}) {
       client.send(write(0, 3, 1, "kept").withAction(action).encode());
     }
-    client.send(write(0, 3, 1, "new").withAction(SyncFrame.ADD).encode());
+    client.send(write(0, 3, 1, "new").withAction(PoundSyncFrame.ADD).encode());
 
     assertThat(keys(dump(client, 1))).containsExactly("kept");
     assertThat(pound.isAlive()).isTrue();

@@ -2,13 +2,13 @@ package io.ssyncd.system;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 
 /** Extracts the entry for one farm from a member's status JSON. */
 public final class FarmStatusJson {
   private FarmStatusJson() {}
 
-  public static JsonNode of(DaemonMember member, String farm) {
+  public static JsonNode of(TestClusterMember member, String farm) {
     return findEntry(member, "sources", farm);
   }
 
@@ -16,7 +16,7 @@ public final class FarmStatusJson {
    * Returns the entry for a farm or table from a status array such as {@code sinks}, or a missing
    * node if there is none.
    */
-  static JsonNode findEntry(DaemonMember member, String array, String scope) {
+  static JsonNode findEntry(TestClusterMember member, String array, String scope) {
     JsonNode all = member.status().map(s -> s.path(array)).orElse(MissingNode.getInstance());
     for (JsonNode one : all) {
       if (one.path("scope").asText().equals(scope)) {

@@ -3,8 +3,8 @@ package io.ssyncd.system;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.CommittedSessionKeyCollector;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.SteadyClientTraffic;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.OptionalLong;
@@ -53,7 +53,7 @@ public abstract class LoadedClusterFixture {
    * Waits until one of the followers has become leader, and returns the time in nanoseconds at
    * which its first session was acknowledged.
    */
-  public long awaitFirstAcknowledgedNanos(List<DaemonMember> followers) {
+  public long awaitFirstAcknowledgedNanos(List<TestClusterMember> followers) {
     return cluster.await(
         "a client of the next leader acknowledged",
         () ->

@@ -8,7 +8,7 @@ import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.nft.NftEntry;
-import io.ssyncd.testkit.release.RecordStore;
+import io.ssyncd.testkit.release.LocalRecordStore;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
@@ -37,7 +37,7 @@ public final class RecordLines {
       case "recent" ->
           line(
               fields(item, "kind", "scope"),
-              RecordStore.canonicalAddress(item.path("address").asText()),
+              LocalRecordStore.canonicalAddress(item.path("address").asText()),
               fields(item, "ttl"),
               item.path("stampsMs").toString().replace(",", ", "));
       case "nft" -> fields(item, "kind", "scope", "key", "data", "usedMs", "lifeMs");

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.testkit.CommittedSessionKeyCollector;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.SteadyClientTraffic;
+import io.ssyncd.testkit.TestClusterMember;
 import java.util.Set;
 
 /** Asserts that a cluster has fully recovered after an injected fault. */
@@ -18,17 +18,17 @@ public final class RecoveryAssertions {
    *
    * @return the leader
    */
-  public static DaemonMember assertRecovered(
+  public static TestClusterMember assertRecovered(
       DaemonCluster cluster,
       CommittedSessionKeyCollector acknowledged,
       SteadyClientTraffic clients) {
     clients.stop();
-    DaemonMember leader = cluster.awaitLeader();
+    TestClusterMember leader = cluster.awaitLeader();
     // A session that is acknowledged after this point may not be applied on every member yet.
     Set<String> keys = acknowledged.sessionKeys();
     cluster.awaitReplicatedStateConvergence();
     assertThat(cluster.runningMembers()).isEqualTo(cluster.members());
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       assertThat(acknowledged.findKeysMissingOnMember(member, "f1"))
           .as(
               "what was acknowledged and %s has not, of %d sessions",

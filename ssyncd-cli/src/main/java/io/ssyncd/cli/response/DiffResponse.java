@@ -56,7 +56,7 @@ public final class DiffResponse extends JsonView {
       super(json);
     }
 
-    public String recordComparisonResult() {
+    public String comparisonResult() {
       return stringField("result");
     }
 
@@ -71,7 +71,7 @@ public final class DiffResponse extends JsonView {
 
   /**
    * One record as stored on each of the two compared members. If a member lacks the record, {@link
-   * RecordView#isAbsentOnMember} is true for that member's side of the pair.
+   * RecordView#isRecordMissing} is true for that member's side of the pair.
    */
   public static final class RecordPair extends JsonView {
 

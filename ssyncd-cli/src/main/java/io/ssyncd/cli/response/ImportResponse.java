@@ -49,14 +49,14 @@ public final class ImportResponse extends JsonView {
     return stringListField("notes");
   }
 
-  public MessageOutcomeCounts outcomeCountsForKind(String kind) {
-    return new MessageOutcomeCounts(field(kind));
+  public LegacyMessageCounts outcomeCountsForKind(String kind) {
+    return new LegacyMessageCounts(field(kind));
   }
 
   /** Counts the legacy master's messages for one record kind by their outcome. */
-  public static final class MessageOutcomeCounts extends JsonView {
+  public static final class LegacyMessageCounts extends JsonView {
 
-    MessageOutcomeCounts(JsonNode json) {
+    LegacyMessageCounts(JsonNode json) {
       super(json);
     }
 

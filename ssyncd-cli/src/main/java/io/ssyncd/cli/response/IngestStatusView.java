@@ -41,7 +41,7 @@ public final class IngestStatusView extends FarmOrTableView {
    * but did not add to the replicated state. A setting such as {@code http.adopt} decides whether a
    * new leader adds such records.
    */
-  public long unreplicatedPreexistingRecordCount() {
+  public long countOfLocalRecordsIgnoredAtPromotion() {
     return field("notAdopted").asLong();
   }
 

@@ -129,7 +129,7 @@ public final class MemberView extends JsonView {
      * Returns whether this problem results from a setting that the operator chose deliberately,
      * rather than from a fault.
      */
-    public boolean isCausedByDeliberateSetting() {
+    public boolean isProblemDueToDeliberateSetting() {
       return field("deliberate").asBoolean();
     }
 

@@ -42,7 +42,7 @@ public final class PurgeResponse extends JsonView {
       return stringListField("done");
     }
 
-    public List<String> membersNotFinishedErasing() {
+    public List<String> membersWithPendingErasure() {
       return stringListField("open");
     }
 

@@ -176,7 +176,7 @@ public class RecordView extends FarmOrTableView {
    * Returns whether the response has JSON null in place of the record. In {@code ssyncdctl diff},
    * this means that one of the compared members lacks the record.
    */
-  public boolean isAbsentOnMember() {
+  public boolean isRecordMissing() {
     return json().isNull();
   }
 }

@@ -65,7 +65,7 @@ public final class SearchResponse extends JsonView {
     }
 
     /** Returns the Raft log entry that assigned the client to its current backend. */
-    public LogPosition positionOfBackendAssignment() {
+    public LogPosition logPositionOfBackendAssignment() {
       return new LogPosition(field("since"));
     }
 

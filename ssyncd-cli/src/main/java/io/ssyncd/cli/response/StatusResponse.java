@@ -20,7 +20,7 @@ public final class StatusResponse extends ClusterView {
     return stringField("role");
   }
 
-  public String lastLifecycleStateChangeTime() {
+  public String lastStateChangeTime() {
     return timestampField("stateSince");
   }
 

@@ -86,7 +86,7 @@ public final class TopResponse extends ClusterView {
       return field("leaderlessMs").asLong();
     }
 
-    public boolean hasIngestStartDelay() {
+    public boolean isIngestStartDelayKnown() {
       return json().hasNonNull(INGESTING_MS);
     }
 

@@ -105,7 +105,7 @@ public final class WriteResponse extends JsonView {
       return toCountsByFieldName(field("reasons"));
     }
 
-    public List<String> examplesOfRefusedOrMismatchedRecords() {
+    public List<String> failedRecordExamples() {
       return stringListField("examples");
     }
 

@@ -82,7 +82,7 @@ public final class FindCommand extends BaseCommand {
   }
 
   private static String formatBackendAssignmentHistory(Match match, LogRange searchedLogRange) {
-    LogPosition since = match.positionOfBackendAssignment();
+    LogPosition since = match.logPositionOfBackendAssignment();
     if (!since.hasLogIndex()) {
       return "assigned before log index "
           + searchedLogRange.firstIndex()

@@ -10,7 +10,7 @@ import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.DaemonResponse;
-import io.ssyncd.ctl.terminal.ColumnText;
+import io.ssyncd.ctl.terminal.ColumnFormatter;
 import io.ssyncd.ctl.terminal.TimeText;
 import io.ssyncd.ctl.terminal.WordWrapper;
 import io.ssyncd.ctl.view.RecordText;
@@ -96,11 +96,11 @@ public final class HistoryCommand extends BaseCommand {
         out.append(
             WordWrapper.wrap(
                 "  "
-                    + ColumnText.alignRight(change.logIndexAsText(), 10)
+                    + ColumnFormatter.alignRight(change.logIndexAsText(), 10)
                     + "  "
                     + TimeText.formatTimestamp(change.changedAt())
                     + "  "
-                    + ColumnText.alignLeft(change.changeType(), 8),
+                    + ColumnFormatter.alignLeft(change.changeType(), 8),
                 " ".repeat(44),
                 RecordText.describeValue(change)));
       }

@@ -49,10 +49,10 @@ public final class ImportCommand extends BaseCommand {
       description = "The address and port of the legacy master.")
   private String master = "";
 
-  @CommandLine.ArgGroup private @Nullable ImportDurationOptions until;
+  @CommandLine.ArgGroup private @Nullable StopConditionOptions until;
 
   /** The mutually exclusive options that determine when the import stops. */
-  static final class ImportDurationOptions {
+  static final class StopConditionOptions {
     @Option(
         names = "--follow",
         required = true,
@@ -79,7 +79,7 @@ public final class ImportCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("import").put("master", master);
-    ImportDurationOptions end = until;
+    StopConditionOptions end = until;
     if (end != null && end.follow) {
       request.put("follow", true);
     } else if (end != null && end.time != null) {

@@ -3,7 +3,7 @@ package io.ssyncd.ctl.records;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.ImportResponse;
-import io.ssyncd.cli.response.ImportResponse.MessageOutcomeCounts;
+import io.ssyncd.cli.response.ImportResponse.LegacyMessageCounts;
 import io.ssyncd.cli.response.RecordCountView;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlClient;
@@ -142,7 +142,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
                     ? "all records received"
                     : "transfer INCOMPLETE"));
     for (String kind : List.of("http", "recent")) {
-      MessageOutcomeCounts counts = report.outcomeCountsForKind(kind);
+      LegacyMessageCounts counts = report.outcomeCountsForKind(kind);
       lines.add(
           "%s: %d messages: %d added, %d updated, %d unchanged, %d skipped refreshes, %d outdated, %d expired"
               .formatted(

@@ -133,7 +133,7 @@ public final class PurgeCommand extends BaseCommand {
     appendListIfNotEmpty(out, members.membersFinishedErasing(), "Erased from disk on: ");
     appendListIfNotEmpty(
         out,
-        members.membersNotFinishedErasing(),
+        members.membersWithPendingErasure(),
         "NOT YET erased from disk on these members (rerun purge to check again): ");
     appendListIfNotEmpty(
         out,

@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.records;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.MasterOrBackupModeResponse;
+import io.ssyncd.cli.response.ShowModeResponse;
 import io.ssyncd.ctl.args.FarmOrTableArgument;
 import io.ssyncd.ctl.args.RecordKindArgument;
 import io.ssyncd.ctl.client.BaseCommand;
@@ -72,8 +72,7 @@ public final class ShowCommand extends BaseCommand {
       if (context.isJsonOutput()) {
         context.printJsonWithFormatVersion(response.result());
       } else {
-        context.printInLegacyFormat(
-            new MasterOrBackupModeResponse(response.result()).masterOrBackupMode());
+        context.printInLegacyFormat(new ShowModeResponse(response.result()).masterOrBackupMode());
       }
       return response.exitCode();
     }

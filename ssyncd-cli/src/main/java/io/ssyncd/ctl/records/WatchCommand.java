@@ -8,7 +8,7 @@ import io.ssyncd.ctl.args.RecordFilterOptions;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
-import io.ssyncd.ctl.terminal.ColumnText;
+import io.ssyncd.ctl.terminal.ColumnFormatter;
 import io.ssyncd.ctl.view.RecordText;
 import io.ssyncd.ctl.view.ReplicationRates;
 import java.util.List;
@@ -125,6 +125,6 @@ public final class WatchCommand extends BaseCommand {
         };
     String value = op.equals("put") ? ": " + RecordText.describeValue(item) : "";
     return TerminalEscaper.escape(
-        item.logIndex() + " " + ColumnText.alignLeft(op, 8) + " " + location + value);
+        item.logIndex() + " " + ColumnFormatter.alignLeft(op, 8) + " " + location + value);
   }
 }

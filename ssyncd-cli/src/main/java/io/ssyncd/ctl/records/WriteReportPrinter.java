@@ -51,7 +51,7 @@ final class WriteReportPrinter {
         .map(
             kind ->
                 formatLegacyResultLine(
-                    kind, exitCode == ExitCode.OK || didKindSucceedInPartialWrite(report, kind)))
+                    kind, exitCode == ExitCode.OK || succeededDespiteOtherFailures(report, kind)))
         .toList();
   }
 
@@ -79,7 +79,7 @@ final class WriteReportPrinter {
     };
   }
 
-  private static boolean didKindSucceedInPartialWrite(WriteResponse report, String kind) {
+  private static boolean succeededDespiteOtherFailures(WriteResponse report, String kind) {
     if (!report.writeOutcome().equals("partial")) {
       return false;
     }
@@ -152,9 +152,7 @@ final class WriteReportPrinter {
         lines.add(
             (expired ? "  skipped, " : "  refused, ") + reason.getKey() + ": " + reason.getValue());
       }
-      scope
-          .examplesOfRefusedOrMismatchedRecords()
-          .forEach(e -> lines.add("  " + TerminalEscaper.escape(e)));
+      scope.failedRecordExamples().forEach(e -> lines.add("  " + TerminalEscaper.escape(e)));
       appendPlannedChanges(scope, lines);
       scope.notesForOperator().forEach(n -> lines.add("  note: " + TerminalEscaper.escape(n)));
     }

@@ -19,7 +19,7 @@ import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.daemon.settings.SettingsFile;
-import io.ssyncd.node.warning.Redaction;
+import io.ssyncd.node.warning.ClientDataRedactor;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -67,8 +67,9 @@ public final class SupportCommand extends BaseCommand {
    * Matches sensitive text in log lines that ssyncd 1.0.0 wrote: replicated records and the output
    * of hook programs. The support archive omits this text.
    *
-   * <p>Later releases mark sensitive text with {@link Redaction#markAsPrivateText} when they log
-   * it. The pattern is still needed, because lines from 1.0.0 remain in the log after an upgrade.
+   * <p>Later releases mark sensitive text with {@link ClientDataRedactor#markAsPrivateText} when
+   * they log it. The pattern is still needed, because lines from 1.0.0 remain in the log after an
+   * upgrade.
    */
   private static final Pattern SENSITIVE_LOG_TEXT_1_0 =
       Pattern.compile("(for example: |cannot have \\d+ elements: |Hooks: hook \\S+: ).*");
@@ -224,7 +225,7 @@ public final class SupportCommand extends BaseCommand {
 
   private static String redact(String text) {
     return Arrays.stream(text.split("\n", -1))
-        .map(Redaction::stripPrivateText)
+        .map(ClientDataRedactor::stripPrivateText)
         .map(line -> SENSITIVE_LOG_TEXT_1_0.matcher(line).replaceFirst("$1(left out)"))
         .collect(Collectors.joining("\n"));
   }

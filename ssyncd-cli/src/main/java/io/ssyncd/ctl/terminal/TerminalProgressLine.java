@@ -45,7 +45,7 @@ public final class TerminalProgressLine implements AutoCloseable {
         String age = TimeText.formatDuration(Duration.ofNanos(System.nanoTime() - beganNanos));
         String text = activity + ": " + (detail.isEmpty() ? "" : detail + ", ") + age;
         synchronized (this) {
-          err.print(ERASE + ColumnText.abbreviate(text, ColumnText.MAX_LINE_WIDTH - 1));
+          err.print(ERASE + ColumnFormatter.abbreviate(text, ColumnFormatter.MAX_LINE_WIDTH - 1));
           err.flush();
           shown = true;
         }

@@ -33,9 +33,9 @@ public final class TextGrid {
     for (Column column : columns) {
       width += column.width();
     }
-    if (width > ColumnText.MAX_LINE_WIDTH) {
+    if (width > ColumnFormatter.MAX_LINE_WIDTH) {
       throw new IllegalArgumentException(
-          width + " columns exceed the limit of " + ColumnText.MAX_LINE_WIDTH);
+          width + " columns exceed the limit of " + ColumnFormatter.MAX_LINE_WIDTH);
     }
     return new TextGrid(List.of(columns));
   }
@@ -59,13 +59,13 @@ public final class TextGrid {
       Object cell = cells[i];
       String text =
           cell instanceof Long number
-              ? ColumnText.formatNumber(number, column.width())
+              ? ColumnFormatter.formatNumber(number, column.width())
               : String.valueOf(cell);
       line.append(i == 0 ? "" : " ");
       line.append(
           column.alignment() == Alignment.RIGHT
-              ? ColumnText.alignRight(text, column.width())
-              : ColumnText.alignLeft(text, column.width()));
+              ? ColumnFormatter.alignRight(text, column.width())
+              : ColumnFormatter.alignLeft(text, column.width()));
     }
     out.append(line.toString().stripTrailing()).append('\n');
     return this;
@@ -78,19 +78,19 @@ public final class TextGrid {
   public TextGrid addRowWrappingLastCell(Object... cells) {
     int last = columns.size() - 1;
     String end = String.valueOf(cells[last]);
-    if (ColumnText.displayWidth(TerminalEscaper.escape(end)) <= columns.get(last).width()) {
+    if (ColumnFormatter.displayWidth(TerminalEscaper.escape(end)) <= columns.get(last).width()) {
       return addRow(cells);
     }
     Object[] shortened = cells.clone();
     shortened[last] = "";
     addRow(shortened);
-    out.append(ColumnText.alignRight(end, ColumnText.MAX_LINE_WIDTH)).append('\n');
+    out.append(ColumnFormatter.alignRight(end, ColumnFormatter.MAX_LINE_WIDTH)).append('\n');
     return this;
   }
 
   /** Adds a line of text that spans all columns. */
   public TextGrid addLine(String text) {
-    out.append(ColumnText.abbreviate(text, ColumnText.MAX_LINE_WIDTH)).append('\n');
+    out.append(ColumnFormatter.abbreviate(text, ColumnFormatter.MAX_LINE_WIDTH)).append('\n');
     return this;
   }
 

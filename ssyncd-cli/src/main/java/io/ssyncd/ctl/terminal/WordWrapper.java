@@ -2,7 +2,7 @@ package io.ssyncd.ctl.terminal;
 
 import io.ssyncd.cli.TerminalEscaper;
 
-/** Wraps text into lines of at most {@link ColumnText#MAX_LINE_WIDTH} columns. */
+/** Wraps text into lines of at most {@link ColumnFormatter#MAX_LINE_WIDTH} columns. */
 public final class WordWrapper {
   private WordWrapper() {}
 
@@ -18,10 +18,10 @@ public final class WordWrapper {
     boolean lineHasWords = false;
     for (String word : TerminalEscaper.escape(text).strip().split(" +")) {
       int remainingWidth =
-          ColumnText.MAX_LINE_WIDTH
-              - ColumnText.displayWidth(line.toString())
+          ColumnFormatter.MAX_LINE_WIDTH
+              - ColumnFormatter.displayWidth(line.toString())
               - (lineHasWords ? 1 : 0);
-      if (lineHasWords && ColumnText.displayWidth(word) > remainingWidth) {
+      if (lineHasWords && ColumnFormatter.displayWidth(word) > remainingWidth) {
         startNewLine(out, line, continuationPrefix);
         lineHasWords = false;
       }
@@ -37,8 +37,8 @@ public final class WordWrapper {
   private static void appendCodePoint(
       int codePoint, StringBuilder out, StringBuilder line, String continuationPrefix) {
     String character = Character.toString(codePoint);
-    if (ColumnText.displayWidth(line.toString()) + ColumnText.displayWidth(character)
-        > ColumnText.MAX_LINE_WIDTH) {
+    if (ColumnFormatter.displayWidth(line.toString()) + ColumnFormatter.displayWidth(character)
+        > ColumnFormatter.MAX_LINE_WIDTH) {
       startNewLine(out, line, continuationPrefix);
     }
     line.append(character);

@@ -40,7 +40,7 @@ public final class DiffText {
           TerminalEscaper.escape(scope.farmOrTableName()),
           scope.recordCountOnFirstMember(),
           scope.recordCountOnSecondMember(),
-          scope.recordComparisonResult());
+          scope.comparisonResult());
     }
     for (String rest : diff.metadataDifferences()) {
       appendLine(out, "%s", TerminalEscaper.escape(rest));
@@ -49,7 +49,7 @@ public final class DiffText {
       RecordView one = record.recordOnFirstMember();
       RecordView two = record.recordOnSecondMember();
       appendLine(out, "");
-      appendLine(out, "%s", formatRecordKey(one.isAbsentOnMember() ? two : one));
+      appendLine(out, "%s", formatRecordKey(one.isRecordMissing() ? two : one));
       appendLine(out, "  %s: %s", first, formatRecordValue(one));
       appendLine(out, "  %s: %s", second, formatRecordValue(two));
     }
@@ -78,7 +78,7 @@ public final class DiffText {
   }
 
   private static String formatRecordValue(RecordView record) {
-    if (record.isAbsentOnMember()) {
+    if (record.isRecordMissing()) {
       return "-";
     }
     if (record.hasFormattedValue()) {

@@ -55,7 +55,7 @@ public final class FarmAndTableStatusText {
    * @param localWriteStatus the status of writing replicated records to the local Pound or kernel;
    *     an empty placeholder if this member reports none
    */
-  private record FarmOrTableRow(
+  private record StatusRow(
       String name, long recordCount, IngestStatusView source, LocalWriteStatus localWriteStatus) {
     boolean hasProblem() {
       return !source.isMissingFromResponse()
@@ -65,16 +65,16 @@ public final class FarmAndTableStatusText {
   }
 
   private void appendFarmAndTableList(boolean verbose) {
-    List<FarmOrTableRow> rows = buildRows();
+    List<StatusRow> rows = buildRows();
     if (rows.isEmpty()) {
       return;
     }
     rows.sort(
-        Comparator.comparing(FarmOrTableRow::hasProblem)
+        Comparator.comparing(StatusRow::hasProblem)
             .reversed()
-            .thenComparing(Comparator.comparing(FarmOrTableRow::recordCount).reversed())
-            .thenComparing(FarmOrTableRow::name));
-    List<FarmOrTableRow> shown = rows.subList(0, Math.min(maxRows, rows.size()));
+            .thenComparing(Comparator.comparing(StatusRow::recordCount).reversed())
+            .thenComparing(StatusRow::name));
+    List<StatusRow> shown = rows.subList(0, Math.min(maxRows, rows.size()));
     TextGrid grid = verbose ? buildDetailTable(shown) : buildSummaryTable(shown);
     if (rows.size() > maxRows) {
       grid.addLine("and " + (rows.size() - maxRows) + " more; see ssyncdctl status --all");
@@ -83,7 +83,7 @@ public final class FarmAndTableStatusText {
     appendUnreplicatedSessionsNotice();
   }
 
-  private static TextGrid buildSummaryTable(List<FarmOrTableRow> rows) {
+  private static TextGrid buildSummaryTable(List<StatusRow> rows) {
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn(HEADING, 38),
@@ -94,7 +94,7 @@ public final class FarmAndTableStatusText {
     return grid;
   }
 
-  private static String formatLocalReplicationHealth(FarmOrTableRow row) {
+  private static String formatLocalReplicationHealth(StatusRow row) {
     if (row.source().isMissingFromResponse()) {
       return "";
     }
@@ -107,7 +107,7 @@ public final class FarmAndTableStatusText {
     return row.localWriteStatus().hasLastWriteError() ? "WRITE FAILED; see --verbose" : "OK";
   }
 
-  private TextGrid buildDetailTable(List<FarmOrTableRow> rows) {
+  private TextGrid buildDetailTable(List<StatusRow> rows) {
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn(HEADING, 26),
@@ -117,7 +117,7 @@ public final class FarmAndTableStatusText {
             TextGrid.leftAlignedColumn("SINK", 8),
             TextGrid.rightAlignedColumn("EVENTS", 9),
             TextGrid.rightAlignedColumn("LAST WRITE", 10));
-    for (FarmOrTableRow row : rows) {
+    for (StatusRow row : rows) {
       boolean hasSource = !row.source().isMissingFromResponse();
       grid.addRow(
           row.name(),
@@ -158,7 +158,7 @@ public final class FarmAndTableStatusText {
     return source.isReplicationEnabled() ? "no" : "stopped";
   }
 
-  private List<FarmOrTableRow> buildRows() {
+  private List<StatusRow> buildRows() {
     Map<String, Long> unlistedCounts = new TreeMap<>();
     Map<String, Map<String, Long>> sessions = status.replicatedRecordCounts();
     for (Map.Entry<String, Map<String, Long>> kind : sessions.entrySet()) {
@@ -166,7 +166,7 @@ public final class FarmAndTableStatusText {
         unlistedCounts.put(kind.getKey() + " " + scope.getKey(), scope.getValue());
       }
     }
-    List<FarmOrTableRow> rows = new ArrayList<>();
+    List<StatusRow> rows = new ArrayList<>();
     List<IngestStatusView> sources = status.ingestStatuses();
     for (int i = 0; i < sources.size(); i++) {
       IngestStatusView source = sources.get(i);
@@ -177,7 +177,7 @@ public final class FarmAndTableStatusText {
       // their total record count.
       boolean all = coversAllTablesOrMaps(source);
       rows.add(
-          new FarmOrTableRow(
+          new StatusRow(
               formatFarmOrTableName(source),
               all
                   ? sumCounts(sessions.getOrDefault(kind, Map.of()))
@@ -188,7 +188,7 @@ public final class FarmAndTableStatusText {
     unlistedCounts.forEach(
         (name, records) ->
             rows.add(
-                new FarmOrTableRow(
+                new StatusRow(
                     name,
                     records,
                     IngestStatusView.placeholderForMissingStatus(),
@@ -206,14 +206,14 @@ public final class FarmAndTableStatusText {
 
   private void appendUnreplicatedSessionsNotice() {
     for (IngestStatusView source : status.ingestStatuses()) {
-      if (source.unreplicatedPreexistingRecordCount() > 0) {
+      if (source.countOfLocalRecordsIgnoredAtPromotion() > 0) {
         out.append(
             WordWrapper.wrap(
                 "",
                 "  ",
                 ReplicationRates.formatRowLabel(source)
                     + ": "
-                    + source.unreplicatedPreexistingRecordCount()
+                    + source.countOfLocalRecordsIgnoredAtPromotion()
                     + " sessions that were on this host before it became leader are not replicated"
                     + " until their clients send another request."));
       }

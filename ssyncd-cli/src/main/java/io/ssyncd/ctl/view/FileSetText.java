@@ -8,7 +8,7 @@ import io.ssyncd.cli.response.FilesPublishResponse;
 import io.ssyncd.cli.response.FilesStatusResponse;
 import io.ssyncd.cli.response.FilesStatusResponse.FileSetStatusView;
 import io.ssyncd.cli.response.FilesStatusResponse.MemberFileSetView;
-import io.ssyncd.ctl.terminal.ColumnText;
+import io.ssyncd.ctl.terminal.ColumnFormatter;
 import io.ssyncd.ctl.terminal.TextGrid;
 import io.ssyncd.ctl.terminal.TimeText;
 import io.ssyncd.ctl.terminal.WordWrapper;
@@ -41,7 +41,7 @@ public final class FileSetText {
         if (!member.problem().isEmpty()) {
           out.append(
               WordWrapper.wrap(
-                  "! " + ColumnText.abbreviateName(member.memberName()) + ": ",
+                  "! " + ColumnFormatter.abbreviateName(member.memberName()) + ": ",
                   "  ",
                   member.problem()));
         }
@@ -157,11 +157,11 @@ public final class FileSetText {
         String reason = version.refusalOrRollbackReason();
         out.append(
             WordWrapper.wrap(
-                ColumnText.alignRight(version.versionNumberAsText(), 10)
+                ColumnFormatter.alignRight(version.versionNumberAsText(), 10)
                     + "  "
                     + TimeText.formatTimestamp(version.publishedAt())
                     + "  "
-                    + ColumnText.alignLeft(version.author(), 12)
+                    + ColumnFormatter.alignLeft(version.author(), 12)
                     + " ",
                 " ".repeat(14),
                 formatVersionState(version, current)

@@ -3,7 +3,7 @@ package io.ssyncd.ctl.view;
 import io.ssyncd.cli.response.FarmOrTableView;
 import io.ssyncd.cli.response.IngestStatusView;
 import io.ssyncd.cli.response.TopResponse;
-import io.ssyncd.ctl.terminal.ColumnText;
+import io.ssyncd.ctl.terminal.ColumnFormatter;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -66,6 +66,6 @@ public record ReplicationRates(
   static String formatRate(double rate) {
     return rate < 100
         ? String.format(java.util.Locale.ROOT, "%.1f", rate)
-        : ColumnText.formatNumber(Math.round(rate), 6);
+        : ColumnFormatter.formatNumber(Math.round(rate), 6);
   }
 }

@@ -6,7 +6,7 @@ import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.cli.response.MemberView.ComponentReadiness;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.ctl.client.DaemonResponse;
-import io.ssyncd.ctl.terminal.ColumnText;
+import io.ssyncd.ctl.terminal.ColumnFormatter;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.node.MemberReadiness;
 import java.util.ArrayList;
@@ -68,7 +68,7 @@ final class StatusHeadline {
     List<String> faults = new ArrayList<>();
     List<String> ready = new ArrayList<>();
     for (MemberView member : status.members()) {
-      String name = ColumnText.abbreviateName(member.name());
+      String name = ColumnFormatter.abbreviateName(member.name());
       boolean isLeader = status.isLeader(member);
       Optional<ComponentReadiness> problem = ReadinessSummary.worstReadinessProblem(member);
       if (!member.reachable()) {

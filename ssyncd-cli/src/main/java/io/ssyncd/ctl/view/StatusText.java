@@ -7,7 +7,7 @@ import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.StatusResponse.KeepalivedStatus;
 import io.ssyncd.cli.response.StatusResponse.StandbySyncStatus;
 import io.ssyncd.ctl.client.DaemonResponse;
-import io.ssyncd.ctl.terminal.ColumnText;
+import io.ssyncd.ctl.terminal.ColumnFormatter;
 import io.ssyncd.ctl.terminal.TextGrid;
 import io.ssyncd.ctl.terminal.TimeText;
 import io.ssyncd.ctl.terminal.WordWrapper;
@@ -72,21 +72,24 @@ public final class StatusText {
   }
 
   private void appendSummary() {
-    appendLabeledLine("Member  ", ColumnText.abbreviate(status.memberName(), 24) + " (this host)");
-    appendLabeledLine("Leader  ", StatusSummary.describeLeader(status, ColumnText::abbreviateName));
+    appendLabeledLine(
+        "Member  ", ColumnFormatter.abbreviate(status.memberName(), 24) + " (this host)");
+    appendLabeledLine(
+        "Leader  ", StatusSummary.describeLeader(status, ColumnFormatter::abbreviateName));
     appendVipHolder(status.keepalived());
     appendLabeledLine("Quorum  ", StatusSummary.describeQuorum(status));
     appendLabeledLine(
-        "Records ", StatusSummary.describeReplicaConsistency(status, ColumnText::abbreviateName));
+        "Records ",
+        StatusSummary.describeReplicaConsistency(status, ColumnFormatter::abbreviateName));
     if (!status.fileSetSummaries().isEmpty()) {
       appendLabeledLine(
-          "Files   ", StatusSummary.describeFileSets(status, ColumnText::abbreviateName));
+          "Files   ", StatusSummary.describeFileSets(status, ColumnFormatter::abbreviateName));
     }
     status.datasets().forEach(set -> appendLabeledLine("Dataset ", DatasetText.formatSummary(set)));
     if (!status.membersAwaitingUpgrade().isEmpty()) {
       appendLabeledLine(
           "Upgrade ",
-          StatusSummary.describeMembersAwaitingUpgrade(status, ColumnText::abbreviateName));
+          StatusSummary.describeMembersAwaitingUpgrade(status, ColumnFormatter::abbreviateName));
     }
   }
 
@@ -115,7 +118,7 @@ public final class StatusText {
   }
 
   private String formatTimeInCurrentState() {
-    String since = status.lastLifecycleStateChangeTime();
+    String since = status.lastStateChangeTime();
     try {
       Duration age = Duration.between(Instant.parse(since), now);
       return " since "
@@ -143,7 +146,7 @@ public final class StatusText {
       boolean holds =
           isSelf(member) ? local.equals("here") : member.reachable() && member.holdsVip();
       if (holds) {
-        holders.add(ColumnText.abbreviateName(member.name()));
+        holders.add(ColumnFormatter.abbreviateName(member.name()));
       }
     }
     if (!holders.isEmpty()) {

@@ -10,7 +10,7 @@ import io.ssyncd.cli.response.TopResponse;
 import io.ssyncd.cli.response.TopResponse.LeaderChangeView;
 import io.ssyncd.cli.response.TopResponse.RecordCountPerBackend;
 import io.ssyncd.cli.response.WarningView;
-import io.ssyncd.ctl.terminal.ColumnText;
+import io.ssyncd.ctl.terminal.ColumnFormatter;
 import io.ssyncd.ctl.terminal.TextGrid;
 import io.ssyncd.ctl.terminal.TimeText;
 import java.util.ArrayList;
@@ -67,20 +67,20 @@ public final class TopScreenFormatter {
   }
 
   private void appendLine(String text) {
-    out.append(ColumnText.abbreviate(text, ColumnText.MAX_LINE_WIDTH)).append('\n');
+    out.append(ColumnFormatter.abbreviate(text, ColumnFormatter.MAX_LINE_WIDTH)).append('\n');
   }
 
   private void appendHeader() {
     appendLine(
         "ssyncd "
-            + ColumnText.abbreviate(top.memberName(), 20)
+            + ColumnFormatter.abbreviate(top.memberName(), 20)
             + "  "
             + TimeText.formatTimestamp(top.sampledAt())
             + "  "
             + top.lifecycleState()
             + ", term "
             + top.term());
-    appendLine("Leader " + StatusSummary.describeLeader(top, ColumnText::abbreviateName));
+    appendLine("Leader " + StatusSummary.describeLeader(top, ColumnFormatter::abbreviateName));
     appendLine("Quorum " + StatusSummary.describeQuorum(top));
     appendLine(
         "Per second: "
@@ -256,7 +256,9 @@ public final class TopScreenFormatter {
     for (LeaderChangeView change : top.leaderChanges()) {
       if (rows++ < MAX_FAILOVERS) {
         text.append(rows == 1 ? "RECENT LEADER CHANGES\n" : "");
-        text.append(ColumnText.abbreviate(formatLeaderChange(change), ColumnText.MAX_LINE_WIDTH))
+        text.append(
+                ColumnFormatter.abbreviate(
+                    formatLeaderChange(change), ColumnFormatter.MAX_LINE_WIDTH))
             .append('\n');
       }
     }
@@ -267,11 +269,11 @@ public final class TopScreenFormatter {
     String from = change.hasPreviousLeader() ? change.previousLeader() + " -> " : "";
     return TimeText.formatTimestamp(change.changedAt())
         + "  "
-        + ColumnText.abbreviate(from + change.newLeader(), 24)
+        + ColumnFormatter.abbreviate(from + change.newLeader(), 24)
         + (change.millisWithoutLeader() > 0
             ? ", no leader for " + change.millisWithoutLeader() + " ms"
             : "")
-        + (change.hasIngestStartDelay()
+        + (change.isIngestStartDelayKnown()
             ? ", ready after " + change.ingestStartDelayMillis() + " ms"
             : "");
   }

@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.check;
 
-import io.ssyncd.daemon.settings.HostLookup;
+import io.ssyncd.daemon.settings.HostNameResolver;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.node.Warning;
@@ -22,16 +22,16 @@ import java.util.TreeMap;
  */
 final class MemberAddressCheck {
   private final LogConfig log;
-  private final Map<String, HostLookup.LookupResult> resolved = new TreeMap<>();
+  private final Map<String, HostNameResolver.LookupResult> resolved = new TreeMap<>();
 
   /**
    * Resolves the host names of all members in parallel. Blocks for at most {@link
-   * HostLookup#TIMEOUT}.
+   * HostNameResolver#TIMEOUT}.
    */
   MemberAddressCheck(LogConfig log) {
     this.log = log;
-    Map<String, HostLookup> lookups = new TreeMap<>();
-    log.members().forEach((name, at) -> lookups.put(name, HostLookup.start(at.host())));
+    Map<String, HostNameResolver> lookups = new TreeMap<>();
+    log.members().forEach((name, at) -> lookups.put(name, HostNameResolver.start(at.host())));
     lookups.forEach((name, lookup) -> resolved.put(name, lookup.awaitResultOrTimeout()));
   }
 
@@ -49,7 +49,7 @@ final class MemberAddressCheck {
    * the case if the name is unknown, or resolves to an address other than a loopback or wildcard
    * address. A lookup that timed out returns false.
    */
-  private static boolean appearsToBeOnSeparateHost(HostLookup.LookupResult dnsResult) {
+  private static boolean appearsToBeOnSeparateHost(HostNameResolver.LookupResult dnsResult) {
     return dnsResult
         .address()
         .map(address -> !address.isLoopbackAddress() && !address.isAnyLocalAddress())
@@ -58,14 +58,14 @@ final class MemberAddressCheck {
 
   private Optional<Warning> checkMemberAddress(
       String name, MemberAddress memberAddress, boolean clusterSpansMultipleHosts) {
-    HostLookup.LookupResult result = cachedDnsResultForMember(name);
+    HostNameResolver.LookupResult result = cachedDnsResultForMember(name);
     boolean self = name.equals(log.member());
     if (result.timedOut()) {
       return createWarningAboutMember(
           WarningCatalogue.NOT_CHECKED,
           name,
           "The address of %s could not be checked, because resolving %s took more than %d s."
-              .formatted(name, memberAddress.host(), HostLookup.TIMEOUT.toSeconds()));
+              .formatted(name, memberAddress.host(), HostNameResolver.TIMEOUT.toSeconds()));
     }
     if (result.address().isEmpty()) {
       return createWarningAboutMember(
@@ -124,12 +124,12 @@ final class MemberAddressCheck {
     return formatAddressWithHostName(log.self(), cachedDnsResultForMember(log.member()));
   }
 
-  private HostLookup.LookupResult cachedDnsResultForMember(String member) {
+  private HostNameResolver.LookupResult cachedDnsResultForMember(String member) {
     return Objects.requireNonNull(resolved.get(member));
   }
 
   private static String formatAddressWithHostName(
-      MemberAddress memberAddress, HostLookup.LookupResult dnsResult) {
+      MemberAddress memberAddress, HostNameResolver.LookupResult dnsResult) {
     boolean ipv6Literal = memberAddress.host().contains(":");
     return dnsResult
         .address()

@@ -21,8 +21,8 @@ import io.ssyncd.daemon.control.records.FindAndHistoryHandlers;
 import io.ssyncd.daemon.control.records.PairModeWriteHandler;
 import io.ssyncd.daemon.control.records.PurgeHandler;
 import io.ssyncd.daemon.control.records.RecordQueryHandlers;
+import io.ssyncd.daemon.control.records.ReplicationStartStopHandlers;
 import io.ssyncd.daemon.control.records.SnapshotHandlers;
-import io.ssyncd.daemon.control.records.StartStopHandlers;
 import io.ssyncd.daemon.control.records.WatchHandler;
 import io.ssyncd.daemon.control.records.WriteHandler;
 import io.ssyncd.daemon.control.status.DigestHandler;
@@ -77,7 +77,7 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
     register(new StatusHandlers(node, more).handlersByName());
     register(new MembershipHandlers(node).handlersByCommand());
     register(new RecordQueryHandlers(node).handlersByName());
-    register(new StartStopHandlers(node).handlersByCommand());
+    register(new ReplicationStartStopHandlers(node).handlersByCommand());
     register(Map.of("clear", new ClearHandler(node)));
     register(Map.of("purge", new PurgeHandler(node)));
     register(Map.of("write", new WriteHandler(node)));

@@ -86,21 +86,20 @@ final class DatasetHandlers {
     String set = requireField(request, "set");
     boolean force = request.path("force").asBoolean();
     runCommandAndReply(
-        () -> DatasetJson.snapshotResultDocument(set, sets.startReplication(set, force)), reply);
+        () -> DatasetJson.snapshotResultToJson(set, sets.startReplication(set, force)), reply);
   }
 
   private void handleTakeSnapshot(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException {
     String set = requireField(request, "set");
-    runCommandAndReply(
-        () -> DatasetJson.snapshotResultDocument(set, sets.takeSnapshot(set)), reply);
+    runCommandAndReply(() -> DatasetJson.snapshotResultToJson(set, sets.takeSnapshot(set)), reply);
   }
 
   private void handleUpdateLocalReplica(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException {
     String set = requireField(request, "set");
     runCommandAndReply(
-        () -> DatasetJson.snapshotResultDocument(set, sets.updateLocalReplica(set)), reply);
+        () -> DatasetJson.snapshotResultToJson(set, sets.updateLocalReplica(set)), reply);
   }
 
   private void handleDropPreservedCopy(ObjectNode request, ControlResponse reply)
@@ -108,7 +107,7 @@ final class DatasetHandlers {
     String name = requireField(request, "name");
     boolean dryRun = request.path("dryRun").asBoolean();
     runCommandAndReply(
-        () -> DatasetJson.dropResultDocument(name, dryRun, sets.dropPreservedCopy(name, dryRun)),
+        () -> DatasetJson.dropResultToJson(name, dryRun, sets.dropPreservedCopy(name, dryRun)),
         reply);
   }
 

@@ -17,13 +17,13 @@ final class DatasetJson {
     return newJsonWithFormatVersion().set("sets", toJsonArray(sets));
   }
 
-  static ObjectNode snapshotResultDocument(String datasetName, Generation snapshot) {
+  static ObjectNode snapshotResultToJson(String datasetName, Generation snapshot) {
     return newJsonWithFormatVersion()
         .put("set", datasetName)
         .put("generation", snapshot.name().toString());
   }
 
-  static ObjectNode dropResultDocument(String name, boolean dryRun, List<String> droppedNames) {
+  static ObjectNode dropResultToJson(String name, boolean dryRun, List<String> droppedNames) {
     ObjectNode document = newJsonWithFormatVersion().put("name", name).put("dryRun", dryRun);
     droppedNames.forEach(document.putArray("dropped")::add);
     return document;

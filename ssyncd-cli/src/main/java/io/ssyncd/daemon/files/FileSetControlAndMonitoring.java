@@ -55,7 +55,7 @@ public final class FileSetControlAndMonitoring implements OptionalService {
     all.put("files-status", new FileSetStatusHandler(sets));
     all.put("files-history", new FileSetHistoryHandler(sets));
     all.put("files-diff", new FileSetDiffHandler(sets));
-    all.put("files-dismiss", new FileSetDismissHandler(sets));
+    all.put("files-dismiss", new DismissFileConflictsHandler(sets));
     return all;
   }
 

@@ -75,7 +75,7 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
     // Separately list the local files that cannot be replicated now, such as files that are still
     // being written. The comparison above misses edits to these files, because the local file list
     // ("live") still describes them as they were last replicated.
-    List<UnpublishablePath> withheld = sets.withheldPaths().getOrDefault(name, List.of());
+    List<UnpublishablePath> withheld = sets.unpublishablePaths().getOrDefault(name, List.of());
     boolean equal = changes.isEmpty() && withheld.isEmpty();
     ObjectNode result =
         JsonNodeFactory.instance

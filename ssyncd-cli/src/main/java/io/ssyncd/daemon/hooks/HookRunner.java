@@ -6,7 +6,7 @@ import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.Redaction;
+import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.source.program.ProgramRun;
 import java.time.Duration;
@@ -249,7 +249,9 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
     outcome
         .output()
         .forEach(
-            line -> log.info("Output of hook {}: {}", name, Redaction.markAsPrivateText(line)));
+            line ->
+                log.info(
+                    "Output of hook {}: {}", name, ClientDataRedactor.markAsPrivateText(line)));
     if (succeeded) {
       log.info("Hook {} completed for event {}.", name, hook.variables().get("EVENT"));
     } else {

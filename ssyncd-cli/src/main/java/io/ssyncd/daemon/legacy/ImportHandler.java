@@ -121,7 +121,8 @@ public final class ImportHandler implements ControlHandler {
     try {
       ImportReport report = runImportAndReleasePermit(run, reply);
       log.info("The import from the legacy master {} is complete.", report.master());
-      reply.sendResult(ImportJson.exitCode(report), ImportJson.toJson(report));
+      reply.sendResult(
+          LegacyImportProgressJson.exitCode(report), LegacyImportProgressJson.toJson(report));
     } catch (ImportOverException | MasterAbsentException e) {
       reply.sendError(ExitCode.TRY_AGAIN, String.valueOf(e.getMessage()));
     } catch (IOException gone) {
@@ -156,7 +157,7 @@ public final class ImportHandler implements ControlHandler {
   private record ClientProgressReporter(ControlResponse reply) implements ImportRun.Progress {
     @Override
     public void at(ImportReport report) throws IOException {
-      reply.sendItem(ImportJson.toJson(report));
+      reply.sendItem(LegacyImportProgressJson.toJson(report));
       reply.flush();
     }
 

@@ -80,7 +80,7 @@ public final class LegacyCommandTranslator {
         InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("start", "http", name), item -> {});
         response.appendText(
-            reply.wasReplicationOffBeforeCommand() ? "starting http sync service\n" : "");
+            reply.wasReplicationPreviouslyOff() ? "starting http sync service\n" : "");
         response.appendText(
             reply.isSuccess() ? "http farm added" : "error adding http farm listener");
       }
@@ -88,7 +88,7 @@ public final class LegacyCommandTranslator {
         InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("stop", "http", name), item -> {});
         response.appendText(
-            reply.wasReplicationOffBeforeCommand()
+            reply.wasReplicationPreviouslyOff()
                 ? "http sync service not running\n"
                 : "http farm removed");
       }
@@ -96,7 +96,7 @@ public final class LegacyCommandTranslator {
         InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("start", "recent", null), item -> {});
         response.appendText(
-            reply.wasReplicationOffBeforeCommand() || !reply.isSuccess()
+            reply.wasReplicationPreviouslyOff() || !reply.isSuccess()
                 ? ""
                 : "recent sync service is already running");
       }
@@ -104,7 +104,7 @@ public final class LegacyCommandTranslator {
         InMemoryControlResponse reply =
             dispatchAndCaptureReply(newRequestForRecordKind("stop", "recent", null), item -> {});
         response.appendText(
-            reply.wasReplicationOffBeforeCommand()
+            reply.wasReplicationPreviouslyOff()
                 ? "recent sync service not running\n"
                 : "stopping recent sync service\n");
       }
@@ -219,7 +219,7 @@ public final class LegacyCommandTranslator {
      * Returns whether replication was completely off before the command ran: for all Pound farms if
      * the command concerns sessions, or for all tables if it concerns xt_recent.
      */
-    boolean wasReplicationOffBeforeCommand() {
+    boolean wasReplicationPreviouslyOff() {
       return result.path("first").asBoolean();
     }
 

@@ -79,7 +79,7 @@ public final class LegacyCompatibilityServices
    * Sets the dispatcher that executes requests from the legacy C++ ssyncdctl. Must be called before
    * {@link #start}.
    */
-  public void setRequestHandler(ControlRequestDispatcher dispatcher) {
+  public void setRequestDispatcher(ControlRequestDispatcher dispatcher) {
     requestHandler = dispatcher;
   }
 

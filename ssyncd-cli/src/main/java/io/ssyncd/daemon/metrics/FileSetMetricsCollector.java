@@ -57,7 +57,7 @@ public final class FileSetMetricsCollector implements MultiCollector {
             "ssyncd_files_withheld",
             "Files and directories in the file set that this member cannot publish to the other"
                 + " members. A whole directory counts as one.",
-            sets.withheldPaths().entrySet().stream()
+            sets.unpublishablePaths().entrySet().stream()
                 .map(set -> new Point(set.getValue().size(), Labels.of("set", set.getKey()))))
         .counter(
             "ssyncd_files_refused",

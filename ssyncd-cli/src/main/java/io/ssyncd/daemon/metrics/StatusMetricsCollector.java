@@ -108,9 +108,9 @@ final class StatusMetricsCollector implements MultiCollector {
     addMemberMetrics(now, all);
     ReadinessMetrics.addToScrape(now, all);
     addIngestMetrics(now, all);
-    addExcludedPreexistingRecordsGauge(now, all);
+    addRecordsExcludedFromReplicationGauge(now, all);
     RecordKindSpecificMetrics.addToScrape(now.feeds(), all);
-    PoundAndKernelWriteMetrics.addToScrape(now, all);
+    RecordWriteMetrics.addToScrape(now, all);
     addQueueMetrics(now, all);
     return all.build();
   }
@@ -195,7 +195,7 @@ final class StatusMetricsCollector implements MultiCollector {
         status.feeds().stream().map(f -> new Point(f.malformed(), f.feed())));
   }
 
-  private static void addExcludedPreexistingRecordsGauge(
+  private static void addRecordsExcludedFromReplicationGauge(
       NodeStatus status, MetricsBuilder builder) {
     builder.gauge(
         "ssyncd_feed_not_adopted",

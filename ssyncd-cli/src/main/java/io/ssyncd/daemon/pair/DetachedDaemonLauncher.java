@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.pair;
 
-import io.ssyncd.cli.response.MasterOrBackupModeResponse;
 import io.ssyncd.cli.response.PingResponse;
+import io.ssyncd.cli.response.ShowModeResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.log.process.ProcessLauncher;
@@ -158,7 +158,7 @@ public final class DetachedDaemonLauncher {
 
   private boolean daemonReportsItIsLeader() {
     return OneShotControlClient.send(socket, "mode")
-        .map(MasterOrBackupModeResponse::new)
+        .map(ShowModeResponse::new)
         .filter(response -> response.masterOrBackupMode().equals("master"))
         .isPresent();
   }

@@ -52,7 +52,7 @@ final class PairModeBackupStartup {
           sendJoinRequestToMaster(Optional.of(identity.cluster()), identity.member());
       if (response.code() == Introduced.Code.OTHER_CLUSTER) {
         throw new PairModeStartupException(
-            ExitCode.CONFIGURATION, rejoinInstructions(identity, response));
+            ExitCode.CONFIGURATION, buildCannotRejoinMessage(identity, response));
       }
       if (response.code() == Introduced.Code.MEMBER) {
         members = response.members();
@@ -72,7 +72,7 @@ final class PairModeBackupStartup {
         node.settingsForJoiningCluster(identity.cluster(), identity.member(), members));
   }
 
-  private String rejoinInstructions(Identity identity, Introduced response) {
+  private String buildCannotRejoinMessage(Identity identity, Introduced response) {
     String dir = node.options().dataDir().toString();
     return "This backup cannot rejoin. Its data in "
         + dir
@@ -121,7 +121,7 @@ final class PairModeBackupStartup {
   Optional<Settings> tryJoin() throws PairModeStartupException {
     try {
       Introduced response =
-          sendJoinRequestToMaster(Optional.empty(), LocalNameAndAddressLookup.defaultMemberName());
+          sendJoinRequestToMaster(Optional.empty(), LocalHostInfo.defaultMemberName());
       if (response.code() == Introduced.Code.MEMBER) {
         node.savedOptions().withMembers(response.members()).write(node.options().dataDir());
         return Optional.of(

@@ -20,10 +20,7 @@ final class PairModeMasterStartup {
       throws PairModeStartupException {
     String cluster = randomClusterName();
     String name =
-        memberConfig
-            .identity()
-            .map(Identity::member)
-            .orElseGet(LocalNameAndAddressLookup::defaultMemberName);
+        memberConfig.identity().map(Identity::member).orElseGet(LocalHostInfo::defaultMemberName);
     Settings settings = memberConfig.settingsForNewCluster(cluster, name);
     memberConfig
         .savedOptions()

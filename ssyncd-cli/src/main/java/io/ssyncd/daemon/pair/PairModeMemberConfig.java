@@ -168,11 +168,11 @@ record PairModeMemberConfig(
       }
       if (addressFromLog.isPresent()
           && options.peerAddress().isEmpty()
-          && LocalNameAndAddressLookup.isLocalAddress(resolve(addressFromLog.get().host()))) {
+          && LocalHostInfo.isLocalAddress(resolve(addressFromLog.get().host()))) {
         return new MemberAddress(addressFromLog.get().host(), port);
       }
       if (other.isPresent()) {
-        InetAddress here = LocalNameAndAddressLookup.sourceAddressFor(resolve(other.get()));
+        InetAddress here = LocalHostInfo.sourceAddressFor(resolve(other.get()));
         return new MemberAddress(here.getHostAddress(), port);
       }
       return new MemberAddress("0.0.0.0", port);

@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.pair;
 
-import io.ssyncd.daemon.control.NotInClusterHandler;
+import io.ssyncd.daemon.control.WaitingToJoinHandler;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.socket.ControlSocket;
 import io.ssyncd.daemon.settings.Settings;
@@ -107,8 +107,8 @@ public final class PairModeStartup {
             options.controlSocketPath(),
             PosixFilePermissions.fromString("rw-rw----"),
             Optional.empty(),
-            new NotInClusterHandler(
-                LocalNameAndAddressLookup.defaultMemberName(),
+            new WaitingToJoinHandler(
+                LocalHostInfo.defaultMemberName(),
                 null,
                 WarningCatalogue.NOT_A_MEMBER.code(),
                 backupStartup::waitingForMasterMessage,

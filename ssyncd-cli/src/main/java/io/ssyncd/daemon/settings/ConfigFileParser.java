@@ -38,12 +38,12 @@ public final class ConfigFileParser {
         throw new SettingsException(
             List.of(file + ": the file exceeds the limit of " + SettingsFile.MAX_BYTES + " bytes"));
       }
-      String text = ConfigTextDecoder.decodeIfNonStandardText(Files.readAllBytes(file));
+      String text = ConfigTextDecoder.decodeIfUtf16OrCrDelimited(Files.readAllBytes(file));
       ConfigParseOptions options = ConfigParseOptions.defaults().setSyntax(ConfigSyntax.CONF);
       return text == null
           ? ConfigFactory.parseFile(
               file.toFile(),
-              options.setAllowMissing(false).setIncluder(new DiskErrorReportingIncluder(null)))
+              options.setAllowMissing(false).setIncluder(new StrictConfigIncluder(null)))
           : ConfigFactory.parseString(
               text,
               options

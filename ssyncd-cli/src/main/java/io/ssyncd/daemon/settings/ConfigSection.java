@@ -45,7 +45,7 @@ final class ConfigSection implements KindSettings {
 
   private final ConfigOrigin origin;
   private final List<String> problems;
-  private final ConfigReferenceKeyRecorder keyRecorder;
+  private final ConfigKeyRecorder keyRecorder;
 
   /** The effective value of each key that was read, including defaults. */
   private final SortedMap<String, String> values;
@@ -64,7 +64,7 @@ final class ConfigSection implements KindSettings {
       @Nullable ConfigObject unresolved,
       ConfigOrigin origin,
       List<String> problems,
-      ConfigReferenceKeyRecorder keyRecorder,
+      ConfigKeyRecorder keyRecorder,
       SortedMap<String, String> values) {
     this.keyRecorder = keyRecorder;
     this.values = values;
@@ -88,7 +88,7 @@ final class ConfigSection implements KindSettings {
       ConfigObject object,
       ConfigObject unresolved,
       List<String> problems,
-      ConfigReferenceKeyRecorder keyRecorder,
+      ConfigKeyRecorder keyRecorder,
       SortedMap<String, String> values) {
     return new ConfigSection(
         "", object, unresolved, object.origin(), problems, keyRecorder, values);
@@ -200,15 +200,18 @@ final class ConfigSection implements KindSettings {
   long readSizeInBytes(String key, long fallback, long min, long max) {
     keyRecorder.recordOptionalKey(
         fullKeyPath(key),
-        "size, " + SettingsReference.formatSize(min) + " to " + SettingsReference.formatSize(max),
-        SettingsReference.formatSize(fallback));
+        "size, "
+            + SettingsDocumentation.formatSize(min)
+            + " to "
+            + SettingsDocumentation.formatSize(max),
+        SettingsDocumentation.formatSize(fallback));
     long size = readAndStoreEffectiveValue(key, fallback, () -> valueAsConfig(key).getBytes("v"));
     return checkRangeOrUseFallback(
         key,
         size,
         fallback,
         size >= min && size <= max,
-        SettingsReference.formatSize(min) + " and " + SettingsReference.formatSize(max));
+        SettingsDocumentation.formatSize(min) + " and " + SettingsDocumentation.formatSize(max));
   }
 
   @Override
@@ -216,10 +219,10 @@ final class ConfigSection implements KindSettings {
     keyRecorder.recordOptionalKey(
         fullKeyPath(key),
         "duration, "
-            + SettingsReference.formatDuration(min)
+            + SettingsDocumentation.formatDuration(min)
             + " to "
-            + SettingsReference.formatDuration(max),
-        SettingsReference.formatDuration(fallback));
+            + SettingsDocumentation.formatDuration(max),
+        SettingsDocumentation.formatDuration(fallback));
     Duration time =
         readAndStoreEffectiveValue(key, fallback, () -> valueAsConfig(key).getDuration("v"));
     boolean fits = time.compareTo(min) >= 0 && time.compareTo(max) <= 0;
@@ -228,7 +231,9 @@ final class ConfigSection implements KindSettings {
         time,
         fallback,
         fits,
-        SettingsReference.formatDuration(min) + " and " + SettingsReference.formatDuration(max));
+        SettingsDocumentation.formatDuration(min)
+            + " and "
+            + SettingsDocumentation.formatDuration(max));
   }
 
   @Override
@@ -269,7 +274,7 @@ final class ConfigSection implements KindSettings {
     String text = string(key, fallback.name());
     keyRecorder.recordOptionalKey(
         fullKeyPath(key),
-        SettingsReference.describeEnumValues(type.getEnumConstants()),
+        SettingsDocumentation.describeEnumValues(type.getEnumConstants()),
         fallback.name().toLowerCase(Locale.ROOT));
     for (E constant : type.getEnumConstants()) {
       if (constant.name().equalsIgnoreCase(text)) {
@@ -329,7 +334,7 @@ final class ConfigSection implements KindSettings {
 
   private @Nullable ConfigValue value(String key) {
     known.add(key);
-    keyRecorder.recordKeyIfNotYetKnown(fullKeyPath(key));
+    keyRecorder.recordKeyIfAbsent(fullKeyPath(key));
     ConfigValue value = object == null ? null : object.get(key);
     return value == null || value.valueType() == ConfigValueType.NULL ? null : value;
   }
@@ -347,7 +352,7 @@ final class ConfigSection implements KindSettings {
     values.put(
         fullKeyPath(key),
         found instanceof Duration time
-            ? SettingsReference.formatDuration(time)
+            ? SettingsDocumentation.formatDuration(time)
             : String.valueOf(found));
     return found;
   }

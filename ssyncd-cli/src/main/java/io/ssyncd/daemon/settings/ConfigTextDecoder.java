@@ -20,7 +20,7 @@ final class ConfigTextDecoder {
    * Returns the text with LF line endings if the file uses UTF-16 or CR line endings. Returns null
    * for any other file.
    */
-  static @Nullable String decodeIfNonStandardText(byte[] file) {
+  static @Nullable String decodeIfUtf16OrCrDelimited(byte[] file) {
     Charset utf16 = detectUtf16(file);
     String text = new String(file, utf16 == null ? StandardCharsets.UTF_8 : utf16);
     boolean crLineEndings = text.indexOf('\n') < 0 && text.indexOf('\r') >= 0;

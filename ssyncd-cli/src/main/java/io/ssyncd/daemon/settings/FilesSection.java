@@ -61,13 +61,13 @@ final class FilesSection {
       files.wrong("sets", "has more than the maximum of " + FileSet.MAX_SETS + " file sets");
     }
     if (!sets.isEmpty() && log != null && TransportSecuritySettings.isUnencryptedOnNetwork(log)) {
-      warnOrRejectUnencryptedReplication(files, plainText);
+      enforceEncryptionPolicy(files, plainText);
     }
     files.reportUnknownKeys();
     return sets;
   }
 
-  private void warnOrRejectUnencryptedReplication(ConfigSection files, boolean plainTextAllowed) {
+  private void enforceEncryptionPolicy(ConfigSection files, boolean plainTextAllowed) {
     if (plainTextAllowed) {
       warnings.add(
           WarningCatalogue.FILES_PLAIN_TEXT.createWarning(

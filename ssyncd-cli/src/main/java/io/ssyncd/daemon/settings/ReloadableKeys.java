@@ -28,7 +28,7 @@ public final class ReloadableKeys {
    *   <li>the section of each record kind, such as {@code http}.
    * </ul>
    */
-  public static String regexForReloadableReplicationKeys() {
+  public static String replicationKeysRegex() {
     return RecordKinds.readersByKind().keySet().stream()
         .map(Kind::word)
         .collect(Collectors.joining("|", "(follower|cluster\\.members|", ")\\..*"));
@@ -38,7 +38,7 @@ public final class ReloadableKeys {
    * Returns a regular expression that matches the keys of one file set that can be reloaded without
    * a restart. The file set must have been configured when the daemon started.
    */
-  public static String regexForReloadableKeysOfFileSet(String name) {
+  public static String reloadableFileSetKeyRegex(String name) {
     return Pattern.quote(ConfigUtil.joinPath("files", "sets", name))
         + "\\.(check|reload|collect|only|exclude|settle|keep)";
   }
@@ -50,11 +50,7 @@ public final class ReloadableKeys {
    */
   static boolean isReloadable(String path) {
     return Stream.of(
-            HOOKS,
-            CONTROL,
-            METRICS,
-            regexForReloadableReplicationKeys(),
-            regexForReloadableKeysOfFileSet("NAME"))
+            HOOKS, CONTROL, METRICS, replicationKeysRegex(), reloadableFileSetKeyRegex("NAME"))
         .anyMatch(path::matches);
   }
 }

@@ -20,7 +20,7 @@ final class SettingDescriptions {
     describeClusterKeys();
     RecordKinds.readersByKind()
         .keySet()
-        .forEach(kind -> SettingsReference.descriptionsByConfigKey(kind).forEach(TEXTS::put));
+        .forEach(kind -> SettingsDocumentation.descriptionsByConfigKey(kind).forEach(TEXTS::put));
     describePromotionKeys();
     describeFileSetKeys();
     describeDatasetKeys();

@@ -85,7 +85,7 @@ public final class SettingsFile {
             config.root(),
             unresolvedConfig.root(),
             reader.problems,
-            ConfigReferenceKeyRecorder.NO_OP,
+            ConfigKeyRecorder.NO_OP,
             reader.values);
     ConfigSection ssyncd = root.section("ssyncd");
     if (!ssyncd.present() && reader.problems.isEmpty()) {
@@ -112,7 +112,7 @@ public final class SettingsFile {
    * Runs the parser only to record which keys it requests, for generating the configuration
    * reference. Validation errors are ignored.
    */
-  static void discoverConfigKeys(ConfigObject file, ConfigReferenceKeyRecorder keyRecorder) {
+  static void discoverConfigKeys(ConfigObject file, ConfigKeyRecorder keyRecorder) {
     SettingsFile reader = new SettingsFile(Path.of(""));
     Settings unused =
         reader.readSettings(

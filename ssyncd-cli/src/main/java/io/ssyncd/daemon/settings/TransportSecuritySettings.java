@@ -133,7 +133,9 @@ final class TransportSecuritySettings {
     boolean loopback =
         areAllMembersOnLoopback(
             members,
-            tlsSectionPresent ? HostLookup::awaitResultOrTimeout : HostLookup::awaitWithoutTimeout);
+            tlsSectionPresent
+                ? HostNameResolver::awaitResultOrTimeout
+                : HostNameResolver::awaitWithoutTimeout);
     if (!tlsSectionPresent && !loopback) {
       cluster.wrong(
           "tls",
@@ -160,7 +162,7 @@ final class TransportSecuritySettings {
    */
   static boolean isUnencryptedOnNetwork(LogConfig log) {
     return log.tls().isEmpty()
-        && !areAllMembersOnLoopback(log.members(), HostLookup::awaitResultOrTimeout);
+        && !areAllMembersOnLoopback(log.members(), HostNameResolver::awaitResultOrTimeout);
   }
 
   /** Rethrows a disk I/O error, so that it is not reported as a configuration mistake. */
@@ -172,10 +174,10 @@ final class TransportSecuritySettings {
 
   private static boolean areAllMembersOnLoopback(
       SortedMap<String, LogConfig.MemberAddress> members,
-      Function<HostLookup, HostLookup.LookupResult> awaitLookup) {
+      Function<HostNameResolver, HostNameResolver.LookupResult> awaitLookup) {
     // Start all lookups before waiting for any, so that their timeouts overlap.
-    List<HostLookup> lookups =
-        members.values().stream().map(member -> HostLookup.start(member.host())).toList();
-    return lookups.stream().map(awaitLookup).allMatch(HostLookup.LookupResult::isLoopback);
+    List<HostNameResolver> lookups =
+        members.values().stream().map(member -> HostNameResolver.start(member.host())).toList();
+    return lookups.stream().map(awaitLookup).allMatch(HostNameResolver.LookupResult::isLoopback);
   }
 }

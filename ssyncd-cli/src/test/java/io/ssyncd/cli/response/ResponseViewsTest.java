@@ -19,7 +19,7 @@ class ResponseViewsTest {
     assertThat(status.leader()).isEmpty();
     assertThat(status.term()).isZero();
     assertThat(status.hasQuorum()).isFalse();
-    assertThat(status.lastLifecycleStateChangeTime()).isEqualTo("-");
+    assertThat(status.lastStateChangeTime()).isEqualTo("-");
     assertThat(status.members()).isEmpty();
     assertThat(status.standbySyncStatuses()).isEmpty();
     assertThat(status.replicatedRecordCounts()).isEmpty();

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class PurgeTextTest {
   @Test
-  void showsPurgeCountsAndWhichMembersErasedRecordsFromDisk() throws IOException {
+  void listsPurgedRecordCountsAndMembers() throws IOException {
     assertThat(
             PurgeCommand.formatResult(
                 new PurgeResponse(

@@ -20,7 +20,7 @@ class WriteReportPrinterTest {
    * truncated.
    */
   @Test
-  void dryRunReportEndsWithCountOfUnlistedChanges() throws Exception {
+  void truncatedDryRunReportCountsOmittedChanges() throws Exception {
     assertThat(
             report(
                 "{'kind':'recent','scope':'T1','applied':1000,'removed':1,'extra':3,"
@@ -59,7 +59,7 @@ class WriteReportPrinterTest {
   }
 
   @Test
-  void unattributedErrorMarksAllRecordKindsAsFailed() throws Exception {
+  void errorWithoutRecordKindMarksEveryKindAsFailed() throws Exception {
     assertThat(legacyLines("'errors':['a','b'],'errorsByKind':{'nft':1}"))
         .containsExactly("error writing http session data", "error writing nft data");
     assertThat(legacyLines("'errors':['from a 1.0.0 daemon']"))

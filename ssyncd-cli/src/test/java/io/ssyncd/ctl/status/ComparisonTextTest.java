@@ -47,7 +47,7 @@ class ComparisonTextTest {
   }
 
   @Test
-  void diffListsRecordsHidingSecretsAndEscapingControlCharacters() throws Exception {
+  void diffHidesSecretsAndEscapesControlCharacters() throws Exception {
     String text =
         DiffText.format(
             new DiffResponse(

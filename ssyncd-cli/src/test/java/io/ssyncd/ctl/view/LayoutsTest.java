@@ -14,7 +14,7 @@ import io.ssyncd.cli.response.TopResponse;
 import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.records.FindCommand;
 import io.ssyncd.ctl.records.HistoryCommand;
-import io.ssyncd.ctl.terminal.ColumnText;
+import io.ssyncd.ctl.terminal.ColumnFormatter;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.node.WarningCode;
 import java.time.Duration;
@@ -253,7 +253,7 @@ class LayoutsTest {
     assertThat(text.lines())
         .allSatisfy(
             line -> {
-              assertThat(ColumnText.displayWidth(line)).as(line).isLessThanOrEqualTo(80);
+              assertThat(ColumnFormatter.displayWidth(line)).as(line).isLessThanOrEqualTo(80);
               assertThat(line.chars().noneMatch(Character::isISOControl)).as(line).isTrue();
             });
   }
@@ -324,13 +324,15 @@ class LayoutsTest {
         .startsWith("AT RISK: 2 of 3");
     assertThat(
             StatusSummary.describeReplicaConsistency(
-                new StatusResponse(three), ColumnText::abbreviateName))
+                new StatusResponse(three), ColumnFormatter::abbreviateName))
         .isEqualTo("NOT IN SYNC: cannot reach lb3");
 
     ((ObjectNode) three.path("members").get(1)).put("reachable", false);
     three.put("quorum", false).putNull("leader");
     assertThat(StatusSummary.describeQuorum(new StatusResponse(three))).startsWith("LOST: 1 of 3");
-    assertThat(StatusSummary.describeLeader(new StatusResponse(three), ColumnText::abbreviateName))
+    assertThat(
+            StatusSummary.describeLeader(
+                new StatusResponse(three), ColumnFormatter::abbreviateName))
         .startsWith("NONE");
     assertThat(StatusSummary.describeQuorum(new StatusResponse(healthyStatus(2, 0))))
         .startsWith("AT RISK");
@@ -368,7 +370,7 @@ class LayoutsTest {
 
     assertThat(
             StatusSummary.describeReplicaConsistency(
-                new StatusResponse(status), ColumnText::abbreviateName))
+                new StatusResponse(status), ColumnFormatter::abbreviateName))
         .contains("lb2")
         .doesNotContain("NOT IN SYNC");
   }

@@ -55,7 +55,7 @@ class RecordKindCommandsTest {
   }
 
   @Test
-  void nftStartAndStopCommandsTakeNoMapName() throws IOException {
+  void startAndStopApplyToNftablesAsAWhole() throws IOException {
     assertThat(run(document().put("first", false), "stop", "nft")).isEqualTo(ExitCode.OK);
     assertThat(out()).isEqualTo("stopping nft sync service\n\n");
     assertThat(run(document(), "start", "nft", "shop")).isEqualTo(ExitCode.USAGE);
@@ -104,7 +104,7 @@ class RecordKindCommandsTest {
   }
 
   @Test
-  void statusSpellsOutWildcardForTablesAndMaps() {
+  void statusShowsWildcardAsAllTablesOrAllMaps() {
     ObjectNode status = document();
     for (String kind : List.of("http", "recent", "nft", "custom")) {
       status.withArray("sources").addObject().put("kind", kind).put("scope", "*");

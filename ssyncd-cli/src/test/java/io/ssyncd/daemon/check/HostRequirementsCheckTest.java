@@ -52,7 +52,7 @@ class HostRequirementsCheckTest {
   }
 
   @Test
-  void warnsWhenNftOrRecentSectionLacksEnabledKey() throws SettingsException {
+  void warnsIfSectionIsConfiguredButNotEnabled() throws SettingsException {
     assertThat(
             onLoopback("nft.maps = [\"inet shop clients\"], recent.tables = [\"_*\"]").warnings())
         .extracting(Warning::code)

@@ -129,7 +129,7 @@ public class SessionLocationOutputTest {
   }
 
   @Test
-  void purgeMatchesSessionEvenIfLocalPoundLacksItsService() throws Exception {
+  void purgeFindsSessionOfLocallyUnknownService() throws Exception {
     ObjectNode request = JsonNodeFactory.instance.objectNode().put("verb", "purge");
     request.put("key", "lost").put("dryRun", true).put("scope", "shop");
 

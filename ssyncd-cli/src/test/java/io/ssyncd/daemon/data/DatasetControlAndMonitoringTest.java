@@ -186,7 +186,7 @@ class DatasetControlAndMonitoringTest {
   }
 
   @Test
-  void abandonedCommandsCountTowardsConcurrencyLimit() throws Exception {
+  void interruptedCommandsStillCountTowardsConcurrencyLimit() throws Exception {
     done = new CompletableFuture<>();
     for (int i = 0; i < DatasetHandlers.MAX_CONCURRENT_COMMANDS; i++) {
       Thread.currentThread().interrupt();
@@ -199,9 +199,9 @@ class DatasetControlAndMonitoringTest {
 
   @Test
   void dataCommandsReportConfigurationErrorWithoutDataSection() throws Exception {
-    assertThat(NoDatasetsHandler.handlersByName()).containsOnlyKeys(handlers.keySet());
+    assertThat(DatasetsNotConfiguredHandler.handlersByName()).containsOnlyKeys(handlers.keySet());
     RecordingReply reply = new RecordingReply();
-    new NoDatasetsHandler().handle(json("{}"), reply);
+    new DatasetsNotConfiguredHandler().handle(json("{}"), reply);
     assertThat(reply.exit).isEqualTo(ExitCode.CONFIGURATION);
   }
 

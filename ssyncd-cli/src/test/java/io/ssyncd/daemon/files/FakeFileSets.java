@@ -148,7 +148,7 @@ final class FakeFileSets implements FileSets {
   }
 
   @Override
-  public SortedMap<String, List<UnpublishablePath>> withheldPaths() {
+  public SortedMap<String, List<UnpublishablePath>> unpublishablePaths() {
     return new TreeMap<>();
   }
 

@@ -133,7 +133,7 @@ class FileSetCommandsTest {
   }
 
   @Test
-  void publishIsRetryableAfterConflictButNotAfterFailedCheckCommand() throws Exception {
+  void publishCommandSuggestsRetryOnlyForTransientFailures() throws Exception {
     sets.nextResult =
         CompletableFuture.failedFuture(
             new FileSetRefusedException(
@@ -367,10 +367,10 @@ class FileSetCommandsTest {
 
   @Test
   void errorNamesRequiredSettingWhenNoFileSetIsConfigured() throws Exception {
-    assertThat(NoFileSetsHandler.handlersByName())
+    assertThat(FileSetsNotConfiguredHandler.handlersByName())
         .containsOnlyKeys(part.controlHandlers().keySet());
     RecordingReply reply = new RecordingReply(VIEWER);
-    NoFileSetsHandler.handlersByName().get("files-status").handle(request(), reply);
+    FileSetsNotConfiguredHandler.handlersByName().get("files-status").handle(request(), reply);
     assertThat(reply.exit).isEqualTo(ExitCode.CONFIGURATION);
     assertThat(reply.error).contains("ssyncd.files.sets.NAME");
   }

@@ -171,7 +171,7 @@ class HookRunnerTest {
   }
 
   @Test
-  void hooksRunInEventOrderAndCatchAllHookRunsForEveryEvent() throws Exception {
+  void runsHooksInEventOrder() throws Exception {
     commands.put(HookEvent.ANY, List.of(script("any", "echo $SSYNCD_EVENT >> " + dir + "/out")));
     commands.put(
         HookEvent.ELECTED, List.of(script("elected", "sleep 0.2; echo slow >> " + dir + "/out")));
@@ -307,7 +307,7 @@ class HookRunnerTest {
   }
 
   @Test
-  void hookCompletesWhileBackgroundChildKeepsOutputOpen() throws Exception {
+  void doesNotWaitForBackgroundProcessStartedByHook() throws Exception {
     commands.put(
         HookEvent.VERIFIED,
         List.of(script("leaves", "sleep 600 & echo $! >> " + dir + "/out; exit 0")));

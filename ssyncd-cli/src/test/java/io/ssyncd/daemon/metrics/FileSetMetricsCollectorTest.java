@@ -58,7 +58,7 @@ class FileSetMetricsCollectorTest {
                   case "status" -> List.of(status());
                   case "counters" -> new TreeMap<>(counters);
                   case "conflictCopyCounts" -> new TreeMap<>(Map.of("web", 2));
-                  case "withheldPaths" ->
+                  case "unpublishablePaths" ->
                       new TreeMap<>(
                           Map.of(
                               "web",

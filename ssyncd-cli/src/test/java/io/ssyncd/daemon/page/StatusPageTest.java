@@ -105,7 +105,7 @@ class StatusPageTest {
    * different page.
    */
   @Test
-  void statusJsonIdentifiesCurrentVersionOfHtmlPage() throws IOException {
+  void statusJsonContainsHtmlPageVersion() throws IOException {
     Matcher edition =
         Pattern.compile("data-page=\"([^\"]+)\"").matcher(sendRequest("GET /", "Host: lb1"));
 

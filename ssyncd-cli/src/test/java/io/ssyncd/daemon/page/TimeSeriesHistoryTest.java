@@ -78,7 +78,7 @@ class TimeSeriesHistoryTest {
   }
 
   @Test
-  void dropsBackendsWithFewestSessionsWhenTimeSeriesLimitIsExceeded() {
+  void keepsBusiestBackendsWhenSeriesLimitIsExceeded() {
     Map<List<String>, Long> many = new HashMap<>();
     for (long i = 1; i <= 2 * TimeSeriesHistory.MAX_SERIES; i++) {
       many.put(List.of("http", "shop", "web", "10.0.0." + i), i);

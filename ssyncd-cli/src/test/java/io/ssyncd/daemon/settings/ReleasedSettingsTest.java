@@ -72,7 +72,7 @@ class ReleasedSettingsTest {
 
   @ParameterizedTest
   @MethodSource(RECORDED)
-  void configFixturesSetEveryKeyOfEachPastRelease(String release) throws Exception {
+  void fixturesCoverEverySettingOfPastReleases(String release) throws Exception {
     List<List<String>> set = new ArrayList<>();
     for (Path config : ReleasedConfigs.listConfigFiles(baseline(release))) {
       ConfigFactory.parseFile(config.toFile())

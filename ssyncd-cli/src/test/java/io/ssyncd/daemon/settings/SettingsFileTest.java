@@ -303,7 +303,7 @@ class SettingsFileTest {
   }
 
   @Test
-  void plainTextWarningSuggestsKeyFileOnlyIfNoneIsConfigured() throws Exception {
+  void unencryptedTrafficWarningSuggestsKeyFileOnlyIfUnset() throws Exception {
     Path key = Files.writeString(dir.resolve("key"), "0123456789abcdef".repeat(2));
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-------"));
     String without = MINIMAL_CONFIG.replace("127.0.0.1", "10.0.0.1");
@@ -401,7 +401,7 @@ class SettingsFileTest {
   }
 
   @Test
-  void errorReportsLineOfKeyThatUsesHoconSubstitution() {
+  void errorInSubstitutedValueReportsItsLineNumber() {
     String secured =
         MINIMAL_CONFIG.replace(
             "tls { enabled = false }",

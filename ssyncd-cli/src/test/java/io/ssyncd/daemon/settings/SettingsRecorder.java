@@ -19,7 +19,7 @@ public final class SettingsRecorder {
     Path baseline = Path.of(args[0]);
     Files.write(
         baseline.resolve("keys.txt"),
-        SettingsReference.all().stream().map(Setting::path).sorted().toList());
+        SettingsDocumentation.all().stream().map(Setting::path).sorted().toList());
     ReleasedConfigs configs = new ReleasedConfigs(Path.of(args[1]));
     for (Path config : ReleasedConfigs.listConfigFiles(baseline)) {
       Files.write(ReleasedConfigs.valuesFile(config), configs.values(config));

@@ -86,7 +86,7 @@ record DatasetCatalogue(
    * retained snapshots, plus already pruned snapshots that a replica still needs as the base of an
    * incremental transfer.
    */
-  Stream<Generation> retainedSnapshotsAndIncrementalBases() {
+  Stream<Generation> knownSnapshots() {
     return Stream.concat(
         generations.stream(), replicas.values().stream().flatMap(ReplicaState::incrementalBases));
   }
@@ -153,7 +153,7 @@ record DatasetCatalogue(
       @Nullable Generation offeredGeneration,
       long nowMs) {
     Generation known =
-        retainedSnapshotsAndIncrementalBases()
+        knownSnapshots()
             .filter(
                 each -> newestComplete != null && each.snapshot().equals(newestComplete.snapshot()))
             .findFirst()

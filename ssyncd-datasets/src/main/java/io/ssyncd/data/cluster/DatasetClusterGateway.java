@@ -105,12 +105,12 @@ final class DatasetClusterGateway {
   }
 
   /** Returns all members except witnesses. This member is included. */
-  List<ClusterLink.Member> nonWitnessMembers() {
+  List<ClusterLink.Member> balancerMembers() {
     return link.members().stream().filter(each -> !each.witness()).toList();
   }
 
-  boolean isReachableNonWitness(String memberName) {
-    return nonWitnessMembers().stream()
+  boolean isReachableBalancer(String memberName) {
+    return balancerMembers().stream()
         .anyMatch(each -> each.name().equals(memberName) && each.reachable());
   }
 
@@ -147,7 +147,7 @@ final class DatasetClusterGateway {
 
   private boolean acceptsConnectionsFrom(InetAddress address) {
     return logConfig.allow().stream().anyMatch(range -> range.contains(address))
-        || nonWitnessMembers().stream()
+        || balancerMembers().stream()
             .flatMap(each -> link.host(each.name()).stream())
             .anyMatch(host -> resolvesTo(host, address));
   }

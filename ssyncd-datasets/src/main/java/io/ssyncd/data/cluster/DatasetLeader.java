@@ -135,15 +135,15 @@ final class DatasetLeader {
             new TreeMap<>()));
     state.liveEpoch = 0;
     scheduleCycle.run();
-    Generation captured = takeAndCommitSnapshot(term, DatasetSyncUrgency.PERIODIC);
+    Generation captured = takeAndCommitSnapshot(term, DatasetSyncMode.PERIODIC);
     state.diskStatus = local.disk.diskStatus();
     return captured;
   }
 
   /** Takes a snapshot on request, outside the periodic schedule, and records it in the Raft log. */
-  DatasetSnapshotResponse takeUnscheduledSnapshot() throws IOException {
+  DatasetSnapshotResponse takeSnapshotOnDemand() throws IOException {
     Generation captured =
-        takeAndCommitSnapshot(awaitLeadershipTermOrThrow(), DatasetSyncUrgency.FORCED);
+        takeAndCommitSnapshot(awaitLeadershipTermOrThrow(), DatasetSyncMode.FORCED);
     // Refresh the disk status now, so that a warning about unreplicated mounts or subvolumes
     // appears at once.
     state.diskStatus = local.disk.diskStatus();
@@ -156,7 +156,7 @@ final class DatasetLeader {
    *
    * @return the newest snapshot generation, which is the previous one if the data has not changed
    */
-  Generation takeAndCommitSnapshot(LeadershipTerm term, DatasetSyncUrgency urgency)
+  Generation takeAndCommitSnapshot(LeadershipTerm term, DatasetSyncMode urgency)
       throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     if (catalogue.epoch() == term.epoch()
@@ -183,14 +183,14 @@ final class DatasetLeader {
       // would otherwise not be replicated.
       local.disk.makeAvailableToApplications(term.epoch());
     }
-    if (urgency == DatasetSyncUrgency.PERIODIC) {
-      local.requireFreeSpace(catalogue, cluster::isReachableNonWitness);
+    if (urgency == DatasetSyncMode.PERIODIC) {
+      local.requireFreeSpace(catalogue, cluster::isReachableBalancer);
     }
     DatasetCatalogue next =
         catalogue
             .withNewestGeneration(local.snapshotIfChanged(catalogue, urgency))
             .withRetentionPolicyApplied(
-                cluster.config, cluster.nonWitnessMembers(), System.currentTimeMillis());
+                cluster.config, cluster.balancerMembers(), System.currentTimeMillis());
     cluster.commitCatalogueToRaftLog(name, catalogue, next);
     local.pruneObsoleteSnapshots(next, next.newestGeneration());
     return next.newestGeneration();

@@ -75,7 +75,7 @@ final class DatasetReplicaUpdater {
    * Pulls one newer snapshot from the leader, if there is one, and tells the leader which snapshot
    * the replica has.
    */
-  Generation updateReplica(DatasetCatalogue catalogue, DatasetSyncUrgency mode) throws IOException {
+  Generation updateReplica(DatasetCatalogue catalogue, DatasetSyncMode mode) throws IOException {
     boolean cleared = false;
     try {
       local.takeLiveDatasetOffline(catalogue);
@@ -92,14 +92,14 @@ final class DatasetReplicaUpdater {
       try (RemoteDatasetClient leader =
           connect(catalogue.liveMember(), catalogue.epoch(), cluster.throttle)) {
         Optional<OfferedGeneration> offered =
-            leader.requestOfferOfNewerSnapshot(heldGeneration, interruptedGeneration);
+            leader.requestNewerSnapshot(heldGeneration, interruptedGeneration);
         interruptedGeneration = null;
         if (offered.isPresent()) {
-          if (mode == DatasetSyncUrgency.PERIODIC) {
-            local.requireFreeSpace(catalogue, cluster::isReachableNonWitness);
+          if (mode == DatasetSyncMode.PERIODIC) {
+            local.requireFreeSpace(catalogue, cluster::isReachableBalancer);
           }
           heldGeneration = pullSnapshot(offered.get(), catalogue);
-          leader.tellPeerNewestLocalGeneration(heldGeneration);
+          leader.reportNewestLocalGeneration(heldGeneration);
         }
       }
       cluster.awaitCommittedEntriesApplied();
@@ -116,8 +116,8 @@ final class DatasetReplicaUpdater {
       // Check free space even if nothing was pulled, because another dataset on this disk may need
       // the space. If less than data.min-free is left, requireFreeSpace deletes one old snapshot
       // and throws.
-      if (mode == DatasetSyncUrgency.PERIODIC) {
-        local.requireFreeSpace(now, cluster::isReachableNonWitness);
+      if (mode == DatasetSyncMode.PERIODIC) {
+        local.requireFreeSpace(now, cluster::isReachableBalancer);
       }
     }
     return heldGeneration;

@@ -35,7 +35,7 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
 
   @Override
   public void handle(String member, byte[] request, OutputStream to) throws IOException {
-    if (cluster.nonWitnessMembers().stream().noneMatch(each -> each.name().equals(member))) {
+    if (cluster.balancerMembers().stream().noneMatch(each -> each.name().equals(member))) {
       throw DatasetException.refused(member + " is not a balancer in this cluster");
     }
     DataInput in = DatasetCodec.openMessageForReading(request);

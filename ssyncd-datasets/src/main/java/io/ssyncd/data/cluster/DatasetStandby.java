@@ -37,7 +37,7 @@ final class DatasetStandby {
    * @return the replica's newest snapshot; null if this member still has the writable dataset, or
    *     if the current leader has not taken over the dataset yet
    */
-  @Nullable Generation syncReplica(DatasetSyncUrgency mode) throws IOException {
+  @Nullable Generation syncReplica(DatasetSyncMode mode) throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     if (catalogue.liveMember().equals(cluster.self)) {
       // There is nothing to pull, because this member is the former leader and still has the
@@ -75,7 +75,7 @@ final class DatasetStandby {
     // snapshot.
     for (int i = 0; i < 2; i++) {
       local.disk.recoverInterruptedOperations(cluster.currentLeaderEpoch());
-      Generation held = syncReplica(DatasetSyncUrgency.FORCED);
+      Generation held = syncReplica(DatasetSyncMode.FORCED);
       if (held != null && !newest.isAfter(held)) {
         return held;
       }

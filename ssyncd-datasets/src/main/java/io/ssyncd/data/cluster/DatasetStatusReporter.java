@@ -29,7 +29,7 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
   SortedSet<String> datasetNames() {
     SortedSet<String> names = new TreeSet<>();
     cluster.config.sets().forEach(set -> names.add(set.name()));
-    cluster.nonWitnessMembers().stream()
+    cluster.balancerMembers().stream()
         .filter(ClusterLink.Member::reachable)
         .flatMap(each -> cluster.lastReportedStatus(each.name()).stream())
         .forEach(memberStatus -> names.addAll(memberStatus.stateByDatasetName().keySet()));
@@ -41,7 +41,7 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
     DatasetCatalogue catalogue = cluster.findCatalogue(datasetName);
     return catalogue != null
         && catalogue.epoch() == cluster.currentLeaderEpoch()
-        && cluster.isReachableNonWitness(catalogue.liveMember())
+        && cluster.isReachableBalancer(catalogue.liveMember())
         && datasetStateOn(catalogue.liveMember(), datasetName)
             .filter(DatasetMemberStatus.LocalCopyState::writable)
             .isPresent();
@@ -52,7 +52,7 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
    * replicated.
    */
   boolean leaderHasUnreplicatedPaths(String datasetName, DatasetCatalogue catalogue) {
-    return cluster.isReachableNonWitness(catalogue.liveMember())
+    return cluster.isReachableBalancer(catalogue.liveMember())
         && datasetStateOn(catalogue.liveMember(), datasetName)
             .filter(DatasetMemberStatus.LocalCopyState::hasUnreplicatedPaths)
             .isPresent();
@@ -65,7 +65,7 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
         datasetName,
         catalogue.map(DatasetCatalogue::liveMember).orElse(null),
         isDatasetWritableOnLeader(datasetName),
-        cluster.nonWitnessMembers().stream()
+        cluster.balancerMembers().stream()
             .filter(ClusterLink.Member::reachable)
             .map(ClusterLink.Member::name)
             .filter(
@@ -85,7 +85,7 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
 
   private List<DatasetStatus.Replica> replicaStatuses(
       String datasetName, DatasetCatalogue catalogue) {
-    return cluster.nonWitnessMembers().stream()
+    return cluster.balancerMembers().stream()
         .filter(member -> !member.name().equals(catalogue.liveMember()))
         .map(member -> replicaStatus(datasetName, catalogue, member))
         .toList();
@@ -123,7 +123,7 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
 
   List<Warning> warnings(String datasetName) {
     List<Warning> all = new ArrayList<>(localWarnings(datasetName));
-    for (ClusterLink.Member member : cluster.nonWitnessMembers()) {
+    for (ClusterLink.Member member : cluster.balancerMembers()) {
       if (member.reachable() && datasetStateOn(member.name(), datasetName).isEmpty()) {
         all.add(
             WarningCatalogue.DATA_DIFFER.createWarning(

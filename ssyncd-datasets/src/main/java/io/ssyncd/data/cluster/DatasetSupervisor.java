@@ -99,11 +99,11 @@ final class DatasetSupervisor {
             if (view.isDatasetWritableOnLeader(name)) {
               worker.clearTakeoverFailure();
             }
-            wakeWorkerIfEpochOrSnapshotsChanged(name, worker, epoch);
+            wakeWorkerOnStateChange(name, worker, epoch);
           });
       cluster.link.publish(new DatasetMemberStatus(cluster.config.port(), states).encode());
       ensureListeningOnDataPort();
-      if (cluster.nonWitnessMembers().stream().anyMatch(each -> !each.self() && each.reachable())) {
+      if (cluster.balancerMembers().stream().anyMatch(each -> !each.self() && each.reachable())) {
         successorSeenNanos = System.nanoTime();
       }
     } catch (RuntimeException e) {
@@ -115,7 +115,7 @@ final class DatasetSupervisor {
    * Wakes a dataset's worker thread when the leadership changes. On a standby, a change in the
    * leader's list of snapshots also wakes the worker.
    */
-  private void wakeWorkerIfEpochOrSnapshotsChanged(String name, DatasetWorker worker, long epoch) {
+  private void wakeWorkerOnStateChange(String name, DatasetWorker worker, long epoch) {
     DatasetCatalogue now = cluster.findCatalogue(name);
     if (now != null) {
       List<Object> observedState =

@@ -73,7 +73,7 @@ final class DatasetTakeover {
     if (wasLiveLocally && local.hasLiveDataset(catalogue)) {
       next = catalogue.withEpoch(epoch);
     } else {
-      Generation from = catchUpLocalReplicaFromPeers(wasLiveLocally);
+      Generation from = updateReplicaFromPeers(wasLiveLocally);
       next =
           catalogue.afterFailover(
               epoch,
@@ -87,8 +87,7 @@ final class DatasetTakeover {
     return next;
   }
 
-  private Generation catchUpLocalReplicaFromPeers(boolean wasWritableOnThisMember)
-      throws IOException {
+  private Generation updateReplicaFromPeers(boolean wasWritableOnThisMember) throws IOException {
     local.takeLiveDatasetOffline(catalogue);
     local.rollBackToLastSnapshotSharedWithLeader(catalogue);
     newestLocal =
@@ -127,12 +126,12 @@ final class DatasetTakeover {
   }
 
   private void pullNewestSnapshotFromPeers() throws IOException {
-    for (ClusterLink.Member member : cluster.nonWitnessMembers()) {
+    for (ClusterLink.Member member : cluster.balancerMembers()) {
       if (!member.self()
           && member.reachable()
           && catalogue.newestGeneration().isAfter(newestLocal)) {
         pullSnapshotFromMember(
-            member.name(), remote -> remote.requestOfferOfNewerSnapshot(newestLocal, null));
+            member.name(), remote -> remote.requestNewerSnapshot(newestLocal, null));
       }
     }
   }
@@ -169,8 +168,8 @@ final class DatasetTakeover {
                 ? System.nanoTime() + RETRY_TIMEOUT.toNanos()
                 : retryDeadlineNanos;
         if (System.nanoTime() - retryDeadlineNanos > 0
-            || BlockingWaits.pollUntil(() -> !cluster.isReachableNonWitness(member), RETRY_DELAY)) {
-          if (hasNewer && cluster.isReachableNonWitness(member) && !yieldedOnce) {
+            || BlockingWaits.pollUntil(() -> !cluster.isReachableBalancer(member), RETRY_DELAY)) {
+          if (hasNewer && cluster.isReachableBalancer(member) && !yieldedOnce) {
             // A reachable member has newer data, but pulling it keeps failing. The first time this
             // happens, abort the failover, so that another member can become leader. The second
             // time, continue with this member's older replica, because old data is better than

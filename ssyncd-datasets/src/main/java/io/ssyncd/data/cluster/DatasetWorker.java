@@ -32,8 +32,8 @@ import org.slf4j.LoggerFactory;
  * Owns the thread of one dataset on a balancer. Only this thread changes the dataset on disk. It
  * alternates between regular replication steps and queued requests, so the two never overlap.
  *
- * <p>{@link DatasetLeader}, {@link DatasetStandby} and {@link SnapshotRequestResponder} do the work
- * on this thread. Other threads read the outcome from {@link LocalDatasetState}.
+ * <p>{@link DatasetLeader}, {@link DatasetStandby} and {@link DatasetSnapshotRequestHandler} do the
+ * work on this thread. Other threads read the outcome from {@link LocalDatasetState}.
  */
 final class DatasetWorker {
   private static final Logger log = LoggerFactory.getLogger(DatasetWorker.class);
@@ -50,7 +50,7 @@ final class DatasetWorker {
   private final LocalDatasetState state = new LocalDatasetState();
   private final DatasetLeader leader;
   private final DatasetStandby standby;
-  private final SnapshotRequestResponder offers;
+  private final DatasetSnapshotRequestHandler offers;
   private final DatasetReadiness readiness;
   private final Thread thread;
   private final BlockingQueue<FutureTask<?>> pendingTasks =
@@ -68,7 +68,7 @@ final class DatasetWorker {
     this.replicaUpdater = new DatasetReplicaUpdater(cluster, local);
     this.leader = new DatasetLeader(cluster, local, replicaUpdater, applications, state);
     this.standby = new DatasetStandby(cluster, local, replicaUpdater, leader, state);
-    this.offers = new SnapshotRequestResponder(cluster, local, leader, state);
+    this.offers = new DatasetSnapshotRequestHandler(cluster, local, leader, state);
     this.readiness = new DatasetReadiness(cluster, replicaUpdater, state);
     this.thread = Threads.newDaemon("data-" + name, this::run);
   }
@@ -148,7 +148,7 @@ final class DatasetWorker {
   }
 
   Future<DatasetSnapshotResponse> submitTakeSnapshot() {
-    return submit(leader::takeUnscheduledSnapshot);
+    return submit(leader::takeSnapshotOnDemand);
   }
 
   Future<Generation> submitPullSnapshot() {
@@ -166,20 +166,19 @@ final class DatasetWorker {
 
   /**
    * Queues another member's request for a newer snapshot on the dataset's thread. See {@link
-   * SnapshotRequestResponder#offerNewerSnapshotIfAny}.
+   * DatasetSnapshotRequestHandler#offerNewerSnapshot}.
    */
   Future<Optional<OfferedGeneration>> submitRequestForNewerSnapshot(
       String member,
       @Nullable Generation requesterNewest,
       @Nullable Generation generationToResume) {
-    return submit(
-        () -> offers.offerNewerSnapshotIfAny(member, requesterNewest, generationToResume));
+    return submit(() -> offers.offerNewerSnapshot(member, requesterNewest, generationToResume));
   }
 
   /**
    * Queues a new leader's request to hand over the dataset. The dataset's worker thread then takes
    * the dataset offline and offers its final snapshot; see {@link
-   * SnapshotRequestResponder#takeOfflineAndOfferFinalSnapshot}.
+   * DatasetSnapshotRequestHandler#takeOfflineAndOfferFinalSnapshot}.
    *
    * @param epoch the Raft log index at which the new leadership began
    * @param catalogue the new leader's copy of the dataset's metadata
@@ -278,14 +277,14 @@ final class DatasetWorker {
     try {
       if (now != null) {
         long began = System.nanoTime();
-        leader.takeAndCommitSnapshot(now, DatasetSyncUrgency.PERIODIC);
+        leader.takeAndCommitSnapshot(now, DatasetSyncMode.PERIODIC);
         // Followers expect one snapshot per interval, so shorten the delay by the time that this
         // snapshot took. Still wait at least a quarter of the interval, even if the disk is slow.
         Duration every = cluster.config.snapshotInterval();
         return Collections.max(
             List.of(every.minusNanos(System.nanoTime() - began), every.dividedBy(4)));
       }
-      Generation heldGeneration = standby.syncReplica(DatasetSyncUrgency.PERIODIC);
+      Generation heldGeneration = standby.syncReplica(DatasetSyncMode.PERIODIC);
       if (heldGeneration != null) {
         state.hasData = true;
       }

@@ -42,7 +42,7 @@ final class LocalDataset {
   @Nullable Generation findNewestCompleteGeneration(DatasetCatalogue catalogue) throws IOException {
     List<DatasetSnapshot> held = disk.snapshots();
     return catalogue
-        .retainedSnapshotsAndIncrementalBases()
+        .knownSnapshots()
         .filter(each -> held.contains(each.snapshot()))
         .reduce((one, other) -> other.isAfter(one) ? other : one)
         .orElse(null);
@@ -67,7 +67,7 @@ final class LocalDataset {
    * Takes and returns a new snapshot if the data has changed. Otherwise returns the previous
    * snapshot, marked as still current.
    */
-  Generation snapshotIfChanged(DatasetCatalogue catalogue, DatasetSyncUrgency mode)
+  Generation snapshotIfChanged(DatasetCatalogue catalogue, DatasetSyncMode mode)
       throws IOException {
     long nowMs = System.currentTimeMillis();
     List<DatasetSnapshot> held = disk.snapshots();
@@ -79,7 +79,7 @@ final class LocalDataset {
     // when one of its child datasets is renamed or destroyed.
     boolean complete = held.contains(last.snapshot());
     if (complete
-        && mode == DatasetSyncUrgency.PERIODIC
+        && mode == DatasetSyncMode.PERIODIC
         && !disk.mayHaveChangedSinceSnapshot(last.name())) {
       return same;
     }
@@ -115,9 +115,9 @@ final class LocalDataset {
               + " Cause: {}",
           name,
           e.getMessage());
-      return snapshotIfChanged(catalogue, DatasetSyncUrgency.FORCED);
+      return snapshotIfChanged(catalogue, DatasetSyncMode.FORCED);
     }
-    Generation last = snapshotIfChanged(catalogue, DatasetSyncUrgency.FORCED);
+    Generation last = snapshotIfChanged(catalogue, DatasetSyncMode.FORCED);
     disk.convertLiveDatasetToReplica(catalogue.epoch());
     return last;
   }
@@ -178,7 +178,7 @@ final class LocalDataset {
   private static boolean isSnapshotInLeaderHistory(
       DatasetSnapshot localSnapshot, DatasetCatalogue catalogue) {
     return catalogue
-        .retainedSnapshotsAndIncrementalBases()
+        .knownSnapshots()
         .map(Generation::snapshot)
         .anyMatch(
             each ->

@@ -64,7 +64,7 @@ final class RemoteDatasetClient implements AutoCloseable {
    * @param generationToResume a snapshot whose interrupted transfer should be finished, if the
    *     other member still has it
    */
-  Optional<OfferedGeneration> requestOfferOfNewerSnapshot(
+  Optional<OfferedGeneration> requestNewerSnapshot(
       @Nullable Generation newestLocal, @Nullable Generation generationToResume)
       throws IOException {
     return sendRequestAndReadOffer(
@@ -80,8 +80,8 @@ final class RemoteDatasetClient implements AutoCloseable {
    * Reports this member's newest snapshot generation to the other member, without pulling a newer
    * one.
    */
-  void tellPeerNewestLocalGeneration(Generation newestLocal) throws IOException {
-    var unused = requestOfferOfNewerSnapshot(newestLocal, null);
+  void reportNewestLocalGeneration(Generation newestLocal) throws IOException {
+    var unused = requestNewerSnapshot(newestLocal, null);
   }
 
   /**

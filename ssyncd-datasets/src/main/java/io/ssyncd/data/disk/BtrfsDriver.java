@@ -70,7 +70,7 @@ final class BtrfsDriver implements DatasetDriver {
   private final Map<GenerationName, Subvolume> snapshotInfoCache = new HashMap<>();
 
   /** The latest snapshot of the live subvolume that this driver took; null if there is none. */
-  private @Nullable TakenSnapshot lastTaken;
+  private @Nullable CreatedSnapshotInfo lastTaken;
 
   /**
    * Describes a snapshot created by {@link #takeSnapshot}.
@@ -78,7 +78,7 @@ final class BtrfsDriver implements DatasetDriver {
    * @param snapshotWithSameData the name of the previous snapshot if both have the same data;
    *     otherwise equal to {@code name}
    */
-  private record TakenSnapshot(
+  private record CreatedSnapshotInfo(
       GenerationName name, GenerationName snapshotWithSameData, long btrfsTransactionId) {}
 
   BtrfsDriver(Dataset set, ZfsOrBtrfsCommandRunner btrfs) {
@@ -160,7 +160,7 @@ final class BtrfsDriver implements DatasetDriver {
         Path partial = copies.resolve(name.substring(0, name.length() - PARTIAL_SUFFIX.length()));
         if (Files.exists(partial)) {
           subvolumes.delete(
-              partial, SafeToDeleteProof.forIncompleteTransferOrSnapshot(partial.toString()));
+              partial, DeletionSafetyProof.forIncompleteTransferOrSnapshot(partial.toString()));
         }
         Files.delete(copies.resolve(name));
       }
@@ -252,7 +252,7 @@ final class BtrfsDriver implements DatasetDriver {
     Subvolume taken = readSubvolumeInfo(snapshotPath(name));
     snapshotInfoCache.put(name, taken);
     lastTaken =
-        new TakenSnapshot(
+        new CreatedSnapshotInfo(
             name, bytes == 0 && base != null ? base : name, taken.createdTransaction());
     return bytes;
   }
@@ -287,7 +287,7 @@ final class BtrfsDriver implements DatasetDriver {
   public String beginPromotion(GenerationName newest, long epoch) throws IOException {
     // Move any existing data away from the path that applications use. This step can fail, so do it
     // now: the failover is not yet committed to the Raft log, and can still be aborted.
-    moveExistingDataAwayFromLivePath(epoch);
+    vacateLivePath(epoch);
     preservedCopies.moveToPreservedCopy(offlinePath, epoch);
     lastTaken = null;
     btrfs.run("subvolume", "snapshot", snapshotPath(newest).toString(), offlinePath.toString());
@@ -297,7 +297,7 @@ final class BtrfsDriver implements DatasetDriver {
   @Override
   public void makeAvailableToApplications(long epoch) throws IOException {
     if (Files.exists(offlinePath)) {
-      moveExistingDataAwayFromLivePath(epoch);
+      vacateLivePath(epoch);
       moveAtomically(offlinePath, live);
     }
     if (!isSubvolume(live) || !Files.isWritable(live)) {
@@ -403,18 +403,18 @@ final class BtrfsDriver implements DatasetDriver {
       throws IOException {
     List<DatasetSnapshot> held = snapshots();
     for (GenerationName name : obsolete) {
-      SafeToDeleteProof proof =
+      DeletionSafetyProof proof =
           lastTaken != null
                   && lastTaken.name().equals(name)
                   && !lastTaken.snapshotWithSameData().equals(name)
-              ? SafeToDeleteProof.forDataUnchangedSinceSnapshot(
+              ? DeletionSafetyProof.forDataUnchangedSinceSnapshot(
                   name.snapshotName(),
                   !Files.exists(snapshotPath(lastTaken.snapshotWithSameData())))
-              : SafeToDeleteProof.forSupersededSnapshot(name, held);
+              : DeletionSafetyProof.forSupersededSnapshot(name, held);
       if (proof.allowsDeletion()) {
         subvolumes.delete(snapshotPath(name), proof);
       } else {
-        preservedCopies.moveToPreservedCopyAndLogReason(snapshotPath(name), proof, name.epoch());
+        preservedCopies.preserveInsteadOfDeleting(snapshotPath(name), proof, name.epoch());
       }
     }
   }
@@ -424,7 +424,7 @@ final class BtrfsDriver implements DatasetDriver {
     File disk = copies.toFile();
     boolean isLive = isSubvolume(live);
     boolean stray =
-        !isLive && Files.exists(live, LinkOption.NOFOLLOW_LINKS) && !isLivePathEmptyDirectory();
+        !isLive && Files.exists(live, LinkOption.NOFOLLOW_LINKS) && !isLivePathAnEmptyDirectory();
     return new DiskStatus(
         disk.getUsableSpace(),
         disk.getTotalSpace(),
@@ -493,14 +493,14 @@ final class BtrfsDriver implements DatasetDriver {
    * Moves existing data at the live path into a preserved copy. An empty directory, as installed by
    * packages, is deleted instead.
    */
-  private void moveExistingDataAwayFromLivePath(long epoch) throws IOException {
-    if (isLivePathEmptyDirectory()) {
+  private void vacateLivePath(long epoch) throws IOException {
+    if (isLivePathAnEmptyDirectory()) {
       Files.delete(live);
     }
     preservedCopies.moveToPreservedCopy(live, epoch);
   }
 
-  private boolean isLivePathEmptyDirectory() throws IOException {
+  private boolean isLivePathAnEmptyDirectory() throws IOException {
     String[] content =
         Files.isSymbolicLink(live) || isSubvolume(live) ? null : live.toFile().list();
     return content != null && content.length == 0;

@@ -83,7 +83,7 @@ final class BtrfsPreservedCopies {
   }
 
   /** Moves data that is not safe to delete into a preserved copy, and logs the reason. */
-  void moveToPreservedCopyAndLogReason(Path path, SafeToDeleteProof failedSafetyCheck, long epoch)
+  void preserveInsteadOfDeleting(Path path, DeletionSafetyProof failedSafetyCheck, long epoch)
       throws IOException {
     log.warn(
         "{}. ssyncd keeps this data as a preserved copy, which ssyncdctl data lists.",
@@ -119,13 +119,13 @@ final class BtrfsPreservedCopies {
         roots.add(entry);
       }
     }
-    SafeToDeleteProof proof = SafeToDeleteProof.forDropCommand(naming, name);
+    DeletionSafetyProof proof = DeletionSafetyProof.forDropCommand(naming, name);
     for (Path top : roots) {
       for (String mount : ProcMountInfoReader.mountPointsWithin(top)) {
         proof = proof.withReasonsToKeep(List.of("a file system is mounted at " + mount));
       }
     }
-    proof.requireDeletionAllowed();
+    proof.requireSafeToDelete();
     List<String> all = new ArrayList<>();
     for (Path top : roots) {
       if (!BtrfsSubvolumes.isSubvolume(top)) {
@@ -145,7 +145,7 @@ final class BtrfsPreservedCopies {
    */
   private void deleteRecursively(
       Path path,
-      SafeToDeleteProof safetyCheck,
+      DeletionSafetyProof safetyCheck,
       boolean dryRun,
       boolean deletePlainFiles,
       List<String> foundSubvolumePaths)

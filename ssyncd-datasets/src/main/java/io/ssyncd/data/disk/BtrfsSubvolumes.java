@@ -88,7 +88,7 @@ final class BtrfsSubvolumes {
     btrfs.run("property", "set", "-t", "subvol", subvolume.toString(), "ro", "true");
   }
 
-  void delete(Path subvolume, SafeToDeleteProof proof) throws IOException {
+  void delete(Path subvolume, DeletionSafetyProof proof) throws IOException {
     btrfs.destroy(proof, "subvolume", "delete", subvolume.toString());
   }
 

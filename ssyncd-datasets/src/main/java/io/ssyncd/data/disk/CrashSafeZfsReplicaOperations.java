@@ -165,7 +165,7 @@ final class CrashSafeZfsReplicaOperations {
     for (ZfsDatasetInfo part : pool.listTree(formerReplicaName)) {
       if (pool.exists(pool.replica + part.path())) {
         new ZfsHostSpecificPropertyCopier(zfs)
-            .copyPropertiesAndMoveReservations(part.name(), pool.replica + part.path());
+            .transferHostSpecificProperties(part.name(), pool.replica + part.path());
       }
     }
   }
@@ -197,7 +197,7 @@ final class CrashSafeZfsReplicaOperations {
       } else if (part.path().isEmpty()) {
         preserveEntireReplica(epoch);
       } else if (!notInGeneration.contains(parentDatasetName(part))) {
-        moveDeletedChildOutOfReplica(part, epoch);
+        detachDeletedChildDataset(part, epoch);
       }
     }
   }
@@ -207,7 +207,7 @@ final class CrashSafeZfsReplicaOperations {
    * child is only renamed here, and snapshot pruning destroys it later. A child with local changes
    * is kept for the operator instead.
    */
-  private void moveDeletedChildOutOfReplica(ZfsDatasetInfo deletedChild, long epoch)
+  private void detachDeletedChildDataset(ZfsDatasetInfo deletedChild, long epoch)
       throws IOException {
     for (ZfsDatasetInfo part : pool.listTree(deletedChild.name())) {
       List<String> changes = deletion.findUnsnapshottedChanges(part);

@@ -73,8 +73,8 @@ final class DelayedSubvolumeDeleter {
   void scheduleDeletionIfSafe(
       Path subvolume, long lastSnapshotTransactionId, Path nfsExportTableFile, long epoch)
       throws IOException {
-    SafeToDeleteProof proof =
-        SafeToDeleteProof.forDataUnchangedSinceSnapshot(
+    DeletionSafetyProof proof =
+        DeletionSafetyProof.forDataUnchangedSinceSnapshot(
                 live.toString(), lastSnapshotTransactionId == 0)
             .withReasonsToKeep(findReasonsNotToDelete(subvolume))
             .withReasonsToKeep(
@@ -82,7 +82,7 @@ final class DelayedSubvolumeDeleter {
                     .map(export -> "NFS clients of " + export + " may still write to it")
                     .toList());
     if (!proof.allowsDeletion()) {
-      preservedCopies.moveToPreservedCopyAndLogReason(subvolume, proof, epoch);
+      preservedCopies.preserveInsteadOfDeleting(subvolume, proof, epoch);
       return;
     }
     Path retired = copies.resolve(prefix + lastSnapshotTransactionId);
@@ -120,11 +120,11 @@ final class DelayedSubvolumeDeleter {
     boolean changed =
         subvolumes.readSubvolumeInfo(quarantinedSubvolume).changedTransaction()
             > lastSnapshotTransactionId;
-    SafeToDeleteProof proof =
-        SafeToDeleteProof.forDataUnchangedSinceSnapshot("The former " + live, changed)
+    DeletionSafetyProof proof =
+        DeletionSafetyProof.forDataUnchangedSinceSnapshot("The former " + live, changed)
             .withReasonsToKeep(reasonsToKeep);
     if (!proof.allowsDeletion()) {
-      preservedCopies.moveToPreservedCopyAndLogReason(quarantinedSubvolume, proof, epoch);
+      preservedCopies.preserveInsteadOfDeleting(quarantinedSubvolume, proof, epoch);
     } else if (quarantineOver) {
       subvolumes.delete(quarantinedSubvolume, proof);
     }

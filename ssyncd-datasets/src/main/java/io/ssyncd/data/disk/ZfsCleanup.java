@@ -36,7 +36,7 @@ final class ZfsCleanup {
     if (pool.exists(dataset.name())
         && !pool.getProperty("receive_resume_token", dataset.name()).equals("-")) {
       zfs.destroy(
-          SafeToDeleteProof.forIncompleteTransferOrSnapshot(dataset.name()),
+          DeletionSafetyProof.forIncompleteTransferOrSnapshot(dataset.name()),
           "receive",
           "-A",
           dataset.name());
@@ -55,7 +55,7 @@ final class ZfsCleanup {
     pool.invalidateCache();
     List<ZfsDatasetInfo> replicaTree = pool.listTree(pool.replica);
     Set<String> origins = pool.listSnapshotsWithClones();
-    SafeToDeleteProof proof = SafeToDeleteProof.forIncompleteTransferOrSnapshot(pool.incoming);
+    DeletionSafetyProof proof = DeletionSafetyProof.forIncompleteTransferOrSnapshot(pool.incoming);
     for (ZfsDatasetInfo part : pool.listTree(pool.incoming)) {
       proof =
           proof
@@ -91,8 +91,8 @@ final class ZfsCleanup {
         part.snapshots().stream()
             .filter(each -> each.creationTxg() > targetSnapshot.creationTxg())
             .toList();
-    SafeToDeleteProof proof =
-        SafeToDeleteProof.forIncompleteTransferOrSnapshot(dataset)
+    DeletionSafetyProof proof =
+        DeletionSafetyProof.forIncompleteTransferOrSnapshot(dataset)
             .withReasonsToKeep(
                 findReasonsToKeepSnapshots(laterSnapshots, pool.listTree(pool.replica)))
             .withReasonsToKeep(
@@ -142,14 +142,14 @@ final class ZfsCleanup {
       throws IOException {
     String probe = dataset.name() + "@" + ZfsPool.PROBE_SNAPSHOT;
     if (pool.exists(probe)) {
-      zfs.destroy(SafeToDeleteProof.forIncompleteTransferOrSnapshot(probe), "destroy", probe);
+      zfs.destroy(DeletionSafetyProof.forIncompleteTransferOrSnapshot(probe), "destroy", probe);
     }
     if (pool.isOpenZfs() && pool.bytesWrittenSince(snapshot.name(), dataset.name()) == 0) {
       return false;
     }
     zfs.run("snapshot", probe);
     boolean differs = pool.changedBytesBetween(snapshot.name(), probe) > 0;
-    zfs.destroy(SafeToDeleteProof.forIncompleteTransferOrSnapshot(probe), "destroy", probe);
+    zfs.destroy(DeletionSafetyProof.forIncompleteTransferOrSnapshot(probe), "destroy", probe);
     return differs;
   }
 

@@ -245,7 +245,7 @@ final class ZfsDriver implements DatasetDriver {
     }
     // Move local files away from the mount points now. If that fails, the failover is aborted
     // before it is committed to the Raft log.
-    new ZfsMountPointInspector(set, pool).preserveFilesThatMountingWouldHide(epoch);
+    new ZfsMountPointInspector(set, pool).moveStrayFilesToPreservedCopy(epoch);
     String guid = pool.guid(pool.replica);
     if (guid == null) {
       throw new IOException("the replica " + pool.replica + " no longer exists");
@@ -257,10 +257,10 @@ final class ZfsDriver implements DatasetDriver {
   public void makeAvailableToApplications(long epoch) throws IOException {
     if (pool.exists(pool.replica)) {
       preserveConflictingDataset(epoch);
-      new ZfsMountPointInspector(set, pool).preserveFilesThatMountingWouldHide(epoch);
+      new ZfsMountPointInspector(set, pool).moveStrayFilesToPreservedCopy(epoch);
       zfs.run("rename", pool.replica, pool.live);
     } else if (!listUnmountedLiveDatasets().isEmpty()) {
-      new ZfsMountPointInspector(set, pool).preserveFilesThatMountingWouldHide(epoch);
+      new ZfsMountPointInspector(set, pool).moveStrayFilesToPreservedCopy(epoch);
     }
     for (ZfsDatasetInfo part : listUnmountedLiveDatasets()) {
       zfs.run("mount", part.name());

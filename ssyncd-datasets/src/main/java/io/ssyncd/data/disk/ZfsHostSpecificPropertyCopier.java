@@ -35,7 +35,7 @@ final class ZfsHostSpecificPropertyCopier {
    * that replaces it. Space reservations are moved instead of copied, so that the pool does not
    * reserve the space twice. The call can be repeated after a crash.
    */
-  void copyPropertiesAndMoveReservations(String oldDataset, String newDataset) throws IOException {
+  void transferHostSpecificProperties(String oldDataset, String newDataset) throws IOException {
     for (String name :
         zfs.runReadOnly(
             List.of("get", "-H", "-s", "local,received", "-o", "property", "all", oldDataset))) {
@@ -47,7 +47,7 @@ final class ZfsHostSpecificPropertyCopier {
         String value =
             String.join("\n", zfs.runReadOnly(List.of("get", "-Hpo", "value", name, oldDataset)));
         try {
-          copyPropertyOrMoveReservation(name, value, oldDataset, newDataset);
+          transferProperty(name, value, oldDataset, newDataset);
         } catch (DatasetException e) {
           log.warn(
               "Could not copy the ZFS property {} from {} to the dataset that replaces it. Set the"
@@ -60,7 +60,7 @@ final class ZfsHostSpecificPropertyCopier {
     }
   }
 
-  private void copyPropertyOrMoveReservation(String name, String value, String from, String to)
+  private void transferProperty(String name, String value, String from, String to)
       throws IOException {
     if (value.equals("0") && (RESERVATIONS.contains(name) || QUOTAS.contains(name))) {
       return;

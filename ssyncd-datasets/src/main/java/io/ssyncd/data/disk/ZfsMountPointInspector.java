@@ -62,7 +62,7 @@ final class ZfsMountPointInspector {
   /** Returns the mount points that contain local files which mounting the dataset would hide. */
   List<String> mountPointsWithStrayFiles() throws IOException {
     List<String> strays = new ArrayList<>();
-    for (MountPoint point : findOutermostUnmountedMountPoints()) {
+    for (MountPoint point : findTopLevelUnusedMountPoints()) {
       if (containsStrayFiles(point, point.path(), toPathAccessibleToThisProcess(point.path()))) {
         strays.add(point.path().toString());
       }
@@ -92,7 +92,7 @@ final class ZfsMountPointInspector {
         .findFirst()
         .ifPresent(
             part -> obstacles.add("the encryption key of " + part.name() + " is not loaded"));
-    for (MountPoint point : findOutermostUnmountedMountPoints()) {
+    for (MountPoint point : findTopLevelUnusedMountPoints()) {
       if (!Files.exists(toPathAccessibleToThisProcess(point.path()), NOFOLLOW_LINKS)) {
         Path existing = point.path();
         while (!Files.exists(toPathAccessibleToThisProcess(existing), NOFOLLOW_LINKS)
@@ -106,7 +106,7 @@ final class ZfsMountPointInspector {
         }
       }
     }
-    obstacles.addAll(explainUnmovableStrayFiles(mountPointsWithStrayFiles()));
+    obstacles.addAll(explainWhyFilesCannotBeMoved(mountPointsWithStrayFiles()));
     return obstacles;
   }
 
@@ -114,9 +114,9 @@ final class ZfsMountPointInspector {
    * Moves the local files that mounting the dataset would hide into a preserved copy. Throws with
    * {@link DatasetException.FailureReason#REFUSED} if any of them cannot be moved.
    */
-  void preserveFilesThatMountingWouldHide(long epoch) throws IOException {
+  void moveStrayFilesToPreservedCopy(long epoch) throws IOException {
     List<String> strays = mountPointsWithStrayFiles();
-    List<String> immovable = explainUnmovableStrayFiles(strays);
+    List<String> immovable = explainWhyFilesCannotBeMoved(strays);
     if (!immovable.isEmpty()) {
       throw DatasetException.refused(String.join("; ", immovable));
     }
@@ -150,7 +150,7 @@ final class ZfsMountPointInspector {
    * writable dataset or its replica. Nested mount points are omitted: of {@code /srv/www} and
    * {@code /srv/www/logs}, only the first can be returned.
    */
-  private List<MountPoint> findOutermostUnmountedMountPoints() {
+  private List<MountPoint> findTopLevelUnusedMountPoints() {
     List<Path> mounted =
         mounts.stream()
             .filter(mount -> mount.belongsTo(pool.live) || mount.belongsTo(pool.replica))
@@ -167,7 +167,7 @@ final class ZfsMountPointInspector {
         .toList();
   }
 
-  private List<String> explainUnmovableStrayFiles(List<String> mountPointsWithStrayFiles) {
+  private List<String> explainWhyFilesCannotBeMoved(List<String> mountPointsWithStrayFiles) {
     List<String> reasons = new ArrayList<>();
     for (String stray : mountPointsWithStrayFiles) {
       Path parent = Path.of(stray).getParent();

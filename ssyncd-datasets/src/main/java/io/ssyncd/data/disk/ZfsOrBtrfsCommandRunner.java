@@ -102,8 +102,8 @@ class ZfsOrBtrfsCommandRunner {
    * Runs a command that destroys data. Throws with {@link FailureReason#REFUSED} unless {@code
    * proof} shows that the data is safe to delete.
    */
-  void destroy(SafeToDeleteProof proof, String... arguments) throws IOException {
-    proof.requireDeletionAllowed();
+  void destroy(DeletionSafetyProof proof, String... arguments) throws IOException {
+    proof.requireSafeToDelete();
     try {
       runRetryingWhileDatasetIsBusy(List.of(arguments));
     } finally {
@@ -120,7 +120,7 @@ class ZfsOrBtrfsCommandRunner {
   private static void requireNonDestructive(List<String> arguments) {
     if (DESTRUCTIVE.matcher(String.join(" ", arguments)).matches()) {
       throw new IllegalArgumentException(
-          "the destructive command " + arguments + " must not run without a SafeToDeleteProof");
+          "the destructive command " + arguments + " must not run without a DeletionSafetyProof");
     }
   }
 

@@ -166,7 +166,7 @@ final class ZfsPool {
     zfs.run(
         "rename",
         dataset,
-        copies + "/" + copyNames.nameForUnreplicatedData(epoch, usedPreservedCopyNames()));
+        copies + "/" + copyNames.nameForUnreplicatedData(epoch, preservedCopyNamesInUse()));
   }
 
   /**
@@ -174,7 +174,7 @@ final class ZfsPool {
    * operator). These are the names of the child datasets of {@link #copies}, and of the snapshots
    * that are already preserved.
    */
-  List<String> usedPreservedCopyNames() throws IOException {
+  List<String> preservedCopyNamesInUse() throws IOException {
     Stream<String> snapshots =
         listLocalDatasetTree().stream()
             .flatMap(part -> part.snapshots().stream())

@@ -51,7 +51,7 @@ final class ZfsPreservedCopies {
    */
   List<String> listPreservedCopyNames() throws IOException {
     List<String> names = new ArrayList<>();
-    for (String name : pool.usedPreservedCopyNames()) {
+    for (String name : pool.preservedCopyNamesInUse()) {
       if (pool.copyNames.isPreservedCopyName(name)
           && !(pool.copyNames.isCopyOfRemovedChildDataset(name)
               && ZfsSnapshotPruner.haveOnlySsyncdSnapshots(
@@ -68,10 +68,10 @@ final class ZfsPreservedCopies {
    * snapshot is renamed on the child datasets first, and on the top-level dataset last.
    */
   void preserveSnapshots(
-      List<ZfsDatasetInfo> tree, GenerationName name, SafeToDeleteProof failedSafetyCheck)
+      List<ZfsDatasetInfo> tree, GenerationName name, DeletionSafetyProof failedSafetyCheck)
       throws IOException {
     String copyName =
-        pool.copyNames.nameForUnreplicatedData(name.epoch(), pool.usedPreservedCopyNames());
+        pool.copyNames.nameForUnreplicatedData(name.epoch(), pool.preservedCopyNamesInUse());
     log.warn(
         "{}. ssyncd keeps this data as the preserved copy {}, which ssyncdctl data lists.",
         failedSafetyCheck,
@@ -89,7 +89,7 @@ final class ZfsPreservedCopies {
    * copying and no space.
    */
   void moveFilesToPreservedCopy(String path, long epoch) throws IOException {
-    List<String> taken = new ArrayList<>(pool.usedPreservedCopyNames());
+    List<String> taken = new ArrayList<>(pool.preservedCopyNamesInUse());
     String copyName = null;
     // An earlier attempt may have stored the files' destination in the ZFS property
     // ssyncd:files (see below), but stopped before moving them. If so, reuse that destination.
@@ -129,8 +129,8 @@ final class ZfsPreservedCopies {
   /** Destroys a preserved copy, and returns the names of its datasets, snapshots and directory. */
   List<String> destroyPreservedCopy(String name, boolean dryRun) throws IOException {
     pool.invalidateCache();
-    SafeToDeleteProof proof = SafeToDeleteProof.forDropCommand(pool.copyNames, name);
-    proof.requireDeletionAllowed();
+    DeletionSafetyProof proof = DeletionSafetyProof.forDropCommand(pool.copyNames, name);
+    proof.requireSafeToDelete();
     String top = pool.copies + "/" + name;
     List<String> all = new ArrayList<>();
     for (ZfsDatasetInfo part : pool.listTree(top)) {
@@ -155,7 +155,7 @@ final class ZfsPreservedCopies {
                 Path.of(mount.mountPoint()).startsWith(files.get()),
                 "a file system is mounted at " + mount.mountPoint());
       }
-      proof.requireDeletionAllowed();
+      proof.requireSafeToDelete();
     }
     if (dryRun) {
       return all;

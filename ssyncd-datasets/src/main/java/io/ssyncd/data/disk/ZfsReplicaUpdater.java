@@ -96,7 +96,7 @@ final class ZfsReplicaUpdater {
   void pullSnapshotWithRetries() throws IOException {
     for (int attempt = 1; ; attempt++) {
       try {
-        pullSnapshotOnce();
+        attemptSnapshotPull();
         return;
       } catch (ZfsStreamReceiver.SnapshotDuringReceiveException e) {
         if (attempt == MAX_ATTEMPTS) {
@@ -107,9 +107,9 @@ final class ZfsReplicaUpdater {
     }
   }
 
-  private void pullSnapshotOnce() throws IOException {
+  private void attemptSnapshotPull() throws IOException {
     pool.invalidateCache();
-    validateOffer();
+    validateSnapshotOffer();
     try {
       resumeInterruptedReceives();
       transferWithFullCopyFallback();
@@ -150,7 +150,7 @@ final class ZfsReplicaUpdater {
     deletion.destroyOrPreserveHalfReceivedDatasets(epoch);
   }
 
-  private void validateOffer() throws IOException {
+  private void validateSnapshotOffer() throws IOException {
     if (!offered.stream()
         .allMatch(part -> PATH.matcher(part.path()).matches() && part.id().matches("\\d+"))) {
       throw DatasetException.refused(
@@ -273,7 +273,7 @@ final class ZfsReplicaUpdater {
             && targetPath.getKey().startsWith(pool.incoming + "/")
             && targetPath.getValue().equals(part.path())) {
           new ZfsHostSpecificPropertyCopier(zfs)
-              .copyPropertiesAndMoveReservations(part.name(), targetPath.getKey());
+              .transferHostSpecificProperties(part.name(), targetPath.getKey());
         }
       }
     }

@@ -75,12 +75,12 @@ final class ZfsSnapshotOffer implements SnapshotOffer {
   public void writeSendStream(StreamRequest request, OutputStream to) throws IOException {
     pool.zfs.copyOutputTo(
         request.resumeToken().isEmpty()
-            ? buildArgumentsToStartSend(request)
-            : buildArgumentsToResumeSend(request.resumeToken()),
+            ? buildSendArguments(request)
+            : buildResumeArguments(request.resumeToken()),
         to);
   }
 
-  private List<String> buildArgumentsToStartSend(StreamRequest request) throws IOException {
+  private List<String> buildSendArguments(StreamRequest request) throws IOException {
     ZfsDatasetInfo part =
         parts.stream()
             .filter(each -> each.path().equals(request.path()))
@@ -119,7 +119,7 @@ final class ZfsSnapshotOffer implements SnapshotOffer {
    * in the token. The snapshot name in the token is not trusted, because ZFS treats it only as a
    * hint.
    */
-  private List<String> buildArgumentsToResumeSend(String token) throws IOException {
+  private List<String> buildResumeArguments(String token) throws IOException {
     List<String> contents;
     try {
       contents =

@@ -69,7 +69,7 @@ final class ZfsSnapshotPruner {
       // Also prune old snapshots that exist on child datasets but not on the top-level dataset. An
       // interrupted transfer left them behind, and a later transfer has superseded them.
       if (obsolete.contains(name) || (!retained.contains(name) && name.number() < newest)) {
-        SafeToDeleteProof proof = proveSnapshotIsSafeToDelete(name);
+        DeletionSafetyProof proof = proveSnapshotIsSafeToDelete(name);
         if (proof.allowsDeletion()) {
           destroy(name, proof, incrementalBasesToBookmark.contains(name) && pool.isOpenZfs());
         } else {
@@ -84,7 +84,7 @@ final class ZfsSnapshotPruner {
           .filter(name -> !incrementalBasesToBookmark.contains(name))
           .isPresent()) {
         pool.zfs.destroy(
-            SafeToDeleteProof.forZfsBookmark(bookmark.name()), "destroy", bookmark.name());
+            DeletionSafetyProof.forZfsBookmark(bookmark.name()), "destroy", bookmark.name());
       }
     }
     for (String name :
@@ -103,16 +103,16 @@ final class ZfsSnapshotPruner {
     }
   }
 
-  private SafeToDeleteProof proveSnapshotIsSafeToDelete(GenerationName name) {
+  private DeletionSafetyProof proveSnapshotIsSafeToDelete(GenerationName name) {
     if (duplicate != null && duplicate.name().equals(name)) {
       GenerationName base = duplicate.identicalPreviousSnapshot();
-      return SafeToDeleteProof.forDataUnchangedSinceSnapshot(
+      return DeletionSafetyProof.forDataUnchangedSinceSnapshot(
           name.snapshotName(),
           tree.stream()
               .anyMatch(part -> part.snapshot(name).isPresent() && part.snapshot(base).isEmpty()));
     }
     return tree.get(0).snapshot(name).isPresent()
-        ? SafeToDeleteProof.forSupersededSnapshot(name, localSnapshots)
+        ? DeletionSafetyProof.forSupersededSnapshot(name, localSnapshots)
         : proveChildDatasetSnapshotIsSafeToDelete(name);
   }
 
@@ -120,10 +120,10 @@ final class ZfsSnapshotPruner {
    * Checks whether a snapshot that exists only on child datasets, and not on the top-level dataset,
    * is safe to delete. It is safe only if a later snapshot on this disk supersedes it.
    */
-  private SafeToDeleteProof proveChildDatasetSnapshotIsSafeToDelete(GenerationName name) {
+  private DeletionSafetyProof proveChildDatasetSnapshotIsSafeToDelete(GenerationName name) {
     List<DatasetSnapshot> line = new ArrayList<>(List.of(new DatasetSnapshot(name, "", 0)));
     line.addAll(localSnapshots);
-    return SafeToDeleteProof.forSupersededSnapshot(name, line);
+    return DeletionSafetyProof.forSupersededSnapshot(name, line);
   }
 
   /**
@@ -137,7 +137,7 @@ final class ZfsSnapshotPruner {
         Collections.max(
             generationNamesOfAllSnapshots(childAndDescendants),
             Comparator.comparingLong(GenerationName::number));
-    SafeToDeleteProof proof =
+    DeletionSafetyProof proof =
         proveChildDatasetSnapshotIsSafeToDelete(last)
             .forbidDeletionIf(
                 generationNamesOfAllSnapshots(childAndDescendants).stream()
@@ -165,7 +165,7 @@ final class ZfsSnapshotPruner {
                     && part.ssyncdSnapshots().equals(part.snapshots()));
   }
 
-  private void destroy(GenerationName name, SafeToDeleteProof proof, boolean leaveBookmark)
+  private void destroy(GenerationName name, DeletionSafetyProof proof, boolean leaveBookmark)
       throws IOException {
     if (tree.stream().anyMatch(part -> origins.contains(part.snapshotName(name)))) {
       return;
@@ -193,7 +193,7 @@ final class ZfsSnapshotPruner {
    * Destroys a snapshot or dataset recursively. If a backup tool or a running transfer holds it, it
    * is skipped until a later run.
    */
-  private void destroyUnlessBusy(String target, SafeToDeleteProof proof) throws IOException {
+  private void destroyUnlessBusy(String target, DeletionSafetyProof proof) throws IOException {
     try {
       pool.zfs.destroy(proof, "destroy", "-r", target);
     } catch (DatasetException e) {

@@ -137,8 +137,8 @@ final class ZfsStreamReceiver {
   private boolean destroySnapshotIfIdenticalToBase(String snapshot, String incrementalBase)
       throws IOException {
     try {
-      SafeToDeleteProof proof =
-          SafeToDeleteProof.forDataUnchangedSinceSnapshot(
+      DeletionSafetyProof proof =
+          DeletionSafetyProof.forDataUnchangedSinceSnapshot(
               snapshot, pool.changedBytesBetween(incrementalBase, snapshot) > 0);
       pool.zfs.destroy(proof, "destroy", snapshot);
       log.info(

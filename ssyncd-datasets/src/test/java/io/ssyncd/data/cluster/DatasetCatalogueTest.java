@@ -70,7 +70,7 @@ class DatasetCatalogueTest {
   }
 
   @Test
-  void clockJumpOfOneYearDoesNotExpireAllOlderSnapshots() {
+  void retentionPolicyToleratesOneYearClockJump() {
     assertThat(
             new SnapshotRetention(0, 3, 0, 0)
                 .selectSnapshotsToKeep(
@@ -127,7 +127,7 @@ class DatasetCatalogueTest {
     DatasetCatalogue next = before.afterFailover(8, "b", "other", generationAt(1), 2 * MINUTE);
 
     assertThat(next.origin()).containsSubsequence("7-1", "60 s", "7-2", "only on a, c");
-    assertThat(next.retainedSnapshotsAndIncrementalBases()).containsOnly(generationAt(1));
+    assertThat(next.knownSnapshots()).containsOnly(generationAt(1));
     assertThat(next.replicas()).containsOnlyKeys("a", "c");
     assertThat(next.replicas().values()).allMatch(DatasetCatalogue.ReplicaState::diverged);
   }

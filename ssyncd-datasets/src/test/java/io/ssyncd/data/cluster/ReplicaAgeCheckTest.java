@@ -79,7 +79,7 @@ class ReplicaAgeCheckTest {
   }
 
   @Test
-  void replicaIsNotReadyWhenTransfersKeepFailingDespiteReceivingBytes() {
+  void replicaIsNotReadyWhileTransfersFailMidway() {
     catalogue = catalogue.withNewestGeneration(generation(2, 60));
     failing = true;
     assertThat(readinessAt(60)).isEqualTo(READY);

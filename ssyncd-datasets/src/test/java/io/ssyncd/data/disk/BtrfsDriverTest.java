@@ -79,7 +79,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void keepsDataWrittenThroughOpenFileAfterLeaderStepsDown() throws IOException {
+  void writeAfterLeaderStepsDownEndsUpInPreservedCopy() throws IOException {
     try (OutputStream writer = Files.newOutputStream(a.file("text"))) {
       a.host
           .run(
@@ -219,8 +219,7 @@ class BtrfsDriverTest extends DriverContract {
 
   @ParameterizedTest
   @CsvSource({"'',true", "/..,true", "/my\\040share,true", "-other,false"})
-  void stepDownKeepsOldWritableSubvolumeIfExportedOverNfs(String suffix, boolean kept)
-      throws IOException {
+  void demotionPreservesSubvolumeExportedOverNfs(String suffix, boolean kept) throws IOException {
     Path export = Path.of(a.set.liveLocation() + suffix).normalize();
     Files.writeString(a.nfsExports(), export + "\t10.0.0.0/8(rw,sync,no_subtree_check)\n");
 
@@ -288,7 +287,7 @@ class BtrfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverPreservesExistingDirectoryIfReplicaIsInAnotherSubvolume() throws IOException {
+  void failoverPreservesLocalFilesAcrossSubvolumes() throws IOException {
     b.sh("btrfs subvolume create own$1; mkdir -p $1/deep; echo default > $1/deep/index.html");
     Path copies = Path.of(b.set.liveLocation()).resolveSibling("own" + b.set.name());
     b.useCopies(copies);

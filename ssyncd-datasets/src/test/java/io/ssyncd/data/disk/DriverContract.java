@@ -98,7 +98,7 @@ abstract class DriverContract {
   }
 
   @Test
-  void snapshotReportsChangedBytesOnlyForFileEdits() throws IOException {
+  void snapshotReportsHowManyBytesChanged() throws IOException {
     b.goLive(1);
     b.driver.makeUnavailableToApplications(EPOCH);
     assertThat(b.driver.takeSnapshot(generation(2), generation(1))).isZero();
@@ -112,7 +112,7 @@ abstract class DriverContract {
   }
 
   @Test
-  void oldLeaderPreservesUnreplicatedWritesAndFailsBackIncrementally() throws IOException {
+  void formerLeaderSavesUnreplicatedWritesBeforeCatchingUp() throws IOException {
     a.write("text", "only on a");
     b.goLive(1);
     b.write("text", "of b");

@@ -104,7 +104,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverRevertsChildDatasetsToLastCompletelyReceivedSnapshot() throws IOException {
+  void failoverRollsBackPartlyTransferredChildDatasets() throws IOException {
     createAndReplicateChildren("p");
     a.write("p/text", "ahead");
     a.zfs("create", a.set.liveLocation() + "/new");
@@ -241,7 +241,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void localZfsPropertiesSurviveReplicaRollbackDespiteCrashes() throws IOException {
+  void interruptedRollbackKeepsLocalZfsProperties() throws IOException {
     createAndReplicateChildren("p");
     DatasetSnapshot third = a.snapshot(3);
     b.pull(a, 3);
@@ -291,7 +291,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void reportsOtherFileSystemsMountedInsideOrAtDatasetPath() throws IOException {
+  void reportsForeignMountsInDatasetDirectory() throws IOException {
     a.sh("mkdir $1/cache; mount -t tmpfs none $1/cache");
     b.sh("mkdir $1; mount -t tmpfs none $1; touch $1/file");
 
@@ -365,7 +365,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverPreservesManualWritesToChildAfterInterruptedTransfer() throws IOException {
+  void failoverPreservesManualEditsInPartiallyReceivedDataset() throws IOException {
     createAndReplicateChildren("p");
     a.snapshot(3);
     assertThatThrownBy(() -> b.pull(a, 3, request -> request.path().isEmpty()))
@@ -379,7 +379,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void failoverPreservesManualWritesToNewChildAfterInterruptedTransfer() throws IOException {
+  void failoverPreservesLocalWritesToPartiallyReceivedDataset() throws IOException {
     a.zfs("create", a.set.liveLocation() + "/new");
     a.snapshot(2);
     String id =
@@ -395,7 +395,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void pruningKeepsChildDatasetsThatWereCreatedOrModifiedOnStandby() throws IOException {
+  void pruningPreservesDatasetsChangedOnStandby() throws IOException {
     createAndReplicateChildren("p");
     b.zfs("create", replicaNameOnB() + "/own");
     a.driver.makeUnavailableToApplications(EPOCH);
@@ -412,7 +412,7 @@ class ZfsDriverTest extends DriverContract {
   }
 
   @Test
-  void pruningPreservesNewestSnapshotInsteadOfDestroyingIt() throws IOException {
+  void pruningKeepsNewestSnapshotAsAPreservedCopy() throws IOException {
     a.write("text", "two");
     a.driver.takeSnapshot(generation(2), generation(1));
 
@@ -430,9 +430,9 @@ class ZfsDriverTest extends DriverContract {
     for (String command :
         List.of("destroy -r a", "rollback a@b", "receive -A a", "receive -uF a", "recv -u -F a")) {
       List<String> words = List.of(command.split(" "));
-      assertThatThrownBy(() -> zfs.run(words)).hasMessageContaining("SafeToDeleteProof");
+      assertThatThrownBy(() -> zfs.run(words)).hasMessageContaining("DeletionSafetyProof");
       assertThatThrownBy(() -> zfs.runWithInput(words, to -> {}))
-          .hasMessageContaining("SafeToDeleteProof");
+          .hasMessageContaining("DeletionSafetyProof");
     }
     assertThatThrownBy(() -> zfs.run("receive", "-us", "a/b -F"))
         .hasMessageContaining("exit code 1");

@@ -65,22 +65,22 @@ class ZfsOrBtrfsCommandRunnerTest {
     DatasetSnapshot uncommitted = new DatasetSnapshot(new GenerationName(0, 2), "c", 0);
 
     assertThatIllegalArgumentException().isThrownBy(() -> program.run("subvolume", "delete", "x"));
-    for (SafeToDeleteProof failing :
+    for (DeletionSafetyProof failing :
         List.of(
-            SafeToDeleteProof.forSupersededSnapshot(second.name(), List.of(first, second)),
-            SafeToDeleteProof.forSupersededSnapshot(first.name(), List.of(first, twin)),
-            SafeToDeleteProof.forSupersededSnapshot(first.name(), List.of(first, uncommitted)),
-            SafeToDeleteProof.forDataUnchangedSinceSnapshot("x", true),
-            SafeToDeleteProof.forIncompleteTransferOrSnapshot("x")
+            DeletionSafetyProof.forSupersededSnapshot(second.name(), List.of(first, second)),
+            DeletionSafetyProof.forSupersededSnapshot(first.name(), List.of(first, twin)),
+            DeletionSafetyProof.forSupersededSnapshot(first.name(), List.of(first, uncommitted)),
+            DeletionSafetyProof.forDataUnchangedSinceSnapshot("x", true),
+            DeletionSafetyProof.forIncompleteTransferOrSnapshot("x")
                 .forbidDeletionIf(true, "it is in use"),
-            SafeToDeleteProof.forDropCommand(new PreservedCopyNames("www"), "www"))) {
+            DeletionSafetyProof.forDropCommand(new PreservedCopyNames("www"), "www"))) {
       assertThatThrownBy(() -> program.destroy(failing, "subvolume", "delete", "x"))
           .hasMessageContaining("is kept because");
     }
     assertThat(dir.resolve("btrfs.ran")).doesNotExist();
 
-    SafeToDeleteProof proof =
-        SafeToDeleteProof.forSupersededSnapshot(first.name(), List.of(first, second));
+    DeletionSafetyProof proof =
+        DeletionSafetyProof.forSupersededSnapshot(first.name(), List.of(first, second));
     program.destroy(proof, "subvolume", "delete", "x");
     assertThat(dir.resolve("btrfs.ran")).exists();
   }

@@ -48,7 +48,7 @@ abstract class AbstractFileSetCommandService implements FileSets {
   }
 
   private SharedFileSetDependencies context() {
-    return localFileSetsOrThrow().context();
+    return localFileSetsOrThrow().sharedDependencies();
   }
 
   private FileSetWorker requireWorkerForFileSet(String set) {
@@ -68,7 +68,7 @@ abstract class AbstractFileSetCommandService implements FileSets {
   }
 
   private FileSetStatus status(FileSetWorker worker) {
-    FileSet set = worker.tree().fileSetConfig();
+    FileSet set = worker.localDirectory().fileSetConfig();
     FileSetVersionHistory versions = context().table().historyOf(set.name());
     long current = versions.currentVersionNumber();
     List<FileSetStatus.MemberCopyStatus> members =
@@ -94,7 +94,7 @@ abstract class AbstractFileSetCommandService implements FileSets {
         holds
             && reported
                 .reloadProgress()
-                .hasVersionAndState(currentVersion, FileSetRolloutStepProgress.StepState.READY);
+                .hasVersionAndState(currentVersion, MemberRolloutProgress.StepState.READY);
     String text = reported.problem();
     if (!equal && text.isEmpty()) {
       text =
@@ -122,7 +122,7 @@ abstract class AbstractFileSetCommandService implements FileSets {
     return new FileSetRescanRequester(localFileSetsOrThrow(), worker)
         .rescanFilesOnMembers(
             FileSetPeerStates.membersAssignedToFileSet(
-                context().link(), worker.tree().fileSetConfig()))
+                context().link(), worker.localDirectory().fileSetConfig()))
         .thenApply(done -> status(worker));
   }
 
@@ -155,7 +155,7 @@ abstract class AbstractFileSetCommandService implements FileSets {
         : done.thenCompose(
             version ->
                 failIfFilesWereOmitted(
-                    version, worker.tree().pathsOmittedFromLastPublish(), dryRun));
+                    version, worker.localDirectory().pathsOmittedFromLastPublish(), dryRun));
   }
 
   /**
@@ -201,8 +201,8 @@ abstract class AbstractFileSetCommandService implements FileSets {
   }
 
   @Override
-  public SortedMap<String, List<UnpublishablePath>> withheldPaths() {
-    return computeForEachFileSet(set -> set.tree().pathsWithheldFromPublishing());
+  public SortedMap<String, List<UnpublishablePath>> unpublishablePaths() {
+    return computeForEachFileSet(set -> set.localDirectory().pathsWithheldFromPublishing());
   }
 
   private <T> SortedMap<String, T> computeForEachFileSet(Function<FileSetWorker, T> value) {
@@ -250,10 +250,12 @@ abstract class AbstractFileSetCommandService implements FileSets {
   public CompletableFuture<Manifest> manifest(String set, String of) {
     FileSetWorker worker = requireWorkerForFileSet(set);
     if (of.isEmpty()) {
-      return callOnFileSetThread(worker, () -> worker.tree().readManifestOfLiveDirectory());
+      return callOnFileSetThread(
+          worker, () -> worker.localDirectory().readManifestOfLiveDirectory());
     }
     Optional<ClusterLink.Member> member =
-        FileSetPeerStates.membersAssignedToFileSet(context().link(), worker.tree().fileSetConfig())
+        FileSetPeerStates.membersAssignedToFileSet(
+                context().link(), worker.localDirectory().fileSetConfig())
             .stream()
             .filter(each -> each.name().equals(of))
             .findFirst();
@@ -331,10 +333,10 @@ abstract class AbstractFileSetCommandService implements FileSets {
     if (now == null) {
       return Collections.emptySortedMap();
     }
-    SortedMap<String, Long> all = new TreeMap<>(now.context().counters().snapshot());
+    SortedMap<String, Long> all = new TreeMap<>(now.sharedDependencies().counters().snapshot());
     long overflows =
         now.workersByName().values().stream()
-            .mapToLong(set -> set.tree().fileEventQueueOverflowCount())
+            .mapToLong(set -> set.localDirectory().fileEventQueueOverflowCount())
             .sum();
     all.put("overflows", overflows);
     return all;

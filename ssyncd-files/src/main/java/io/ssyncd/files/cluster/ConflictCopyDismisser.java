@@ -23,7 +23,7 @@ final class ConflictCopyDismisser {
     // report conflict copies.
     return sets.peerStates()
         .fetchStatesFromReachableBalancers()
-        .thenCompose(refreshed -> dismissOnMembersWithCopies(sets, set))
+        .thenCompose(refreshed -> dismissCopiesClusterWide(sets, set))
         .thenCompose(
             results ->
                 sets.peerStates()
@@ -31,10 +31,10 @@ final class ConflictCopyDismisser {
                     .thenApply(refreshed -> results));
   }
 
-  private static CompletableFuture<List<ConflictDismissalResult>> dismissOnMembersWithCopies(
+  private static CompletableFuture<List<ConflictDismissalResult>> dismissCopiesClusterWide(
       LocalFileSets sets, String set) {
     List<CompletableFuture<ConflictDismissalResult>> results =
-        sets.context().link().members().stream()
+        sets.sharedDependencies().link().members().stream()
             .filter(member -> conflictCopyCountReportedBy(sets, member, set) > 0)
             .map(member -> dismissOnMember(sets, member, set))
             .toList();
@@ -55,7 +55,7 @@ final class ConflictCopyDismisser {
     CompletableFuture<byte[]> response =
         member.self()
             ? sets.requestHandler().handle(member.name(), request.toArray())
-            : sets.context().link().ask(member.name(), request);
+            : sets.sharedDependencies().link().ask(member.name(), request);
     return response
         .thenApply(
             bytes ->

@@ -23,8 +23,8 @@ final class ConflictCopyTracker {
   private final SharedFileSetDependencies context;
 
   /**
-   * The numbers of the rolled-out versions that {@link #deleteCopiesMatchingRolledOutVersions} has
-   * already processed, and can therefore skip.
+   * The numbers of the rolled-out versions that {@link #deleteRedundantCopies} has already
+   * processed, and can therefore skip.
    */
   private final Set<Long> compared = new HashSet<>();
 
@@ -61,7 +61,7 @@ final class ConflictCopyTracker {
    * Deletes the conflict copies whose content is part of a successfully rolled-out version,
    * including versions that this member never installed.
    */
-  void deleteCopiesMatchingRolledOutVersions() {
+  void deleteRedundantCopies() {
     reloadConflictCopyListFromDisk();
     if (copies.isEmpty() || System.nanoTime() - retryNanos < 0) {
       return;
@@ -77,7 +77,7 @@ final class ConflictCopyTracker {
             .toList();
     compared.retainAll(proven.stream().map(FileSetVersion::number).toList());
     for (FileSetVersion version : proven) {
-      if (compared.contains(version.number()) || tryDeleteCopiesMatchingVersion(version)) {
+      if (compared.contains(version.number()) || tryDeleteRedundantConflictCopies(version)) {
         compared.add(version.number());
       } else {
         retryNanos = System.nanoTime() + context.timings().stateRefreshInterval().toNanos();
@@ -86,7 +86,7 @@ final class ConflictCopyTracker {
     reloadConflictCopyListFromDisk();
   }
 
-  private boolean tryDeleteCopiesMatchingVersion(FileSetVersion version) {
+  private boolean tryDeleteRedundantConflictCopies(FileSetVersion version) {
     String name = tree.fileSetConfig().name();
     try {
       Manifest manifest =

@@ -29,7 +29,7 @@ final class DuplicateLocalEdits {
    * Returns whether the local directory already contains at least one of the file changes between
    * the {@code base} and {@code incoming} versions.
    */
-  static boolean isIncomingChangeAlreadyMadeLocally(
+  static boolean localFilesContainAnyIncomingChange(
       Manifest base, Manifest local, Manifest incoming) {
     Map<String, TreeEntry> before = base.byPath();
     Map<String, TreeEntry> here = local.byPath();

@@ -86,15 +86,15 @@ public final class FileSetClusterService extends AbstractFileSetCommandService
   public void start(ClusterLink link) {
     contents
         .blobs()
-        .throttleCpuAndDiskWhile(new SessionActivityDetector(link.table(), System::nanoTime));
+        .throttleCpuAndDiskWhile(new StickySessionActivityDetector(link.table(), System::nanoTime));
     LocalFileSets now = new LocalFileSets(treeFactory, directory, table, contents, link, timings);
     configured.forEach(now::add);
     FileSetCoordinator leader = new FileSetCoordinator(now, loop);
     sets = now;
     readiness = new FileSetReadiness(now);
-    wakeLeaderLoop = leader::schedulePeriodicWorkNow;
+    wakeLeaderLoop = leader::triggerPeriodicWork;
     now.start(leader::scheduleRolloutCheck);
-    leader.schedulePeriodicWorkNow();
+    leader.triggerPeriodicWork();
   }
 
   /** Completes immediately, because taking over the VIP must not wait for file sets. */

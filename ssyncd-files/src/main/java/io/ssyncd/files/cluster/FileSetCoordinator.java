@@ -63,7 +63,7 @@ final class FileSetCoordinator {
   /** Creates the coordinator, which runs its tasks on {@code loop}. */
   FileSetCoordinator(LocalFileSets sets, ScheduledExecutorService loop) {
     this.sets = sets;
-    this.context = sets.context();
+    this.context = sets.sharedDependencies();
     this.loop = loop;
   }
 
@@ -71,7 +71,7 @@ final class FileSetCoordinator {
    * Runs the coordinator's periodic work as soon as possible. Call this at startup and whenever a
    * file set version changes. Never blocks, and may be called from any thread.
    */
-  void schedulePeriodicWorkNow() {
+  void triggerPeriodicWork() {
     if (!runScheduled.getAndSet(true)) {
       executeOnCoordinatorThread(this::runPeriodicWorkAndReschedule);
     }
@@ -150,7 +150,7 @@ final class FileSetCoordinator {
 
   private void advanceRollout(String name, FileSetVersionHistory versions) {
     FileSetWorker own = sets.findWorker(name);
-    @Nullable FileSet set = own == null ? null : own.tree().fileSetConfig();
+    @Nullable FileSet set = own == null ? null : own.localDirectory().fileSetConfig();
     FileSetLogEntry step =
         proposing.contains(name)
             ? null
@@ -165,7 +165,7 @@ final class FileSetCoordinator {
                             (member, version) -> askMemberToReloadService(member, name, version)))
                 .decideNextRolloutStep(
                     versions,
-                    sets.peerStates().membersThatRolloutMustWaitFor(name, set),
+                    sets.peerStates().membersRequiredForRollout(name, set),
                     System.nanoTime());
     if (step != null) {
       log.info("{}", step);

@@ -202,14 +202,14 @@ final class FileSetPeerStates {
    * Returns the members that a new version must wait for. Omits members that have been silent for
    * too long or do not have the file set configured.
    */
-  List<ClusterLink.Member> membersThatRolloutMustWaitFor(String name, @Nullable FileSet set) {
+  List<ClusterLink.Member> membersRequiredForRollout(String name, @Nullable FileSet set) {
     return membersAssignedToFileSet(link, set).stream()
-        .filter(member -> member.self() || !isUnresponsivePastTimeout(member.name()))
+        .filter(member -> member.self() || !hasMemberTimedOut(member.name()))
         .filter(member -> !hasReported(member) || stateOf(member, name) != null)
         .toList();
   }
 
-  private boolean isUnresponsivePastTimeout(String member) {
+  private boolean hasMemberTimedOut(String member) {
     PeerReport last = lastReports.get(member);
     boolean silent = last == null || hasElapsed(last.atNanos, timings.absenceTimeout());
     return silent && hasElapsed(sinceNanos, timings.absenceTimeout());

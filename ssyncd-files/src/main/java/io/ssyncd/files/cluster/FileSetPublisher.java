@@ -34,7 +34,7 @@ final class FileSetPublisher {
   private final Supplier<String> publishBlocker;
   private final Map<CompletableFuture<FileSetVersion>, VersionAwaitingRollout> awaited =
       new HashMap<>();
-  private final List<PublishRequestAwaitingRollout> deferred = new ArrayList<>();
+  private final List<DeferredPublishRequest> deferred = new ArrayList<>();
   private int proposalsInFlight;
 
   /**
@@ -49,7 +49,7 @@ final class FileSetPublisher {
    * A request to publish files that is postponed until the current rollout of another version has
    * finished.
    */
-  private record PublishRequestAwaitingRollout(
+  private record DeferredPublishRequest(
       long awaitedVersion, Runnable retry, CompletableFuture<FileSetVersion> done) {}
 
   /**
@@ -100,10 +100,10 @@ final class FileSetPublisher {
             sourceDirectory.isPresent()
                 ? tree.prepareFilesForPublishing(sourceDirectory.get(), before, allowMassDeletion)
                 : tree.prepareFilesForPublishing(before, allowMassDeletion);
-    ProposedVersionOrigin source =
+    ProposedFilesOrigin source =
         sourceDirectory.isEmpty()
-            ? ProposedVersionOrigin.LIVE_DIRECTORY
-            : ProposedVersionOrigin.IMPORTED;
+            ? ProposedFilesOrigin.LIVE_DIRECTORY
+            : ProposedFilesOrigin.IMPORTED;
     publish(collector, source, new PublishOptions(note, dryRun), done);
   }
 
@@ -111,14 +111,14 @@ final class FileSetPublisher {
   void publishEditsFromLastScan(CompletableFuture<FileSetVersion> done) {
     publish(
         tree::prepareScannedFilesForPublishing,
-        ProposedVersionOrigin.LIVE_DIRECTORY,
-        PublishOptions.withoutDryRun(""),
+        ProposedFilesOrigin.LIVE_DIRECTORY,
+        PublishOptions.ofNote(""),
         done);
   }
 
   private void publish(
       ManifestCollector collector,
-      ProposedVersionOrigin source,
+      ProposedFilesOrigin source,
       PublishOptions options,
       CompletableFuture<FileSetVersion> done) {
     Runnable retry = () -> publish(collector, source, options, done);
@@ -143,7 +143,7 @@ final class FileSetPublisher {
           && currentManifest
               .digestIgnoringTimes()
               .equals(contents.loadManifest(manifest).digestIgnoringTimes())
-          && (source == ProposedVersionOrigin.LIVE_DIRECTORY
+          && (source == ProposedFilesOrigin.LIVE_DIRECTORY
               || currentManifest
                   .digestIgnoringTimes()
                   .equals(ManifestCodec.digestIgnoringTimes(tree.readManifestOfLiveDirectory())))) {
@@ -202,17 +202,13 @@ final class FileSetPublisher {
                 return named;
               });
       ownVersions.recordProposal(
-          history.newestVersionNumber(),
-          restoredVersion.manifest(),
-          ProposedVersionOrigin.IMPORTED);
+          history.newestVersionNumber(), restoredVersion.manifest(), ProposedFilesOrigin.IMPORTED);
       proposals.recordProposal(
-          history.newestVersionNumber(),
-          restoredVersion.manifest(),
-          ProposedVersionOrigin.IMPORTED);
+          history.newestVersionNumber(), restoredVersion.manifest(), ProposedFilesOrigin.IMPORTED);
       proposeNewVersion(
           history,
           restoredVersion.manifest(),
-          PublishOptions.withoutDryRun("restored from version " + restoredVersion.number()),
+          PublishOptions.ofNote("restored from version " + restoredVersion.number()),
           retry,
           done);
     } catch (FileSetRefusedException e) {
@@ -242,7 +238,7 @@ final class FileSetPublisher {
    * Checks that this member may publish now. It must have the current version installed, so that a
    * new or emptied host cannot wipe the other members' files.
    *
-   * <p>If a version is being rolled out, {@link #deferOrRejectPublishRequest} handles the request.
+   * <p>If a version is being rolled out, {@link #handlePublishDuringRollout} handles the request.
    *
    * @param retry repeats a deferred request after the rollout
    * @return the file set's version history, or null if the request was deferred
@@ -252,7 +248,7 @@ final class FileSetPublisher {
     FileSetVersionHistory history = context.table().historyOf(name);
     FileSetVersion open = history.versionBeingRolledOut();
     if (open != null) {
-      deferOrRejectPublishRequest(open, retry, done);
+      handlePublishDuringRollout(open, retry, done);
       return null;
     }
     String why = publishBlocker.get();
@@ -289,7 +285,7 @@ final class FileSetPublisher {
    * request is deferred until the rollout ends if this member has published or installed {@code
    * versionInProgress}. Otherwise the request is rejected.
    */
-  private void deferOrRejectPublishRequest(
+  private void handlePublishDuringRollout(
       FileSetVersion versionInProgress, Runnable retry, CompletableFuture<FileSetVersion> done)
       throws FileSetRefusedException {
     if (!versionInProgress.author().equals(context.self())
@@ -301,7 +297,7 @@ final class FileSetPublisher {
               + versionInProgress.number()
               + " first. Try again after that version is installed");
     }
-    deferred.add(new PublishRequestAwaitingRollout(versionInProgress.number(), retry, done));
+    deferred.add(new DeferredPublishRequest(versionInProgress.number(), retry, done));
   }
 
   private void proposeNewVersion(
@@ -353,7 +349,7 @@ final class FileSetPublisher {
                   + " file sets"));
     } else if (committed.outcome() == Outcome.CONFLICT) {
       try {
-        deferOrRejectPublishRequest(next, retry, done);
+        handlePublishDuringRollout(next, retry, done);
       } catch (FileSetRefusedException e) {
         failWithRefusal(e, done);
       }
@@ -374,7 +370,7 @@ final class FileSetPublisher {
                     history.find(pending.number()), pending, done));
     if (history.versionBeingRolledOut() == null
         && history.currentVersionNumber() == tree.installedVersion()) {
-      List<PublishRequestAwaitingRollout> ready = List.copyOf(deferred);
+      List<DeferredPublishRequest> ready = List.copyOf(deferred);
       deferred.clear();
       ready.forEach(next -> resumeDeferredRequest(next, history.find(next.awaitedVersion())));
     }
@@ -391,7 +387,7 @@ final class FileSetPublisher {
    * edits to be published.
    */
   private void resumeDeferredRequest(
-      PublishRequestAwaitingRollout request, @Nullable FileSetVersion precedingVersion) {
+      DeferredPublishRequest request, @Nullable FileSetVersion precedingVersion) {
     if (precedingVersion != null && precedingVersion.state() == RolloutState.BACK) {
       failWithRefusal(
           new FileSetRefusedException(
@@ -441,7 +437,7 @@ final class FileSetPublisher {
    * @param dryRun whether the members only check the version and never install it
    */
   private record PublishOptions(String note, boolean dryRun) {
-    static PublishOptions withoutDryRun(String note) {
+    static PublishOptions ofNote(String note) {
       return new PublishOptions(note, /* dryRun= */ false);
     }
   }

@@ -42,7 +42,7 @@ final class FileSetReadiness {
   synchronized Map<String, Readiness> readinessByFileSet(long nowNanos) {
     Map<String, Readiness> subjects = new TreeMap<>();
     for (FileSetWorker worker : sets.workersByName().values()) {
-      FileSetVersion current = sets.context().table().historyOf(worker.name()).current();
+      FileSetVersion current = sets.sharedDependencies().table().historyOf(worker.name()).current();
       if (current == null) {
         continue;
       }
@@ -76,7 +76,7 @@ final class FileSetReadiness {
    */
   private Set<String> fileSetsMissingFromLocalConfig() {
     List<ClusterLink.Member> balancers =
-        FileSetPeerStates.membersAssignedToFileSet(sets.context().link(), null);
+        FileSetPeerStates.membersAssignedToFileSet(sets.sharedDependencies().link(), null);
     if (balancers.stream().noneMatch(ClusterLink.Member::self)) {
       return Set.of();
     }
@@ -106,7 +106,7 @@ final class FileSetReadiness {
     }
     if (state
         .reloadProgress()
-        .hasVersionAndState(currentVersion, FileSetRolloutStepProgress.StepState.REFUSED)) {
+        .hasVersionAndState(currentVersion, MemberRolloutProgress.StepState.REFUSED)) {
       return Readiness.notReady("the service failed to reload version " + currentVersion);
     }
     if (worker.localEditPublisher().publishRefusalReason()

@@ -57,7 +57,7 @@ final class FileSetRequestHandler {
           disk.execute(
               () ->
                   respondWithRequestedBlobs(
-                      senderName, set.tree().fileSetConfig(), request, response));
+                      senderName, set.localDirectory().fileSetConfig(), request, response));
           yield response;
         }
         case RELOAD -> {

@@ -47,7 +47,7 @@ final class FileSetRescanRequester {
     CompletableFuture<byte[]> response =
         member.self()
             ? sets.requestHandler().handle(member.name(), request)
-            : sets.context()
+            : sets.sharedDependencies()
                 .link()
                 .ask(member.name(), FileSetPeerRequest.createRescanRequest(worker.name()).encode());
     return response.thenApply(bytes -> ByteBuffer.wrap(bytes).getLong());
@@ -68,7 +68,7 @@ final class FileSetRescanRequester {
                   + " s"));
     }
     sets.peerStates().pollAllReachableBalancers();
-    long pause = sets.context().timings().rolloutPollInterval().toMillis();
+    long pause = sets.sharedDependencies().timings().rolloutPollInterval().toMillis();
     return CompletableFuture.runAsync(
             () -> {}, CompletableFuture.delayedExecutor(pause, TimeUnit.MILLISECONDS))
         .thenCompose(passed -> pollUntilRescanned(member, rescanStartMs, deadlineNanos));

@@ -78,15 +78,13 @@ final class FileSetRolloutPlanner {
     List<String> waiting = new ArrayList<>();
     for (ClusterLink.Member member : awaitedMembers) {
       FileSetMemberState state = states.apply(member, set);
-      FileSetRolloutStepProgress progress =
-          state == null ? FileSetRolloutStepProgress.NONE : state.preparationProgress();
-      if (progress.hasVersionAndState(
-          staged.number(), FileSetRolloutStepProgress.StepState.REFUSED)) {
+      MemberRolloutProgress progress =
+          state == null ? MemberRolloutProgress.NONE : state.preparationProgress();
+      if (progress.hasVersionAndState(staged.number(), MemberRolloutProgress.StepState.REFUSED)) {
         return createStateChangeEntry(
             staged, RolloutState.DROPPED, member.name() + ": " + progress.reason());
       }
-      if (progress.hasVersionAndState(
-          staged.number(), FileSetRolloutStepProgress.StepState.READY)) {
+      if (progress.hasVersionAndState(staged.number(), MemberRolloutProgress.StepState.READY)) {
         ready++;
       } else {
         if (progress.version() == staged.number()
@@ -127,10 +125,9 @@ final class FileSetRolloutPlanner {
     int done = 0;
     for (ClusterLink.Member member : reloadOrder) {
       FileSetMemberState state = states.apply(member, set);
-      FileSetRolloutStepProgress progress =
-          state == null ? FileSetRolloutStepProgress.NONE : state.reloadProgress();
-      if (progress.hasVersionAndState(
-          version.number(), FileSetRolloutStepProgress.StepState.REFUSED)) {
+      MemberRolloutProgress progress =
+          state == null ? MemberRolloutProgress.NONE : state.reloadProgress();
+      if (progress.hasVersionAndState(version.number(), MemberRolloutProgress.StepState.REFUSED)) {
         return createStateChangeEntry(
             version, RolloutState.BACK, member.name() + ": " + progress.reason());
       }
@@ -141,15 +138,13 @@ final class FileSetRolloutPlanner {
         if (state != null
                 && state
                     .preparationProgress()
-                    .hasVersionAndState(
-                        version.number(), FileSetRolloutStepProgress.StepState.REFUSED)
+                    .hasVersionAndState(version.number(), MemberRolloutProgress.StepState.REFUSED)
             || hasElapsed(sinceNanos, nowNanos, timings.prepareTimeout())) {
           continue;
         }
         return null;
       }
-      if (progress.hasVersionAndState(
-          version.number(), FileSetRolloutStepProgress.StepState.READY)) {
+      if (progress.hasVersionAndState(version.number(), MemberRolloutProgress.StepState.READY)) {
         done++;
         continue;
       }

@@ -38,7 +38,7 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
 
   /**
    * Returns a digest of the file set's settings, without accessing the disk. Call {@link
-   * #withPhysicalDirectoryIdOf} to also identify the file set's directory.
+   * #withDirectoryIdentity} to also identify the file set's directory.
    */
   static FileSetSettingsDigest of(FileSet set) {
     return new FileSetSettingsDigest(
@@ -73,7 +73,7 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
    * ID consists of the host's boot ID and the directory's device and inode. Two members with the
    * same ID therefore use the same directory on the same host.
    */
-  FileSetSettingsDigest withPhysicalDirectoryIdOf(Path path) {
+  FileSetSettingsDigest withDirectoryIdentity(Path path) {
     try {
       String host = Files.readAllLines(Path.of("/proc/sys/kernel/random/boot_id")).get(0);
       return new FileSetSettingsDigest(settingHashes, host + Files.getAttribute(path, "fileKey"));

@@ -51,11 +51,11 @@ final class FileSetStateFile {
   }
 
   /** Returns the version that the service last reloaded, or 0 if it is unknown. */
-  long versionLastReloadedByService() {
+  long lastReloadedVersion() {
     return readLong(RELOADED);
   }
 
-  void saveVersionLastReloadedByService(long version) throws IOException {
+  void saveLastReloadedVersion(long version) throws IOException {
     Properties next = copyProperties();
     next.setProperty(RELOADED, Long.toString(version));
     write(next);

@@ -30,7 +30,7 @@ final class FileSetVersionInstaller {
   private final FileSetContentStore contents;
   private final LocallyProposedVersions proposals;
   private final LocallyPublishedVersionTracker ownVersions;
-  private final LoadedVersionTracker reloadState;
+  private final LoadedFileSetVersionTracker reloadState;
   private final VersionInstaller installer;
   private final ServiceReloader reloader;
 
@@ -58,7 +58,7 @@ final class FileSetVersionInstaller {
     this.contents = context.contents();
     this.proposals = proposals;
     this.ownVersions = ownVersions;
-    this.reloadState = new LoadedVersionTracker(stateFile);
+    this.reloadState = new LoadedFileSetVersionTracker(stateFile);
     this.installer =
         new VersionInstaller(
             tree, stateFile, context, proposals, ownVersions, reloadState, reportState);
@@ -67,12 +67,12 @@ final class FileSetVersionInstaller {
   }
 
   /** Returns the progress of the newest version that this member had to stage and check. */
-  FileSetRolloutStepProgress preparationProgress() {
+  MemberRolloutProgress preparationProgress() {
     return installer.preparationProgress();
   }
 
   /** Returns the progress of the latest reload of the service that uses the file set. */
-  FileSetRolloutStepProgress reloadProgress() {
+  MemberRolloutProgress reloadProgress() {
     return reloadState.progress();
   }
 
@@ -90,7 +90,7 @@ final class FileSetVersionInstaller {
    *
    * @return false if the permission had already been granted
    */
-  boolean grantServiceReloadPermission(long version) {
+  boolean allowServiceReload(long version) {
     return reloadState.grantReloadPermission(version);
   }
 
@@ -109,7 +109,7 @@ final class FileSetVersionInstaller {
    * Performs the next pending installation step, if any. After a failure, does nothing until the
    * retry delay has passed.
    */
-  void advanceInstallOfTargetVersion() {
+  void runNextInstallStep() {
     installer.repairBlobStoreIfManifestMissing();
     FileSetVersion wanted = targetVersion();
     long number = wanted == null ? 0 : wanted.number();
@@ -131,11 +131,11 @@ final class FileSetVersionInstaller {
       if (own != null && own.state() == RolloutState.PROVEN) {
         stateFile.setUnconfirmedVersionWithLocalEdits(0);
       }
-      FileSetRolloutStepProgress reloaded = reloadState.progress();
+      MemberRolloutProgress reloaded = reloadState.progress();
       if (reloaded.version() != number && reloaded.version() != tree.installedVersion()) {
         // Discard the result of the last service reload. It refers to a version that is neither
         // installed nor about to be installed, such as one that was rolled back.
-        reloadState.resetProgressToLastReloadedVersion();
+        reloadState.resetReloadProgress();
       }
       failedVersion = 0;
       lagReason = wanted == null ? explainWhyRollbackIsImpossible() : "";
@@ -151,8 +151,8 @@ final class FileSetVersionInstaller {
    * Verifies the blob store's copy of the installed version, which a rollback needs. Damaged parts
    * are rebuilt from the live directory.
    */
-  void verifyAndRepairInstalledVersionBlobs() {
-    installer.verifyAndRepairInstalledVersionBlobs();
+  void verifyAndRepairBlobs() {
+    installer.verifyAndRepairBlobs();
   }
 
   /**
@@ -188,7 +188,7 @@ final class FileSetVersionInstaller {
   private boolean hasPendingWorkForVersion(FileSetVersion targetVersion) {
     return targetVersion.state() == RolloutState.STAGED
         ? !preparationProgress()
-            .hasVersionAndState(targetVersion.number(), FileSetRolloutStepProgress.StepState.READY)
+            .hasVersionAndState(targetVersion.number(), MemberRolloutProgress.StepState.READY)
         : targetVersion.number() != tree.installedVersion()
             || reloadState.isReloadDue(targetVersion);
   }
@@ -211,8 +211,8 @@ final class FileSetVersionInstaller {
    * Interrupts the given thread, but waits for a running version switch to finish first. Any thread
    * may call this method.
    */
-  void interruptAfterVersionSwitch(Thread thread) {
-    installer.interruptAfterVersionSwitch(thread);
+  void interruptOnceInstallFinishes(Thread thread) {
+    installer.interruptOnceInstallFinishes(thread);
   }
 
   /**
@@ -231,7 +231,7 @@ final class FileSetVersionInstaller {
    */
   FileSetVersion restoreLastGoodVersionFromLocalStore()
       throws IOException, FileSetRefusedException {
-    verifyAndRepairInstalledVersionBlobs();
+    verifyAndRepairBlobs();
     List<FileSetVersion> all = new ArrayList<>(context.table().historyOf(name).all());
     Collections.reverse(all);
     for (FileSetVersion each : all) {

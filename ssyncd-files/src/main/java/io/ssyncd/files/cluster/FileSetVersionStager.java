@@ -26,9 +26,9 @@ final class FileSetVersionStager {
   private final SharedFileSetDependencies context;
   private final LocallyProposedVersions proposals;
   private final Runnable reportState;
-  private final Consumer<FileSetRolloutStepProgress> onAcceptedVersionFailed;
+  private final Consumer<MemberRolloutProgress> onAcceptedVersionFailed;
 
-  private FileSetRolloutStepProgress progress = FileSetRolloutStepProgress.NONE;
+  private MemberRolloutProgress progress = MemberRolloutProgress.NONE;
   private int writeFailures;
   private long reportedNanos;
 
@@ -47,7 +47,7 @@ final class FileSetVersionStager {
       SharedFileSetDependencies context,
       LocallyProposedVersions proposals,
       Runnable reportState,
-      Consumer<FileSetRolloutStepProgress> onAcceptedVersionFailed) {
+      Consumer<MemberRolloutProgress> onAcceptedVersionFailed) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
     this.context = context;
@@ -57,7 +57,7 @@ final class FileSetVersionStager {
   }
 
   /** Returns the progress of the newest version that this member had to prepare. */
-  FileSetRolloutStepProgress progress() {
+  MemberRolloutProgress progress() {
     return progress;
   }
 
@@ -67,7 +67,7 @@ final class FileSetVersionStager {
    * staged files.
    */
   void invalidateStagedVersion() {
-    progress = FileSetRolloutStepProgress.NONE;
+    progress = MemberRolloutProgress.NONE;
   }
 
   /**
@@ -81,10 +81,10 @@ final class FileSetVersionStager {
       FileSetVersion version, Consumer<FileSetContentStore.LoadedManifest> saveRollbackContents)
       throws IOException, FileSetRefusedException {
     long number = version.number();
-    if (progress.hasVersionAndState(number, FileSetRolloutStepProgress.StepState.READY)) {
+    if (progress.hasVersionAndState(number, MemberRolloutProgress.StepState.READY)) {
       return;
     }
-    discardStagedVersionOtherThan(number);
+    discardStagedVersionsExcept(number);
     reportProgress(number, 0);
     try {
       if (version.state() == RolloutState.STAGED
@@ -101,18 +101,17 @@ final class FileSetVersionStager {
               .runWithGarbageCollectionSuspended(
                   () -> fetchManifestAndBlobs(version, saveRollbackContents)));
       acceptedVersion = number;
-      progress = FileSetRolloutStepProgress.ofCompletedStep(number);
+      progress = MemberRolloutProgress.ofCompletedStep(number);
     } catch (FileSetRefusedException e) {
       progress =
-          FileSetRolloutStepProgress.ofRefusedStep(
-              number, SharedFileSetDependencies.errorMessage(e));
+          MemberRolloutProgress.ofRefusedStep(number, SharedFileSetDependencies.errorMessage(e));
       throw e;
     } catch (IOException e) {
       // After an I/O error, report the version as still in progress rather than refused. The caller
       // retries, because a member that has the file contents may become reachable before the
       // rollout times out.
       progress =
-          FileSetRolloutStepProgress.ofRunningStep(
+          MemberRolloutProgress.ofRunningStep(
               number, progress.completedWorkUnits(), SharedFileSetDependencies.errorMessage(e));
       throw e;
     }
@@ -141,7 +140,7 @@ final class FileSetVersionStager {
     // Keep the error text of an earlier failed attempt to prepare this version, so that the leader
     // can report it if the preparation times out.
     progress =
-        FileSetRolloutStepProgress.ofRunningStep(
+        MemberRolloutProgress.ofRunningStep(
             version, completedWorkUnits, progress.version() == version ? progress.reason() : "");
     // Report progress at most once per polling interval of the leader, because each report reads
     // the disk.
@@ -166,7 +165,7 @@ final class FileSetVersionStager {
         String why =
             "the new files cannot be written: " + SharedFileSetDependencies.errorMessage(e);
         if (acceptedVersion == version) {
-          onAcceptedVersionFailed.accept(FileSetRolloutStepProgress.ofRefusedStep(version, why));
+          onAcceptedVersionFailed.accept(MemberRolloutProgress.ofRefusedStep(version, why));
         }
         throw new FileSetRefusedException(FileSetRefusedException.RefusalReason.BOUND, why);
       }
@@ -175,13 +174,13 @@ final class FileSetVersionStager {
   }
 
   /** Deletes the staged version unless its number is {@code versionToKeep}. */
-  void discardStagedVersionOtherThan(long versionToKeep) throws IOException {
+  void discardStagedVersionsExcept(long versionToKeep) throws IOException {
     long last = progress.version();
     if (last != 0 && last != versionToKeep) {
       if (last != tree.installedVersion()) {
         tree.discardStagedVersion(last);
       }
-      progress = FileSetRolloutStepProgress.NONE;
+      progress = MemberRolloutProgress.NONE;
     }
   }
 }

@@ -27,7 +27,7 @@ final class FileSetWarnings {
   private FileSetWarnings(LocalFileSets sets, FileSetWorker worker) {
     this.sets = sets;
     this.worker = worker;
-    this.set = worker.tree().fileSetConfig();
+    this.set = worker.localDirectory().fileSetConfig();
   }
 
   static List<Warning> collectWarningsForLocalFileSet(LocalFileSets sets, FileSetWorker worker) {
@@ -43,12 +43,12 @@ final class FileSetWarnings {
    */
   static List<Warning> clusterWideWarnings(LocalFileSets sets, String set) {
     List<Warning> all = new ArrayList<>();
-    FileSetVersionHistory versions = sets.context().table().historyOf(set);
+    FileSetVersionHistory versions = sets.sharedDependencies().table().historyOf(set);
     // Find out whether any member has ever installed this file set. The version history alone is
     // not enough, because it is incomplete until the Raft log has been replayed after a restart.
     // The loop below therefore also checks the members' reports.
     boolean started = versions.current() != null;
-    for (ClusterLink.Member member : sets.context().link().members()) {
+    for (ClusterLink.Member member : sets.sharedDependencies().link().members()) {
       FileSetMemberState state = sets.peerStates().stateOf(member, set);
       if (state != null) {
         started |= state.liveVersion() != 0;
@@ -111,9 +111,9 @@ final class FileSetWarnings {
   }
 
   private void addWarningsFromMemberReports() {
-    FileSetVersion current = sets.context().table().historyOf(set.name()).current();
+    FileSetVersion current = sets.sharedDependencies().table().historyOf(set.name()).current();
     List<ClusterLink.Member> members =
-        FileSetPeerStates.membersAssignedToFileSet(sets.context().link(), set);
+        FileSetPeerStates.membersAssignedToFileSet(sets.sharedDependencies().link(), set);
     List<String> copies = new ArrayList<>();
     SortedMap<String, String> others = new TreeMap<>();
     membersWithoutFileSetReplication()
@@ -138,7 +138,7 @@ final class FileSetWarnings {
         copies.add(member.name());
         if (state
             .reloadProgress()
-            .hasVersionAndState(current.number(), FileSetRolloutStepProgress.StepState.REFUSED)) {
+            .hasVersionAndState(current.number(), MemberRolloutProgress.StepState.REFUSED)) {
           addLagWarning(
               member,
               " has the current version, but its service failed to reload: "
@@ -174,7 +174,7 @@ final class FileSetWarnings {
    * version can be published until they do.
    */
   private List<String> membersWithoutFileSetReplication() {
-    ClusterLink link = sets.context().link();
+    ClusterLink link = sets.sharedDependencies().link();
     Set<String> with = link.notices().keySet();
     return link.members().stream()
         .filter(member -> !member.self() && member.reachable() && !with.contains(member.name()))
@@ -193,13 +193,13 @@ final class FileSetWarnings {
                   ? " and " + (conflictCopyDirectories.size() - 1) + " other directories"
                   : ""));
     }
-    if (!worker.tree().receivesFileChangeEvents() && !worker.isDirectoryMissing()) {
+    if (!worker.localDirectory().receivesFileChangeEvents() && !worker.isDirectoryMissing()) {
       addWarning(
           WarningCatalogue.FILES_UNWATCHED,
           "the inotify watch limit is reached, so edits are detected late. Raise"
               + " fs.inotify.max_user_watches");
     }
-    List<UnpublishablePath> withheld = worker.tree().pathsWithheldFromPublishing();
+    List<UnpublishablePath> withheld = worker.localDirectory().pathsWithheldFromPublishing();
     if (!withheld.isEmpty()) {
       addWarning(
           WarningCatalogue.FILES_WITHHELD,

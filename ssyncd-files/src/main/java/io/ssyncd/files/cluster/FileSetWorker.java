@@ -116,7 +116,7 @@ final class FileSetWorker implements AutoCloseable {
   }
 
   /** Returns the local directory. Only the file set's thread may call its blocking methods. */
-  LocalFileSetDirectory tree() {
+  LocalFileSetDirectory localDirectory() {
     return tree;
   }
 
@@ -131,9 +131,9 @@ final class FileSetWorker implements AutoCloseable {
     scan(ScanDepth.CHANGED_FILES);
     compareDirectoryWithInstalledVersion();
     if (matchesLiveVersion && digest != null) {
-      edits.autoPublishOrWarnAboutLocalEdits(matchesLiveVersion, digest);
+      edits.handleLocalEdits(matchesLiveVersion, digest);
     }
-    copies.deleteCopiesMatchingRolledOutVersions();
+    copies.deleteRedundantCopies();
     updateStateReportedToPeers();
     return written;
   }
@@ -219,7 +219,7 @@ final class FileSetWorker implements AutoCloseable {
    * blocks.
    */
   void requestReload(long version) {
-    if (installer.grantServiceReloadPermission(version)) {
+    if (installer.allowServiceReload(version)) {
       wakeWorkerThread();
     }
   }
@@ -273,8 +273,8 @@ final class FileSetWorker implements AutoCloseable {
           task.run();
         }
         updateLocalEditHistoryIfDue();
-        installer.advanceInstallOfTargetVersion();
-        copies.deleteCopiesMatchingRolledOutVersions();
+        installer.runNextInstallStep();
+        copies.deleteRedundantCopies();
         conflictDirectories = tree.conflictDirectories();
         if (scannedVersion != tree.installedVersion() || tree.isScanDue()) {
           scan(ScanDepth.CHANGED_FILES);
@@ -286,7 +286,7 @@ final class FileSetWorker implements AutoCloseable {
             && compared
             && scannedVersion == tree.installedVersion()
             && tree.haveFilesStoppedChanging()) {
-          edits.autoPublishOrWarnAboutLocalEdits(matchesLiveVersion, digest);
+          edits.handleLocalEdits(matchesLiveVersion, digest);
         }
         publishing.advancePendingPublishRequests();
         updateStateReportedToPeers();
@@ -349,13 +349,13 @@ final class FileSetWorker implements AutoCloseable {
     digest = null;
     matchesLiveVersion = false;
     compared = false;
-    settingsDigest = settingsDigest.withPhysicalDirectoryIdOf(tree.fileSetConfig().path());
+    settingsDigest = settingsDigest.withDirectoryIdentity(tree.fileSetConfig().path());
     try {
       Manifest seen = tree.scan(depth);
       context.counters().add("scans", 1);
       context.counters().add("scan_ms", (System.nanoTime() - began) / 1_000_000);
       if (depth == ScanDepth.ALL_FILES) {
-        installer.verifyAndRepairInstalledVersionBlobs();
+        installer.verifyAndRepairBlobs();
         lastFullScanManifest = context.contents().storeAndPinManifest(name, "read", () -> seen);
         readMs = now;
       }
@@ -417,7 +417,7 @@ final class FileSetWorker implements AutoCloseable {
         null,
         null,
         0,
-        FileSetRolloutStepProgress.NONE,
+        MemberRolloutProgress.NONE,
         installer.reloadProgress(),
         settingsDigest,
         FileSetLogEntry.truncate(lastScanError),
@@ -458,7 +458,7 @@ final class FileSetWorker implements AutoCloseable {
    */
   void requestStop() {
     stopRequested = true;
-    installer.interruptAfterVersionSwitch(thread);
+    installer.interruptOnceInstallFinishes(thread);
   }
 
   /** Signals the file set's thread to exit, and waits up to 10 seconds for it. */

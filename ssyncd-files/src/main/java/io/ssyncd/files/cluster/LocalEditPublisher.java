@@ -60,7 +60,7 @@ final class LocalEditPublisher {
    * @param matchesLiveVersion whether the directory matches the installed version
    * @param directoryDigest the directory's current digest
    */
-  void autoPublishOrWarnAboutLocalEdits(boolean matchesLiveVersion, Hash directoryDigest) {
+  void handleLocalEdits(boolean matchesLiveVersion, Hash directoryDigest) {
     FileSetVersionHistory now = context.table().historyOf(tree.fileSetConfig().name());
     if (matchesLiveVersion
         || now.current() == null

@@ -117,7 +117,7 @@ final class LocalFileSets implements AutoCloseable {
     sets.values().forEach(FileSetWorker::start);
   }
 
-  SharedFileSetDependencies context() {
+  SharedFileSetDependencies sharedDependencies() {
     return shared;
   }
 

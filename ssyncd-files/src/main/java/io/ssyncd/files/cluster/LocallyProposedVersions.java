@@ -23,7 +23,7 @@ import java.util.Set;
 final class LocallyProposedVersions {
   private final String self;
 
-  private final Map<Proposal, ProposedVersionOrigin> sourceByProposal = new HashMap<>();
+  private final Map<Proposal, ProposedFilesOrigin> sourceByProposal = new HashMap<>();
 
   /**
    * Proposals whose edits have since been undone locally. Raft may still commit them once a quorum
@@ -43,7 +43,7 @@ final class LocallyProposedVersions {
    *
    * @param precedingVersion the number of the newest version at the time of the proposal
    */
-  void recordProposal(long precedingVersion, Hash manifest, ProposedVersionOrigin source) {
+  void recordProposal(long precedingVersion, Hash manifest, ProposedFilesOrigin source) {
     sourceByProposal.keySet().removeIf(each -> each.precedingVersion() != precedingVersion);
     sourceByProposal.put(new Proposal(precedingVersion, manifest), source);
     withdrawn.removeIf(
@@ -56,7 +56,7 @@ final class LocallyProposedVersions {
    */
   void markLocalEditProposalsWithdrawn() {
     sourceByProposal.entrySet().stream()
-        .filter(each -> each.getValue() == ProposedVersionOrigin.LIVE_DIRECTORY)
+        .filter(each -> each.getValue() == ProposedFilesOrigin.LIVE_DIRECTORY)
         .forEach(each -> withdrawn.add(each.getKey()));
   }
 
@@ -65,12 +65,13 @@ final class LocallyProposedVersions {
    * edits have since been undone on this member.
    */
   boolean wasCreatedByWithdrawnProposal(FileSetVersionHistory versions, FileSetVersion version) {
-    return withdrawn.stream().anyMatch(each -> isVersionResultOfProposal(versions, version, each));
+    return withdrawn.stream()
+        .anyMatch(each -> wasVersionCreatedByProposal(versions, version, each));
   }
 
   /** Returns whether this member proposed the version from its live directory. */
   boolean wasProposedFromLiveDirectory(FileSetVersionHistory versions, FileSetVersion version) {
-    return wasProposedFrom(versions, version, ProposedVersionOrigin.LIVE_DIRECTORY);
+    return wasProposedFrom(versions, version, ProposedFilesOrigin.LIVE_DIRECTORY);
   }
 
   /**
@@ -79,19 +80,19 @@ final class LocallyProposedVersions {
    * older version.
    */
   boolean wasProposedFromImportedFiles(FileSetVersionHistory versions, FileSetVersion version) {
-    return wasProposedFrom(versions, version, ProposedVersionOrigin.IMPORTED);
+    return wasProposedFrom(versions, version, ProposedFilesOrigin.IMPORTED);
   }
 
   private boolean wasProposedFrom(
-      FileSetVersionHistory versions, FileSetVersion version, ProposedVersionOrigin source) {
+      FileSetVersionHistory versions, FileSetVersion version, ProposedFilesOrigin source) {
     return sourceByProposal.entrySet().stream()
         .anyMatch(
             each ->
                 each.getValue() == source
-                    && isVersionResultOfProposal(versions, version, each.getKey()));
+                    && wasVersionCreatedByProposal(versions, version, each.getKey()));
   }
 
-  private boolean isVersionResultOfProposal(
+  private boolean wasVersionCreatedByProposal(
       FileSetVersionHistory versions, FileSetVersion version, Proposal proposal) {
     return version.author().equals(self)
         && proposal.manifest().equals(version.manifest())

@@ -57,12 +57,12 @@ final class LocallyPublishedVersionTracker {
    * <p>Any earlier proposal with the same preceding version and manifest is forgotten. The new
    * proposal is tracked only if its files come from this member's live directory.
    */
-  void recordProposal(long precedingVersion, Hash manifest, ProposedVersionOrigin source)
+  void recordProposal(long precedingVersion, Hash manifest, ProposedFilesOrigin source)
       throws IOException {
     List<VersionProposal> all = new ArrayList<>(stateFile.pendingVersionProposals());
     all.removeIf(
         each -> each.precedingVersion() == precedingVersion && each.manifest().equals(manifest));
-    if (source == ProposedVersionOrigin.LIVE_DIRECTORY) {
+    if (source == ProposedFilesOrigin.LIVE_DIRECTORY) {
       all.add(new VersionProposal(precedingVersion, tree.installedVersion(), manifest));
     }
     stateFile.savePendingVersionProposals(
@@ -90,7 +90,7 @@ final class LocallyPublishedVersionTracker {
    * Returns whether the cluster's history may have pruned a version that this member proposed while
    * {@code baseVersion} was installed.
    */
-  boolean mayLocalProposalHaveBeenPruned(FileSetVersionHistory versions, long baseVersion) {
+  boolean isLocalProposalPossiblyPruned(FileSetVersionHistory versions, long baseVersion) {
     return baseVersion != 0
         && versions.find(baseVersion) == null
         && stateFile.pendingVersionProposals().stream()

@@ -27,7 +27,7 @@ final class ServiceReloader {
   private final SharedFileSetDependencies context;
   private final FileSetContentStore contents;
   private final VersionInstaller installer;
-  private final LoadedVersionTracker reloadState;
+  private final LoadedFileSetVersionTracker reloadState;
   private final Runnable publishState;
 
   /** The version whose reload is blocked by local edits, or 0 if there is none. */
@@ -46,7 +46,7 @@ final class ServiceReloader {
       FileSetStateFile stateFile,
       SharedFileSetDependencies context,
       VersionInstaller installer,
-      LoadedVersionTracker reloadState,
+      LoadedFileSetVersionTracker reloadState,
       Runnable publishState) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
@@ -63,24 +63,21 @@ final class ServiceReloader {
       throws IOException, FileSetRefusedException {
     long number = current.number();
     boolean retry =
-        reloadState
-            .progress()
-            .hasVersionAndState(number, FileSetRolloutStepProgress.StepState.REFUSED);
-    reloadState.setProgress(FileSetRolloutStepProgress.ofRunningStep(number, 0, ""));
+        reloadState.progress().hasVersionAndState(number, MemberRolloutProgress.StepState.REFUSED);
+    reloadState.setProgress(MemberRolloutProgress.ofRunningStep(number, 0, ""));
     publishState.run();
     // Save 0 (unknown) as the service's loaded version before reloading. If the reload fails or is
     // interrupted, the state file then does not name a version that the service may no longer have.
-    stateFile.saveVersionLastReloadedByService(0);
+    stateFile.saveLastReloadedVersion(0);
     try {
       reloadService(current, retry);
     } catch (FileSetRefusedException e) {
       reloadState.setProgress(
-          FileSetRolloutStepProgress.ofRefusedStep(
-              number, SharedFileSetDependencies.errorMessage(e)));
+          MemberRolloutProgress.ofRefusedStep(number, SharedFileSetDependencies.errorMessage(e)));
       throw e;
     }
-    stateFile.saveVersionLastReloadedByService(number);
-    reloadState.setProgress(FileSetRolloutStepProgress.ofCompletedStep(number));
+    stateFile.saveLastReloadedVersion(number);
+    reloadState.setProgress(MemberRolloutProgress.ofCompletedStep(number));
   }
 
   /**

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Installs a file set version on this member: {@link FileSetVersionStager} fetches and checks the
- * files, and {@link LiveDirectorySwitcher} moves them into the live directory. This class also
+ * files, and {@link FileSetVersionActivator} moves them into the live directory. This class also
  * keeps a copy of the replaced version for a rollback. Runs on the file set's thread, unless a
  * method says otherwise.
  */
@@ -26,10 +26,10 @@ final class VersionInstaller {
   private final LocalFileSetDirectory tree;
   private final SharedFileSetDependencies context;
   private final LocallyProposedVersions proposals;
-  private final LoadedVersionTracker reloadState;
+  private final LoadedFileSetVersionTracker reloadState;
   private final BlobStoreRepairTask rollbackCopy;
   private final FileSetVersionStager preparation;
-  private final LiveDirectorySwitcher versionSwitch;
+  private final FileSetVersionActivator versionSwitch;
 
   private int switchFailures;
 
@@ -45,7 +45,7 @@ final class VersionInstaller {
       SharedFileSetDependencies context,
       LocallyProposedVersions proposals,
       LocallyPublishedVersionTracker ownVersions,
-      LoadedVersionTracker reloadState,
+      LoadedFileSetVersionTracker reloadState,
       Runnable publishState) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
@@ -57,11 +57,11 @@ final class VersionInstaller {
     this.preparation =
         new FileSetVersionStager(tree, context, proposals, publishState, reloadState::setProgress);
     this.versionSwitch =
-        new LiveDirectorySwitcher(tree, stateFile, context, proposals, ownVersions);
+        new FileSetVersionActivator(tree, stateFile, context, proposals, ownVersions);
   }
 
   /** Returns the progress of the newest version that this member had to stage and check. */
-  FileSetRolloutStepProgress preparationProgress() {
+  MemberRolloutProgress preparationProgress() {
     return preparation.progress();
   }
 
@@ -77,7 +77,7 @@ final class VersionInstaller {
 
   /** Discards the staged version unless it has the given number. 0 discards any version. */
   void discardStagedVersionsExcept(long version) throws IOException {
-    preparation.discardStagedVersionOtherThan(version);
+    preparation.discardStagedVersionsExcept(version);
   }
 
   /**
@@ -100,7 +100,7 @@ final class VersionInstaller {
         String why =
             "the new files cannot be moved into place: "
                 + SharedFileSetDependencies.errorMessage(e);
-        reloadState.setProgress(FileSetRolloutStepProgress.ofRefusedStep(next.number(), why));
+        reloadState.setProgress(MemberRolloutProgress.ofRefusedStep(next.number(), why));
         switchFailures = 0;
       }
       throw e;
@@ -116,7 +116,7 @@ final class VersionInstaller {
   void switchTo(FileSetVersion next, OverwriteCause cause) throws IOException {
     versionSwitch.switchTo(next, cause);
     preparation.invalidateStagedVersion();
-    reloadState.resetProgressToLastReloadedVersion();
+    reloadState.resetReloadProgress();
   }
 
   /**
@@ -131,7 +131,7 @@ final class VersionInstaller {
    * Verifies the blob store's copy of the installed version, which a rollback needs. Damaged parts
    * are rebuilt from the live directory.
    */
-  void verifyAndRepairInstalledVersionBlobs() {
+  void verifyAndRepairBlobs() {
     rollbackCopy.verifyAndRepair(installedManifestHash(), hash -> true);
   }
 
@@ -139,8 +139,8 @@ final class VersionInstaller {
    * Waits until no version is being installed, and then interrupts the given thread. Any thread may
    * call this method.
    */
-  void interruptAfterVersionSwitch(Thread thread) {
-    versionSwitch.interruptAfterVersionSwitch(thread);
+  void interruptOnceInstallFinishes(Thread thread) {
+    versionSwitch.interruptOnceInstallFinishes(thread);
   }
 
   /**

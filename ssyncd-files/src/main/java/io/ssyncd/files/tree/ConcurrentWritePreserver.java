@@ -129,7 +129,7 @@ final class ConcurrentWritePreserver {
   }
 
   private void recordOwnerOrModeConflict(String path) throws IOException {
-    conflictCopies.recordRevertedDeletionsAndMetadataEdits(
+    conflictCopies.recordRevertedChangesWithoutContent(
         Map.of(path, ConflictCopies.describeOwnerAndMode(file)),
         OverwriteCause.BEING_WRITTEN,
         base,

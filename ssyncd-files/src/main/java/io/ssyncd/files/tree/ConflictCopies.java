@@ -102,7 +102,7 @@ final class ConflictCopies {
    * RevertedLocalChanges#findRevertedDeletionsAndMetadataEdits}). The caller must call {@link
    * #syncCopiesAndIndexToDisk} afterwards.
    */
-  void recordRevertedDeletionsAndMetadataEdits(
+  void recordRevertedChangesWithoutContent(
       Map<String, String> editedStateByPath,
       OverwriteCause cause,
       long previousVersion,
@@ -202,8 +202,7 @@ final class ConflictCopies {
 
   /**
    * Removes all conflict copies (backups of overwritten local edits) from the list that operators
-   * are warned about. The copies stay on disk until {@link #pruneCopiesDismissedByOperator} deletes
-   * them.
+   * are warned about. The copies stay on disk until {@link #pruneDismissedCopies} deletes them.
    */
   void dismissAllCopies() throws IOException {
     records.remove(records.listConflicts());
@@ -341,7 +340,7 @@ final class ConflictCopies {
    * directory with a copy that no operator has dismissed yet. Of the other directories, keeps the
    * newest {@code dismissedDirectoriesToKeep}.
    */
-  void pruneCopiesDismissedByOperator(int dismissedDirectoriesToKeep) throws IOException {
+  void pruneDismissedCopies(int dismissedDirectoriesToKeep) throws IOException {
     Set<Long> reported = new HashSet<>();
     records.listConflicts().forEach(each -> reported.add(each.overwritingVersion()));
     List<Path> found =

@@ -70,7 +70,7 @@ public final class DiskBlobStore implements BlobStore {
     Map<Path, Boolean> existsByFile = new HashMap<>();
     List<Hash> missing = new ArrayList<>();
     for (Hash hash : hashes) {
-      throttle.yieldCpuIfSessionsAreReplicating();
+      throttle.yieldCpuToSessionReplication();
       BlobLocation location = find(hash);
       if (location == null || !existsByFile.computeIfAbsent(location.file(), Files::exists)) {
         missing.add(hash);
@@ -109,14 +109,14 @@ public final class DiskBlobStore implements BlobStore {
 
   @Override
   public BlobBatch newBatch() {
-    return new SmallBlobPackingBatch();
+    return new PackFileBatch();
   }
 
   /**
    * Collects small blobs into pack files. If a pack cannot be written, its blobs stay pending, so
    * that {@link #close} fails as well.
    */
-  private final class SmallBlobPackingBatch implements BlobBatch {
+  private final class PackFileBatch implements BlobBatch {
     private BlobPack pack = new BlobPack();
 
     @Override
@@ -135,7 +135,7 @@ public final class DiskBlobStore implements BlobStore {
         flush();
       }
       pack.add(expected, first);
-      throttle.yieldCpuIfSessionsAreReplicating();
+      throttle.yieldCpuToSessionReplication();
     }
 
     @Override
@@ -214,7 +214,7 @@ public final class DiskBlobStore implements BlobStore {
 
   @Override
   public byte[] read(Hash hash, long offset, int maxBytes) throws IOException {
-    throttle.yieldCpuIfSessionsAreReplicating();
+    throttle.yieldCpuToSessionReplication();
     BlobLocation location = find(hash);
     byte[] buffer = new byte[location == null ? 0 : (int) Math.min(maxBytes, location.length())];
     try (InputStream from = files.open(hash, offset)) {
@@ -239,7 +239,7 @@ public final class DiskBlobStore implements BlobStore {
         // space, so that a later attempt to compact this file can succeed.
         failure = e;
       }
-      throttle.yieldCpuIfSessionsAreReplicating();
+      throttle.yieldCpuToSessionReplication();
     }
     if (failure != null) {
       throw failure;

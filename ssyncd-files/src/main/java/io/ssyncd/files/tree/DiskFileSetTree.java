@@ -177,7 +177,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
 
   @Override
   public void recordLocalEditsInHistory() throws IOException, FileSetRefusedException {
-    if (watch.mayFilesHaveChangedSinceLastScan() && installedVersion() != 0) {
+    if (watch.mayHaveUnscannedChanges() && installedVersion() != 0) {
       installer.addLocalEditsToHistory(
           scanner.scan(
               ScanDepth.CHANGED_FILES, markers.installedVersionMarker().leftoverDirectories()));
@@ -216,7 +216,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
    * scan.
    */
   private @Nullable FileSetScanResult lastScanIfUpToDate() {
-    return watch.mayFilesHaveChangedSinceLastScan() ? null : lastScan;
+    return watch.mayHaveUnscannedChanges() ? null : lastScan;
   }
 
   private PublishableTree prepareScannedTreeForPublishing(
@@ -302,7 +302,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
     blobs.checkSpaceForStaging(set.path(), selected);
     installer.ensureMetadataDirectory();
     new FileOwnerResolver().requireCanonicalOwnerNames(selected, metadataDirectory);
-    VersionStagingDirectory staged = stagedTree(version);
+    VersionStagingDirectory staged = stagingDirectoryFor(version);
     try {
       staged.stageAndValidateVersion(selected, live, commandRunner, done);
       blobs.sync();
@@ -313,13 +313,13 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
     }
   }
 
-  private VersionStagingDirectory stagedTree(long version) {
+  private VersionStagingDirectory stagingDirectoryFor(long version) {
     return new VersionStagingDirectory(metadataDirectory, version, blobs, writeObserver);
   }
 
   @Override
   public void discardStagedVersion(long version) throws IOException {
-    stagedTree(version).deleteStagingDirectories();
+    stagingDirectoryFor(version).deleteStagingDirectories();
   }
 
   @Override
@@ -330,7 +330,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
     // edits that inotify missed, and those would be lost without a conflict copy.
     FileSetScanResult last =
         version <= installedVersion()
-                || !cause.mergesNonConflictingLocalEdits()
+                || !cause.keepsNonConflictingLocalEdits()
                 || markers.isVersionInstallInProgress()
             ? null
             : lastScanIfUpToDate();

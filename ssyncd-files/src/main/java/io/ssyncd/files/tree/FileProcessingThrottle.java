@@ -60,7 +60,7 @@ final class FileProcessingThrottle {
    * Yields the CPU if sessions are being replicated. Call this between files, or between the chunks
    * of a file.
    */
-  void yieldCpuIfSessionsAreReplicating() {
+  void yieldCpuToSessionReplication() {
     long[] until = NEXT_YIELD_NANOS.get();
     long before = System.nanoTime();
     if (before - until[0] < 0) {
@@ -88,6 +88,6 @@ final class FileProcessingThrottle {
         NativeFiles.syncFileSystem(directory);
       }
     }
-    yieldCpuIfSessionsAreReplicating();
+    yieldCpuToSessionReplication();
   }
 }

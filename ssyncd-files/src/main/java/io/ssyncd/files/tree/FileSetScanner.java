@@ -117,7 +117,7 @@ final class FileSetScanner {
       FileSetScanResult scanResult)
       throws IOException {
     for (Path file : directoryStream) {
-      throttle.yieldCpuIfSessionsAreReplicating();
+      throttle.yieldCpuToSessionReplication();
       String path = parentPrefix + file.getFileName();
       if (addCachedEntryIfFileIsUnchanged(file, path, scanResult)) {
         continue;
@@ -310,7 +310,7 @@ final class FileSetScanner {
       while (from.position() <= FileSetContentValidator.MAX_FILE_BYTES
           && from.read(buffer.clear()) > 0) {
         digest.update(buffer.flip());
-        throttle.yieldCpuIfSessionsAreReplicating();
+        throttle.yieldCpuToSessionReplication();
       }
     }
     TreeEntry entry =
@@ -319,7 +319,7 @@ final class FileSetScanner {
       scanResult.withheld.put(path, UnpublishableReason.ACL);
     } else if (NativeFiles.isBeingWritten(file) || !FileStat.of(file).equals(stat)) {
       scanResult.withheld.put(path, UnpublishableReason.OPEN);
-    } else if (stat.wouldAnotherEditChangeCtime(nowMs)) {
+    } else if (stat.isCtimeOlderThanOneClockTick(nowMs)) {
       cache.put(path, new CachedEntry(stat, entry));
     }
     scanResult.add(entry, stat);

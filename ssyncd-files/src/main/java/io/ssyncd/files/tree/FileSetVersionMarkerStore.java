@@ -50,7 +50,7 @@ final class FileSetVersionMarkerStore {
   InstalledVersionMarker installedVersionMarker() throws IOException {
     Object now = currentMountId();
     boolean same = now == null || now.equals(lastMountId);
-    if (!same || live.version() == 0 && hasMarkerFileStatChanged()) {
+    if (!same || live.version() == 0 && hasMarkerFileChanged()) {
       liveStat = statInstalledVersionFile();
       live =
           liveStat == null
@@ -91,7 +91,7 @@ final class FileSetVersionMarkerStore {
     }
   }
 
-  private boolean hasMarkerFileStatChanged() throws IOException {
+  private boolean hasMarkerFileChanged() throws IOException {
     return !Objects.equals(statInstalledVersionFile(), liveStat);
   }
 
@@ -101,7 +101,7 @@ final class FileSetVersionMarkerStore {
    */
   boolean wasMarkerFileDeletedOrReplaced() throws IOException {
     return installedVersionMarker().version() != 0
-        && hasMarkerFileStatChanged()
+        && hasMarkerFileChanged()
         && Files.isDirectory(root);
   }
 
@@ -129,7 +129,7 @@ final class FileSetVersionMarkerStore {
    * Returns the version whose installation was started but not finished, if any. It may be the same
    * version as the one already installed.
    */
-  Optional<InstalledVersionMarker> readVersionOfUnfinishedInstall() throws IOException {
+  Optional<InstalledVersionMarker> readPendingInstallMarker() throws IOException {
     if (!Files.exists(journalFile)) {
       return Optional.empty();
     }

@@ -121,7 +121,7 @@ final class FileSetWatcher implements Closeable {
    * Returns whether a file has changed since the last scan, or may have changed in an unwatched
    * directory.
    */
-  boolean mayFilesHaveChangedSinceLastScan() {
+  boolean mayHaveUnscannedChanges() {
     processEvents();
     return changed || unstablePathChanged || !fullyWatched;
   }
@@ -145,7 +145,7 @@ final class FileSetWatcher implements Closeable {
    * no file has changed since that scan, or if files kept changing for so long that publishing no
    * longer waits for them.
    */
-  boolean canStillPublishLastScanResult() {
+  boolean isLastScanStillPublishable() {
     processEvents();
     return debouncer.wasLastScanForcedByTimeout() || (!changed && fullyWatched);
   }
@@ -334,7 +334,7 @@ final class FileSetWatcher implements Closeable {
   private void recordChangeAndRestartQuietPeriod() {
     changed = true;
     changedNanos = nanoClock.getAsLong();
-    debouncer.startMaxPublishDelayTimer();
+    debouncer.startPublishDeadlineTimer();
   }
 
   /**
@@ -358,7 +358,7 @@ final class FileSetWatcher implements Closeable {
    * Called when a scan ends with a file still open for writing. Schedules another scan, because no
    * event reports that a file was closed.
    */
-  void scheduleRescanForFileStillBeingWritten() {
+  void scheduleRescanOfOpenFiles() {
     awaitsOpenFile = true;
     scheduleRescanWithBackoff();
   }

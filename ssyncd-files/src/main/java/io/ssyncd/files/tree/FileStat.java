@@ -71,7 +71,7 @@ record FileStat(
    * further edit certain to change the ctime, because two edits within one tick may get the same
    * timestamp.
    */
-  boolean wouldAnotherEditChangeCtime(long nowMs) {
+  boolean isCtimeOlderThanOneClockTick(long nowMs) {
     return TimeUnit.NANOSECONDS.toMillis(changedNanos) + TICK_MS < nowMs;
   }
 }

@@ -104,14 +104,14 @@ final class JournaledVersionInstaller {
       @Nullable FileSetScanResult recentScan)
       throws IOException {
     InstalledVersionMarker installed = markers.installedVersionMarker();
-    InstalledVersionMarker unfinished = markers.readVersionOfUnfinishedInstall().orElse(null);
+    InstalledVersionMarker unfinished = markers.readPendingInstallMarker().orElse(null);
     InstalledVersionMarker target =
         new InstalledVersionMarker(
             requestedPlan.version(), installed.leftoverDirectories(), newManifest);
     FileSetScanResult live = recentScan == null ? scanLiveDirectory(target) : recentScan;
     addLocalEditsToHistory(live);
     OverwriteCause cause = requestedPlan.cause();
-    if (cause.mergesNonConflictingLocalEdits()) {
+    if (cause.keepsNonConflictingLocalEdits()) {
       if (installed.version() == 0) {
         cause = OverwriteCause.FIRST_VERSION;
       } else if (unfinished != null) {
@@ -171,7 +171,7 @@ final class JournaledVersionInstaller {
       markers.rewriteInstalledVersionFile();
       conflictCopies.syncCopiesAndIndexToDisk();
     }
-    InstalledVersionMarker target = markers.readVersionOfUnfinishedInstall().orElse(null);
+    InstalledVersionMarker target = markers.readPendingInstallMarker().orElse(null);
     if (target != null) {
       log.info(
           "File set {}: completing the interrupted installation of version {}.",
@@ -193,25 +193,25 @@ final class JournaledVersionInstaller {
     Manifest selected = scanner.filterManifestByIncludePatterns(next.manifest());
     Map<String, TreeEntry> incoming = selected.byPath();
     Manifest merged =
-        plan.cause().mergesNonConflictingLocalEdits()
+        plan.cause().keepsNonConflictingLocalEdits()
             ? ThreeWayMerge.mergeTrees(
                 installed.manifest().byPath(), liveDirectoryScan.entries, incoming, history)
             : selected;
-    LiveDirectoryUpdate.InstallationManifests trees =
-        new LiveDirectoryUpdate.InstallationManifests(
+    FileSetDirectoryUpdater.InstallationManifests trees =
+        new FileSetDirectoryUpdater.InstallationManifests(
             installed, interruptedInstallTarget, selected, merged);
     VersionStagingDirectory staged =
         new VersionStagingDirectory(metadataDirectory, next.version(), blobs, writeObserver);
     ConcurrentWritePreserver outgoing =
         new ConcurrentWritePreserver(
             set.path(), conflictCopies, writeObserver, installed.version(), next.version());
-    recordLocalChangesThatInstallWillRevert(plan, trees, liveDirectoryScan);
-    LiveDirectoryUpdate update;
+    recordEditsAboutToBeReverted(plan, trees, liveDirectoryScan);
+    FileSetDirectoryUpdater update;
     try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), writeObserver);
         SecureDirectoryTree metadataTree =
             new SecureDirectoryTree(metadataDirectory, writeObserver)) {
       update =
-          new LiveDirectoryUpdate(
+          new FileSetDirectoryUpdater(
               set.path(),
               liveDirectoryScan,
               plan,
@@ -230,7 +230,7 @@ final class JournaledVersionInstaller {
     history.recordLocalEditsAndDeletions(incoming, merged.byPath());
     Files.deleteIfExists(planFile);
     staged.deleteStagingDirectories();
-    conflictCopies.pruneCopiesDismissedByOperator(set.keep());
+    conflictCopies.pruneDismissedCopies(set.keep());
     return update.hasSavedConflictCopies();
   }
 
@@ -238,9 +238,9 @@ final class JournaledVersionInstaller {
    * Records the local deletions, owner changes and mode changes that a switch will undo, before the
    * switch changes any file.
    */
-  private void recordLocalChangesThatInstallWillRevert(
+  private void recordEditsAboutToBeReverted(
       LocalEditBackupPlan plan,
-      LiveDirectoryUpdate.InstallationManifests trees,
+      FileSetDirectoryUpdater.InstallationManifests trees,
       FileSetScanResult live)
       throws IOException {
     long installedVersion = trees.base().version();
@@ -270,8 +270,8 @@ final class JournaledVersionInstaller {
       local.values().removeIf(RevertedLocalChanges.DELETED::equals);
     }
     OverwriteCause cause =
-        plan.cause().mergesNonConflictingLocalEdits() ? OverwriteCause.CONFLICT : plan.cause();
-    conflictCopies.recordRevertedDeletionsAndMetadataEdits(
+        plan.cause().keepsNonConflictingLocalEdits() ? OverwriteCause.CONFLICT : plan.cause();
+    conflictCopies.recordRevertedChangesWithoutContent(
         local, cause, installedVersion, plan.version());
     if (plan.version() > installedVersion) {
       Map<String, String> remote =
@@ -281,7 +281,7 @@ final class JournaledVersionInstaller {
       // local edits, so they are reported as conflicts. Leave out files that a local user deleted
       // and then created again, because the new file supersedes the incoming deletion.
       remote.keySet().removeIf(history::wasDeleted);
-      conflictCopies.recordRevertedDeletionsAndMetadataEdits(
+      conflictCopies.recordRevertedChangesWithoutContent(
           remote, OverwriteCause.EDITED_HERE, installedVersion, plan.version());
     }
     conflictCopies.syncCopiesAndIndexToDisk();
@@ -302,7 +302,7 @@ final class JournaledVersionInstaller {
     Map<String, TreeEntry> edited =
         scanner.filterManifestByIncludePatterns(rolledBackManifest).byPath();
     ensureMetadataDirectory();
-    conflictCopies.recordRevertedDeletionsAndMetadataEdits(
+    conflictCopies.recordRevertedChangesWithoutContent(
         RevertedLocalChanges.findRevertedDeletionsAndMetadataEdits(base, edited, live),
         OverwriteCause.ROLLED_BACK,
         version,

@@ -91,7 +91,7 @@ final class LocalEditDebouncer {
     lostNanos = nanoClock.getAsLong();
   }
 
-  void startMaxPublishDelayTimer() {
+  void startPublishDeadlineTimer() {
     if (!holding) {
       holding = true;
       holdStartNanos = nanoClock.getAsLong();
@@ -155,7 +155,7 @@ final class LocalEditDebouncer {
    * setting. A long {@code settle} time could otherwise delay a reload beyond the leader's timeout,
    * and the leader would roll the version back.
    */
-  boolean mayStopWaitingForPathToSettle(String path) {
+  boolean hasWaitForStableFileTimedOut(String path) {
     return maySkipFileThatKeepsChanging(path)
         || (holding && nanoClock.getAsLong() - holdStartNanos >= MIN_HOLD_LIMIT.toNanos());
   }

@@ -32,7 +32,7 @@ final class PublishableTreeBuilder {
 
   /** Scans the live directory. */
   @FunctionalInterface
-  interface ScanResultSupplier {
+  interface LiveDirectoryScanner {
     FileSetScanResult scanDirectory() throws IOException, FileSetRefusedException;
   }
 
@@ -51,7 +51,7 @@ final class PublishableTreeBuilder {
 
   /** Scans the live directory for automatic publication, and updates the inotify watches. */
   PublishableTree scanForAutomaticPublishing(
-      ScanResultSupplier directoryScan, InstalledVersionSupplier installedVersionSupplier)
+      LiveDirectoryScanner directoryScan, InstalledVersionSupplier installedVersionSupplier)
       throws IOException, FileSetRefusedException {
     watch.onScanStart();
     scanned = null;
@@ -82,7 +82,7 @@ final class PublishableTreeBuilder {
       if (awaited.isEmpty()) {
         watch.onScanEnd(scanned != null);
       } else {
-        watch.scheduleRescanForFileStillBeingWritten();
+        watch.scheduleRescanOfOpenFiles();
       }
     }
   }
@@ -122,7 +122,7 @@ final class PublishableTreeBuilder {
     PublishableTree last = scanned;
     return last != null
             && last.baseVersion() == installedVersion
-            && watch.canStillPublishLastScanResult()
+            && watch.isLastScanStillPublishable()
         ? last
         : null;
   }
@@ -141,7 +141,7 @@ final class PublishableTreeBuilder {
         new PublishableTree(
             found, base, debouncer.findDeletionsTooRecentToPublish(found, base.manifest()));
     List<UnpublishablePath> awaited =
-        findOpenFilesToWaitFor(found, debouncer::mayStopWaitingForPathToSettle);
+        findOpenFilesToWaitFor(found, debouncer::hasWaitForStableFileTimedOut);
     if (!awaited.isEmpty()) {
       throw UnpublishablePath.toException("", awaited);
     }
@@ -158,7 +158,7 @@ final class PublishableTreeBuilder {
       throws IOException, FileSetRefusedException {
     List<String> changed = collector.storeScannedFiles(root, scannedTree.manifest());
     for (String path : changed) {
-      if (!debouncer.mayStopWaitingForPathToSettle(path)
+      if (!debouncer.hasWaitForStableFileTimedOut(path)
           && !scannedTree.isWithheldFromPublishing(path)) {
         throw FileToBlobStoreCopier.changedWhileReadingException(path);
       }
@@ -206,7 +206,7 @@ final class PublishableTreeBuilder {
             edited.add(path);
           }
         });
-    return !edited.stream().allMatch(debouncer::mayStopWaitingForPathToSettle);
+    return !edited.stream().allMatch(debouncer::hasWaitForStableFileTimedOut);
   }
 
   /**

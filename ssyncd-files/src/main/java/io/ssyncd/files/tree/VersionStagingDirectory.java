@@ -136,7 +136,7 @@ final class VersionStagingDirectory {
     writeObserver.beforeWrite("stage " + root.getFileName());
     try (DirectoryStream<Path> all = Files.newDirectoryStream(metadataDirectory, "[0-9]*")) {
       for (Path each : all) {
-        deleteStagingDirectoryUnlessBindMounted(each);
+        safelyDeleteStagingDirectory(each);
       }
     }
     OwnFiles.makeDirectory(tempRoot);
@@ -269,11 +269,11 @@ final class VersionStagingDirectory {
 
   void deleteStagingDirectories() throws IOException {
     writeObserver.beforeWrite("delete " + root.getFileName());
-    deleteStagingDirectoryUnlessBindMounted(root);
-    deleteStagingDirectoryUnlessBindMounted(tempRoot);
+    safelyDeleteStagingDirectory(root);
+    safelyDeleteStagingDirectory(tempRoot);
   }
 
-  private static void deleteStagingDirectoryUnlessBindMounted(Path staged) throws IOException {
+  private static void safelyDeleteStagingDirectory(Path staged) throws IOException {
     // The live directory is bind-mounted on the .ssyncd subdirectory while the check command runs.
     // Delete that subdirectory first, without recursion. If the mount still exists, this call
     // fails, so the recursive deletion below can never reach live files.

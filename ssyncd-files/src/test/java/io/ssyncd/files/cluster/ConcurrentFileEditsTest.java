@@ -85,8 +85,8 @@ class ConcurrentFileEditsTest {
     cluster.host("b").withheld =
         List.of(new UnpublishablePath("shop.key", UnpublishablePath.UnpublishableReason.ACL));
     assertThat(warningTexts("b", "files-withheld")).singleElement().asString().contains("shop.key");
-    assertThat(cluster.sets("b").withheldPaths().get(SET)).hasSize(1);
-    assertThat(cluster.sets("a").withheldPaths().get(SET)).isEmpty();
+    assertThat(cluster.sets("b").unpublishablePaths().get(SET)).hasSize(1);
+    assertThat(cluster.sets("a").unpublishablePaths().get(SET)).isEmpty();
   }
 
   @Test
@@ -153,7 +153,7 @@ class ConcurrentFileEditsTest {
                 .sets("b")
                 .localFileSetsOrThrow()
                 .findWorker(SET)
-                .tree()
+                .localDirectory()
                 .listOverwrittenLocalEdits()
                 .isEmpty());
     assertThat(cluster.host("b").conflictCopies).containsExactly(Map.of("index", "step 1"));
@@ -184,7 +184,7 @@ class ConcurrentFileEditsTest {
   }
 
   @Test
-  void localEditIsMovedAsideWhenItBreaksServiceReload() throws Exception {
+  void localEditThatBreaksReloadBecomesConflictCopy() throws Exception {
     startCluster(false);
     cluster.host("b").edit("draft", "crash b");
     assertThat(cluster.editAndPublish("a", "index", "second").state()).isEqualTo(RolloutState.BACK);

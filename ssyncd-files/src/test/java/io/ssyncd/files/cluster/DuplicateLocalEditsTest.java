@@ -40,7 +40,7 @@ class DuplicateLocalEditsTest {
   }
 
   @Test
-  void detectsRewriteWithSameContentByModificationTime() {
+  void newModificationTimeAloneCountsAsLocalEdit() {
     Manifest outgoing = file("new", 2);
 
     assertThat(

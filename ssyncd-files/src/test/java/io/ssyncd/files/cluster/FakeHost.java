@@ -390,7 +390,7 @@ final class FakeHost {
         Map<String, TreeEntry> local = manifest(live).byPath();
         history.recordLocalEditsAndDeletions(base, local);
         Manifest merged =
-            cause.mergesNonConflictingLocalEdits() && version != 0
+            cause.keepsNonConflictingLocalEdits() && version != 0
                 ? ThreeWayMerge.mergeTrees(base, local, next.byPath(), history)
                 : next;
         journalTexts.clear();

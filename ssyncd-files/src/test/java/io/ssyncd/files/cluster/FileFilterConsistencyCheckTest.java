@@ -23,7 +23,7 @@ class FileFilterConsistencyCheckTest {
   }
 
   @Test
-  void refusesToPublishUntilOfflineMemberConfirmsNewIncludePatterns() throws Exception {
+  void refusesToPublishUntilMembersAgreeOnIncludePatterns() throws Exception {
     try (FilesCluster cluster = new FilesCluster(dir, false, "a", "b", "w").start()) {
       cluster.kill("b");
       cluster.only = List.of("index");

@@ -41,7 +41,7 @@ class FileSetRolloutPlannerTest {
   }
 
   private static FileSetMemberState state(
-      long live, FileSetRolloutStepProgress prepared, FileSetRolloutStepProgress reloaded) {
+      long live, MemberRolloutProgress prepared, MemberRolloutProgress reloaded) {
     return new FileSetMemberState(
         live,
         true,
@@ -57,18 +57,14 @@ class FileSetRolloutPlannerTest {
   }
 
   private void setStagingProgress(
-      String member, FileSetRolloutStepProgress.StepState state, String why) {
+      String member, MemberRolloutProgress.StepState state, String why) {
     states.put(
         member,
-        state(
-            0,
-            new FileSetRolloutStepProgress(VERSION, state, 0, why),
-            FileSetRolloutStepProgress.NONE));
+        state(0, new MemberRolloutProgress(VERSION, state, 0, why), MemberRolloutProgress.NONE));
   }
 
-  private void setReloadProgress(String member, FileSetRolloutStepProgress reloaded) {
-    states.put(
-        member, state(VERSION, FileSetRolloutStepProgress.ofCompletedStep(VERSION), reloaded));
+  private void setReloadProgress(String member, MemberRolloutProgress reloaded) {
+    states.put(member, state(VERSION, MemberRolloutProgress.ofCompletedStep(VERSION), reloaded));
   }
 
   private static FileSetLogEntry stateChangeEntry(RolloutState to, String why) {
@@ -78,12 +74,12 @@ class FileSetRolloutPlannerTest {
   @Test
   void activatesVersionOnlyAfterAllParticipatingMembersHaveStagedIt() {
     FileSetVersionHistory staged = versions(RolloutState.STAGED, false);
-    setStagingProgress("lb1", FileSetRolloutStepProgress.StepState.READY, "");
-    setStagingProgress("lb2", FileSetRolloutStepProgress.StepState.WORKING, "");
+    setStagingProgress("lb1", MemberRolloutProgress.StepState.READY, "");
+    setStagingProgress("lb2", MemberRolloutProgress.StepState.WORKING, "");
     assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), 0)).isNull();
     assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2", "lb3"), SECOND))
         .isNull();
-    setStagingProgress("lb2", FileSetRolloutStepProgress.StepState.READY, "");
+    setStagingProgress("lb2", MemberRolloutProgress.StepState.READY, "");
     assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2", "lb3"), SECOND))
         .isNull();
     assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), SECOND))
@@ -97,8 +93,8 @@ class FileSetRolloutPlannerTest {
 
   @Test
   void abortsRolloutWhenAnyMemberRejectsStagedVersion() {
-    setStagingProgress("lb1", FileSetRolloutStepProgress.StepState.READY, "");
-    setStagingProgress("lb2", FileSetRolloutStepProgress.StepState.REFUSED, "line 3 is bad");
+    setStagingProgress("lb1", MemberRolloutProgress.StepState.READY, "");
+    setStagingProgress("lb2", MemberRolloutProgress.StepState.REFUSED, "line 3 is bad");
     assertThat(
             planner.decideNextRolloutStep(
                 versions(RolloutState.STAGED, false), members("lb1", "lb2"), 0))
@@ -108,8 +104,8 @@ class FileSetRolloutPlannerTest {
   @Test
   void abortsRolloutAndReportsWhichMemberTimedOut() {
     FileSetVersionHistory staged = versions(RolloutState.STAGED, false);
-    setStagingProgress("lb1", FileSetRolloutStepProgress.StepState.READY, "");
-    setStagingProgress("lb2", FileSetRolloutStepProgress.StepState.WORKING, "the disk is full");
+    setStagingProgress("lb1", MemberRolloutProgress.StepState.READY, "");
+    setStagingProgress("lb2", MemberRolloutProgress.StepState.WORKING, "the disk is full");
     assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), 0)).isNull();
     assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), 59 * SECOND)).isNull();
     assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), 60 * SECOND))
@@ -122,14 +118,14 @@ class FileSetRolloutPlannerTest {
   @Test
   void waitsForMemberWhileItsFetchMakesProgress() {
     FileSetVersionHistory staged = versions(RolloutState.STAGED, false);
-    setStagingProgress("lb1", FileSetRolloutStepProgress.StepState.READY, "");
+    setStagingProgress("lb1", MemberRolloutProgress.StepState.READY, "");
     for (int done = 0; done < 5; done++) {
       states.put(
           "lb2",
           state(
               0,
-              FileSetRolloutStepProgress.ofRunningStep(VERSION, done, ""),
-              FileSetRolloutStepProgress.NONE));
+              MemberRolloutProgress.ofRunningStep(VERSION, done, ""),
+              MemberRolloutProgress.NONE));
       assertThat(planner.decideNextRolloutStep(staged, members("lb1", "lb2"), done * 50 * SECOND))
           .isNull();
     }
@@ -145,15 +141,15 @@ class FileSetRolloutPlannerTest {
     FileSetVersionHistory live = versions(RolloutState.LIVE, false);
     List<ClusterLink.Member> all = members("lb1", "lb2", "lb3");
     for (String member : List.of("lb1", "lb2", "lb3")) {
-      setReloadProgress(member, FileSetRolloutStepProgress.NONE);
+      setReloadProgress(member, MemberRolloutProgress.NONE);
     }
     for (String next : List.of("lb2", "lb3", "lb1")) {
       assertThat(planner.decideNextRolloutStep(live, all, 0)).isNull();
-      setReloadProgress(next, FileSetRolloutStepProgress.ofRunningStep(VERSION, 0, ""));
+      setReloadProgress(next, MemberRolloutProgress.ofRunningStep(VERSION, 0, ""));
       assertThat(planner.decideNextRolloutStep(live, all, 0)).isNull();
       assertThat(reloads).as("it alone is asked").containsExactly(next, next);
       reloads.clear();
-      setReloadProgress(next, FileSetRolloutStepProgress.ofCompletedStep(VERSION));
+      setReloadProgress(next, MemberRolloutProgress.ofCompletedStep(VERSION));
     }
     assertThat(planner.decideNextRolloutStep(live, all, 0))
         .isEqualTo(stateChangeEntry(RolloutState.PROVEN, ""));
@@ -163,14 +159,13 @@ class FileSetRolloutPlannerTest {
   @Test
   void failedOrHungReloadRollsBackBeforeVipHolderReloads() {
     FileSetVersionHistory live = versions(RolloutState.LIVE, false);
-    setReloadProgress("lb1", FileSetRolloutStepProgress.NONE);
-    setReloadProgress(
-        "lb2", FileSetRolloutStepProgress.ofRefusedStep(VERSION, "it does not start"));
+    setReloadProgress("lb1", MemberRolloutProgress.NONE);
+    setReloadProgress("lb2", MemberRolloutProgress.ofRefusedStep(VERSION, "it does not start"));
     assertThat(planner.decideNextRolloutStep(live, members("lb1", "lb2"), 0))
         .isEqualTo(stateChangeEntry(RolloutState.BACK, "lb2: it does not start"));
     assertThat(reloads).isEmpty();
 
-    setReloadProgress("lb2", FileSetRolloutStepProgress.ofRunningStep(VERSION, 0, ""));
+    setReloadProgress("lb2", MemberRolloutProgress.ofRunningStep(VERSION, 0, ""));
     assertThat(planner.decideNextRolloutStep(live, members("lb1", "lb2"), SECOND)).isNull();
     assertThat(planner.decideNextRolloutStep(live, members("lb1", "lb2"), 121 * SECOND))
         .isEqualTo(
@@ -178,14 +173,14 @@ class FileSetRolloutPlannerTest {
   }
 
   @Test
-  void doesNotRollBackLiveVersionWhenLaggingMemberRejectsIt() {
+  void rejectionByLaggingMemberDoesNotCauseRollback() {
     FileSetVersionHistory live = versions(RolloutState.LIVE, false);
-    setReloadProgress("lb1", FileSetRolloutStepProgress.ofCompletedStep(VERSION));
-    setStagingProgress("lb2", FileSetRolloutStepProgress.StepState.WORKING, "");
+    setReloadProgress("lb1", MemberRolloutProgress.ofCompletedStep(VERSION));
+    setStagingProgress("lb2", MemberRolloutProgress.StepState.WORKING, "");
     assertThat(planner.decideNextRolloutStep(live, members("lb1", "lb2"), 0))
         .as("it catches up")
         .isNull();
-    setStagingProgress("lb2", FileSetRolloutStepProgress.StepState.REFUSED, "no such user");
+    setStagingProgress("lb2", MemberRolloutProgress.StepState.REFUSED, "no such user");
     assertThat(planner.decideNextRolloutStep(live, members("lb1", "lb2"), 0))
         .isEqualTo(stateChangeEntry(RolloutState.PROVEN, ""));
   }
@@ -196,10 +191,9 @@ class FileSetRolloutPlannerTest {
    */
   @Test
   void rollsBackWhenMemberCannotApplyStagedVersion() {
-    FileSetRolloutStepProgress failed =
-        FileSetRolloutStepProgress.ofRefusedStep(VERSION, "not permitted");
-    setReloadProgress("lb1", FileSetRolloutStepProgress.NONE);
-    states.put("lb2", state(0, FileSetRolloutStepProgress.NONE, failed));
+    MemberRolloutProgress failed = MemberRolloutProgress.ofRefusedStep(VERSION, "not permitted");
+    setReloadProgress("lb1", MemberRolloutProgress.NONE);
+    states.put("lb2", state(0, MemberRolloutProgress.NONE, failed));
     assertThat(
             planner.decideNextRolloutStep(
                 versions(RolloutState.LIVE, false), members("lb1", "lb2"), 0))

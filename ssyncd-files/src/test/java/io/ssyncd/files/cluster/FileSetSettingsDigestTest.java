@@ -50,7 +50,7 @@ class FileSetSettingsDigestTest {
   }
 
   @Test
-  void comparesFileSelectionIgnoringOrderAndDuplicates() {
+  void ignoresOrderAndDuplicatesInFilePatterns() {
     FileSetSettingsDigest own = digestOfSelection(List.of("a", "b"), List.of("x", "y"));
 
     assertThat(
@@ -73,16 +73,16 @@ class FileSetSettingsDigestTest {
     FileSetSettingsDigest setup = digestOf("/srv/web", List.of(), 10);
     Path one = Files.createDirectory(dir.resolve("one"));
     Path link = Files.createSymbolicLink(dir.resolve("link"), one);
-    FileSetSettingsDigest missing = setup.withPhysicalDirectoryIdOf(dir.resolve("missing"));
+    FileSetSettingsDigest missing = setup.withDirectoryIdentity(dir.resolve("missing"));
     assertThat(
             setup
-                .withPhysicalDirectoryIdOf(one)
-                .usesSamePhysicalDirectoryAs(setup.withPhysicalDirectoryIdOf(link)))
+                .withDirectoryIdentity(one)
+                .usesSamePhysicalDirectoryAs(setup.withDirectoryIdentity(link)))
         .isTrue();
     assertThat(
             setup
-                .withPhysicalDirectoryIdOf(one)
-                .usesSamePhysicalDirectoryAs(setup.withPhysicalDirectoryIdOf(dir)))
+                .withDirectoryIdentity(one)
+                .usesSamePhysicalDirectoryAs(setup.withDirectoryIdentity(dir)))
         .isFalse();
     assertThat(missing.usesSamePhysicalDirectoryAs(missing)).isFalse();
   }

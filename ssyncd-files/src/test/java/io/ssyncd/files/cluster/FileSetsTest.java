@@ -332,7 +332,7 @@ class FileSetsTest {
    * partial files.
    */
   @Test
-  void doesNotPublishWhileUserIsStillCopyingFilesIn() throws Exception {
+  void doesNotPublishPartiallyCopiedFiles() throws Exception {
     startCluster(true, "a", "b");
     FileSetVersion first = cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
@@ -351,7 +351,7 @@ class FileSetsTest {
    * the live version.
    */
   @Test
-  void retriesRejectedEditOnceAnotherVersionHasGoneLive() throws Exception {
+  void rejectedEditCanBePublishedAgainAfterAnotherVersion() throws Exception {
     startCluster(true, "a", "b");
     cluster.editAndPublish("a", "index", "hello");
     cluster.awaitConvergence(List.of("a", "b"));
@@ -432,7 +432,7 @@ class FileSetsTest {
   }
 
   @Test
-  void warnsWhenFailedFirstVersionHasNoRollbackTarget() throws Exception {
+  void warnsWhenThereIsNoEarlierVersionToRollBackTo() throws Exception {
     startCluster(false, "a", "b");
     assertThat(cluster.editAndPublish("a", "index", "crash b").state())
         .isEqualTo(RolloutState.BACK);
@@ -600,7 +600,7 @@ class FileSetsTest {
    * new version.
    */
   @Test
-  void dryRunDoesNotPreventLaterInstallOfSameContent() throws Exception {
+  void contentFromDryRunCanLaterBePublishedByAnotherMember() throws Exception {
     startCluster(false, "a", "b", "c");
     cluster.editAndPublish("a", "index", "one");
     cluster.awaitConvergence(List.of("a", "b", "c"));

@@ -175,7 +175,7 @@ final class FilesCluster implements AutoCloseable {
     Map<String, String> holders = new TreeMap<>();
     files.forEach(
         (name, service) ->
-            service.localFileSetsOrThrow().context().link().members().stream()
+            service.localFileSetsOrThrow().sharedDependencies().link().members().stream()
                 .filter(ClusterLink.Member::holdsAddress)
                 .forEach(member -> holders.put(name, member.name())));
     return holders;

@@ -48,7 +48,7 @@ class LocallyPublishedVersionTrackerTest {
               cluster
                   .sets("a")
                   .localFileSetsOrThrow()
-                  .context()
+                  .sharedDependencies()
                   .table()
                   .historyOf(FilesCluster.SET)
                   .all();
@@ -58,8 +58,7 @@ class LocallyPublishedVersionTrackerTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void keepsEditMadeWhilePublisherWasDownAfterCrash(boolean anotherVersionFollows)
-      throws Exception {
+  void keepsFileEditMadeBetweenCrashAndRestart(boolean anotherVersionFollows) throws Exception {
     proposeOnBAndCrash("second", RolloutState.PROVEN);
     cluster.host("b").edit("index", "first");
     if (anotherVersionFollows) {
@@ -72,7 +71,7 @@ class LocallyPublishedVersionTrackerTest {
   }
 
   @Test
-  void savesConflictCopyIfVersionWasRolledBackWhilePublisherWasDown() throws Exception {
+  void restartedPublisherSavesConflictCopyOfItsRolledBackEdit() throws Exception {
     proposeOnBAndCrash("crash c", RolloutState.BACK);
     cluster.host("b").edit("index", "later");
     cluster.restart("b");

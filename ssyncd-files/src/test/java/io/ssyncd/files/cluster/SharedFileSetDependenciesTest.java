@@ -26,7 +26,7 @@ class SharedFileSetDependenciesTest {
   }
 
   @Test
-  void errorMessageAddsReasonWhenFileExceptionHasOnlyAPath() {
+  void fileErrorMessageIncludesPathAndReason() {
     assertThat(SharedFileSetDependencies.errorMessage(new NoSuchFileException("/srv/a")))
         .isEqualTo("/srv/a: no such file or directory");
     assertThat(SharedFileSetDependencies.errorMessage(new AccessDeniedException("/srv/a")))

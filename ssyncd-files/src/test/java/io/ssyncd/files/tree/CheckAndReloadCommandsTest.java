@@ -62,7 +62,7 @@ class CheckAndReloadCommandsTest {
   }
 
   @Test
-  void checkCommandSeesNewVersionAlongsideUnpublishedLocalFiles() throws Exception {
+  void checkCommandSeesBothStagedAndLocalFiles() throws Exception {
     one.write("a.cfg", "old").write("b.cfg", "same").write("gone", "1").write("certs/c", "1");
     two.applyVersion(7, one.collect(), one);
     two.write("local", "mine").write("certs/x.sock", "mine");
@@ -148,7 +148,7 @@ class CheckAndReloadCommandsTest {
   }
 
   @Test
-  void publishingFromAnotherDirectoryRunsCheckCommandOnThatDirectory() throws Exception {
+  void checkCommandRunsOnTheDirectoryBeingPublished() throws Exception {
     Path from = Files.createDirectory(dir.resolve("from"));
     Files.writeString(from.resolve("a.cfg"), "new");
     two.write("a.cfg", "old");

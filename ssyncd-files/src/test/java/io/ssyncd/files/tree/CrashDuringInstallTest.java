@@ -38,7 +38,7 @@ class CrashDuringInstallTest {
   }
 
   @Test
-  void interruptedVersionInstallCompletesAfterRestart() throws Exception {
+  void completesInterruptedInstallAfterRestart() throws Exception {
     for (int step : new int[] {3, 12, 20}) {
       crashAtStepAndVerifyRecovery(step);
     }
@@ -56,7 +56,7 @@ class CrashDuringInstallTest {
 
   /** Otherwise the partly restored files would be published as a local edit. */
   @Test
-  void finishesRestoringLocallyEditedFilesAfterCrash() throws Exception {
+  void interruptedRestoreIsCompletedOnRestart() throws Exception {
     try (TestHost one = new TestHost(dir)) {
       Manifest first = one.write("a", "1").write("b", "1").collect();
       one.tree().markPublishedVersionAsInstalled(7, first);

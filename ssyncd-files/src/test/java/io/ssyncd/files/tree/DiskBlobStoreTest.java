@@ -174,7 +174,7 @@ class DiskBlobStoreTest {
    * exits.
    */
   @Test
-  void blobStoreDeletesStaleTempFilesWhenPruningButNotWhenOpened() throws Exception {
+  void onlyPruningDeletesLeftoverTempFiles() throws Exception {
     byte[] large = new byte[200_000];
     Hash hash = Hash.of(large);
     InputStream halfWay =

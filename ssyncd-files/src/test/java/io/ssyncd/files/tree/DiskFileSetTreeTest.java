@@ -122,7 +122,7 @@ class DiskFileSetTreeTest {
 
   /** The version with the first edit goes live after the user has already made a second edit. */
   @Test
-  void memberKeepsFileEditMadeWhileItWasPublishing() throws Exception {
+  void keepsEditMadeWhilePublishing() throws Exception {
     Manifest first = one.write("a", "1").write("b", "1").collect();
     one.write("a", "2");
     one.tree().stageAndCheckVersion(7, first);
@@ -220,7 +220,7 @@ class DiskFileSetTreeTest {
    * version replaces it.
    */
   @Test
-  void writesGoToConflictCopyAfterOpenFileIsReplaced() throws Exception {
+  void lateWriteToReplacedFileEndsUpInConflictCopy() throws Exception {
     two.applyVersion(7, one.write("a", "1").collect(), one);
     try (OutputStream writer =
         Files.newOutputStream(two.etc.resolve("a"), StandardOpenOption.APPEND)) {
@@ -254,7 +254,7 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void preservesEditMissedByInotifyAsConflictCopy() throws Exception {
+  void savesConflictCopyEvenIfInotifyMissedTheEdit() throws Exception {
     two.applyVersion(7, one.write("a", "1").collect(), one);
     editWithoutInotifyEvent(two, "a", "untold");
     assertThat(two.applyVersion(8, one.write("a", "2").collect(), one)).isTrue();
@@ -312,7 +312,7 @@ class DiskFileSetTreeTest {
 
   /** For a directory that exists at staging time, only the changed files are staged. */
   @Test
-  void installRecreatesWholeDirectoryWhenUserDeletedItAfterStaging() throws Exception {
+  void installRecreatesDirectoryDeletedAfterStaging() throws Exception {
     // Deleting "dir" later in this test removes most files of the file set.
     one.write("dir/a", "1").write("dir/b", "1").write("other", "1");
     Files.setAttribute(one.etc.resolve("dir"), "unix:mode", 0710);
@@ -341,7 +341,7 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void publishErrorNamesEscapingSymlinkOrOversizedFile() throws Exception {
+  void refusesToPublishEscapingSymlinkOrOversizedFile() throws Exception {
     one.link("out", "/etc/passwd");
     assertRefused(RefusalReason.UNSAFE, "out links to /etc/passwd", one::collect);
     Files.delete(one.etc.resolve("out"));
@@ -390,7 +390,7 @@ class DiskFileSetTreeTest {
 
   /** An owner with a different local name would appear as a local edit in the next scan. */
   @Test
-  void rejectsNumericFileOwnerThatMapsToLocalUser() throws Exception {
+  void rejectsFileOwnedByUidThatHasALocalUserName() throws Exception {
     assumeTrue("root".equals(System.getProperty("user.name")), "only root gives files away");
     TreeEntry entry = one.write("a.cfg", "1").collect().entries().get(0);
     TreeEntry numbered =
@@ -412,7 +412,7 @@ class DiskFileSetTreeTest {
 
   /** Otherwise the outdated files underneath the mount point would be published to all members. */
   @Test
-  void unmountingBindMountOverFileSetDoesNotCountAsLocalEdit() throws Exception {
+  void unmountingDirectoryDoesNotCountAsLocalEdit() throws Exception {
     two.write("a", "of the package");
     String real = Files.createDirectory(dir.resolve("real")).toString();
     String at = two.etc.toString();

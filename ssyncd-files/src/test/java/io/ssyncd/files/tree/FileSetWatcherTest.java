@@ -114,7 +114,7 @@ class FileSetWatcherTest {
   }
 
   @Test
-  void publishingWaitsForChangesToSettleEvenAfterPeriodicScan() throws Exception {
+  void periodicScanDoesNotShortenThePublishDelay() throws Exception {
     advanceClock(Duration.ofSeconds(60).minus(SETTLE.dividedBy(2)));
     assertThat(watch.isPublishDelayOver()).isTrue();
     Files.createFile(dir.resolve("a"));

@@ -125,8 +125,8 @@ class OverwrittenLocalEditsTest {
     "delete,b,false",
     "rename,new,true"
   })
-  void writeJustBeforeFileIsReplacedIsSavedAsConflictCopy(
-      String step, String path, boolean byRename) throws Exception {
+  void savesLastMomentEditAsConflictCopy(String step, String path, boolean byRename)
+      throws Exception {
     Files.delete(one.etc.resolve("b"));
     Manifest next = one.write("a", "2").write("new", "2").collect();
     Path file = two.etc.resolve(path);
@@ -182,7 +182,7 @@ class OverwrittenLocalEditsTest {
   }
 
   @Test
-  void rollbackSavesUndoneEditsAsConflictCopiesAndKeepsUnrelatedEdits() throws Exception {
+  void rollbackSavesRevertedEditsAsConflictCopies() throws Exception {
     two.tree()
         .markPublishedVersionAsInstalled(8, two.write("a", "bad").write("new", "bad").collect());
     two.write("b", "pending");
@@ -204,7 +204,7 @@ class OverwrittenLocalEditsTest {
   }
 
   @Test
-  void mergesContentEditAndChmodOfSameFileFromDifferentMembers() throws Exception {
+  void mergesConcurrentEditAndChmodOfOneFile() throws Exception {
     Files.setAttribute(two.write("b", "mine").etc.resolve("a"), "unix:mode", 0600);
     Files.setAttribute(one.write("a", "2").etc.resolve("b"), "unix:mode", 0640);
     two.applyVersion(8, one.collect(), one);
@@ -214,7 +214,7 @@ class OverwrittenLocalEditsTest {
   }
 
   @Test
-  void mergeIntersectsPermissionsWhenTwoMembersCreateSamePath() throws Exception {
+  void pathCreatedOnTwoMembersKeepsOnlyCommonPermissions() throws Exception {
     Files.setAttribute(two.write("keys/mine", "1").etc.resolve("keys"), "unix:mode", 0700);
     Files.setAttribute(one.write("keys/theirs", "1").etc.resolve("keys"), "unix:mode", 0755);
     Files.setAttribute(two.write("same", "1").etc.resolve("same"), "unix:mode", 0604);
@@ -300,7 +300,7 @@ class OverwrittenLocalEditsTest {
   }
 
   @Test
-  void editDuringCheckIsValidatedBeforeReload() throws Exception {
+  void editingFileDuringCheckCommandBlocksReload() throws Exception {
     configureCheckAndReload();
     two.write("a", "2").open(editAfterEachCheck("b", () -> "2"));
     assertThatThrownBy(two.tree()::runReloadCommand)

@@ -145,7 +145,7 @@ class PosixAclsTest {
   }
 
   @Test
-  void installTightensPermissionsOfPathsWithAcls() throws Exception {
+  void replicatedChmodAlsoRestrictsTheLocalAcl() throws Exception {
     two.applyVersion(7, one.write("keys/a", "1").collect(), one);
     setAcl(two.etc.resolve("keys"), 0755, 5);
     setAcl(two.etc.resolve("keys/a"), 0644, 4);
@@ -181,7 +181,7 @@ class PosixAclsTest {
   }
 
   @Test
-  void locallyRestrictedFileStaysPrivateWhenPeerWidensItsMode() throws Exception {
+  void remoteChmodDoesNotExposeFileMadePrivateLocally() throws Exception {
     chmod(one.write("a.cfg", "public").etc.resolve("a.cfg"), 0644);
     two.applyVersion(7, one.collect(), one);
     chmod(two.write("a.cfg", "secret").etc.resolve("a.cfg"), 0600);
@@ -194,7 +194,7 @@ class PosixAclsTest {
   }
 
   @Test
-  void chmodFromPeerAppliesToLocallyEditedFileAndKeepsItsAcl() throws Exception {
+  void replicatedChmodKeepsLocalEditAndAcl() throws Exception {
     chmod(one.write("a.cfg", "1").etc.resolve("a.cfg"), 0644);
     two.applyVersion(7, one.collect(), one);
     Path file = two.write("a.cfg", "edited").etc.resolve("a.cfg");

@@ -99,7 +99,7 @@ class RevertedLocalChangesTest {
   }
 
   @Test
-  void reportsEditsRevertedByFailedCheck() throws Exception {
+  void reportsLocalEditsThatWereRevertedAfterFailingValidation() throws Exception {
     assumeRoot();
     chmod(two, "a", 0600);
     Files.delete(two.etc.resolve("b"));
@@ -269,7 +269,7 @@ class RevertedLocalChangesTest {
    */
   @ParameterizedTest
   @ValueSource(strings = {"link", "large", "device", "owner", "deep"})
-  void serviceReloadsDespiteLocalFilesThatCannotBePublished(String kind) throws Exception {
+  void unpublishableFilesDoNotPermanentlyBlockServiceReload(String kind) throws Exception {
     configureCheckAndReload();
     Path odd = two.etc.resolve("odd");
     switch (kind) {

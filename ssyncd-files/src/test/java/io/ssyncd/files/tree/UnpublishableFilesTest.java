@@ -154,7 +154,7 @@ class UnpublishableFilesTest {
   }
 
   @Test
-  void fileLeftUnpublishedDoesNotDelayPublishingOfLaterEdits() throws Exception {
+  void constantlyChangingFileDoesNotDelayPublishingOtherFiles() throws Exception {
     scanAfterMaxDelay(() -> host.write("run/status", "1"));
     host.write("shop.pem", "new");
     awaitEvents();
@@ -234,7 +234,7 @@ class UnpublishableFilesTest {
   }
 
   @Test
-  void serviceReloadStopsWaitingForOpenFileAfterMaxDelay() throws Exception {
+  void fileOpenForWritingDelaysReloadOnlyUntilTimeout() throws Exception {
     tree.close();
     host.settle = Duration.ofMinutes(10);
     host.check.add("/bin/true");
@@ -325,7 +325,7 @@ class UnpublishableFilesTest {
 
   /** certbot holds its lock open for writing while it runs a deploy hook. */
   @Test
-  void openCertbotLockFileDoesNotBlockPublishing() throws Exception {
+  void certbotLockFileDoesNotBlockPublishing() throws Exception {
     try (OutputStream lock = Files.newOutputStream(host.etc.resolve(".certbot.lock"))) {
       lock.flush();
       host.write("shop.pem", "new");

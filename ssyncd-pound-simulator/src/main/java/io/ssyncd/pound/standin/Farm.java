@@ -108,7 +108,7 @@ public record Farm(
      *
      * @param position the service's index among the global services
      */
-    public String globalUrlPrefix(int position) {
+    public String urlPrefixOfGlobalService(int position) {
       return path.isEmpty() ? "/g" + position + "/" : path;
     }
   }

@@ -29,7 +29,7 @@ public final class PoundCfgWriter {
     farm.listeners().forEach(writer::appendListener);
     for (int s = 0; s < farm.globalServices().size(); s++) {
       SimulatedService global = farm.globalServices().get(s);
-      writer.appendService(0, global, global.globalUrlPrefix(s));
+      writer.appendService(0, global, global.urlPrefixOfGlobalService(s));
     }
     return writer.out.toString();
   }

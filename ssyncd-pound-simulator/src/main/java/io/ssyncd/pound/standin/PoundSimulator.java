@@ -169,7 +169,7 @@ public final class PoundSimulator implements Closeable {
 
   /** Adds or replaces a session, like {@code poundctl -N}. The key is truncated to 127 bytes. */
   public void addSession(int listener, int service, byte[] key, int backend) {
-    byte[] cut = SimulatedServiceSessionTable.truncateKey(key);
+    byte[] cut = SimulatedSessionTable.truncateKey(key);
     requireServiceWithBackend(listener, service, backend).add(cut, backend, 0);
   }
 
@@ -293,17 +293,16 @@ public final class PoundSimulator implements Closeable {
     return worker;
   }
 
-  private SimulatedServiceSessionTable requireService(int listener, int service) {
-    SimulatedServiceSessionTable found = requireLiveWorker().tables().service(listener, service);
+  private SimulatedSessionTable requireService(int listener, int service) {
+    SimulatedSessionTable found = requireLiveWorker().tables().service(listener, service);
     if (found == null) {
       throw new IllegalArgumentException("no service " + listener + "/" + service);
     }
     return found;
   }
 
-  private SimulatedServiceSessionTable requireServiceWithBackend(
-      int listener, int service, int backend) {
-    SimulatedServiceSessionTable found = requireService(listener, service);
+  private SimulatedSessionTable requireServiceWithBackend(int listener, int service, int backend) {
+    SimulatedSessionTable found = requireService(listener, service);
     if (!found.hasBackend(backend)) {
       throw new IllegalArgumentException(
           "no backend " + backend + " in service " + listener + "/" + service);

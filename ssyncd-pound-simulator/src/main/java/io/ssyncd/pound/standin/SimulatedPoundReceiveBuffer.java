@@ -184,7 +184,7 @@ final class SimulatedPoundReceiveBuffer {
   }
 
   private static byte[] decodeKeyLikePound(byte[] field, int backendAddressLength) {
-    byte[] text = SimulatedServiceSessionTable.truncateAtFirstNul(field);
+    byte[] text = SimulatedSessionTable.truncateAtFirstNul(field);
     boolean ended = text.length < field.length;
     return ended || !wouldFillMallocBlockExactly(field.length)
         ? text

@@ -93,7 +93,7 @@ final class SimulatedPoundWorker implements Closeable {
 
   int expireSessions() {
     int expiredCount = 0;
-    for (SimulatedServiceSessionTable service : tables.allServices()) {
+    for (SimulatedSessionTable service : tables.allServices()) {
       expiredCount += service.deleteExpiredSessions();
     }
     return expiredCount;

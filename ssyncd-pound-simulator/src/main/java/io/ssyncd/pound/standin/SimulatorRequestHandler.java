@@ -35,7 +35,7 @@ final class SimulatorRequestHandler {
   private void sendDump() {
     dumps.increment();
     stream.setSubscribed(true);
-    for (SimulatedServiceSessionTable service : tables.servicesOfAllListeners()) {
+    for (SimulatedSessionTable service : tables.servicesOfAllListeners()) {
       for (SimulatedSession s : service.sessions()) {
         stream.sendEvent(
             SimulatorEventSender.ADD,
@@ -69,7 +69,7 @@ final class SimulatorRequestHandler {
       dropped.increment();
       return;
     }
-    SimulatedServiceSessionTable service =
+    SimulatedSessionTable service =
         tables.service(listener, clampNegativeIdToZero(request.service()));
     if (service == null) {
       throw new PoundCrashException(

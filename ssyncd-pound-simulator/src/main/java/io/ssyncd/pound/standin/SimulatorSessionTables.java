@@ -18,23 +18,22 @@ import org.jspecify.annotations.Nullable;
  * the set of services never changes.
  */
 final class SimulatorSessionTables {
-  private final List<List<SimulatedServiceSessionTable>> listeners = new ArrayList<>();
-  private final List<SimulatedServiceSessionTable> globals = new ArrayList<>();
+  private final List<List<SimulatedSessionTable>> listeners = new ArrayList<>();
+  private final List<SimulatedSessionTable> globals = new ArrayList<>();
 
   SimulatorSessionTables(
       Farm farm, SimulatorEventSender eventSender, LongSupplier clock, SplittableRandom random) {
     for (Farm.SimulatedListener listener : farm.listeners()) {
-      List<SimulatedServiceSessionTable> services = new ArrayList<>();
+      List<SimulatedSessionTable> services = new ArrayList<>();
       for (Farm.SimulatedService service : listener.services()) {
         services.add(
-            new SimulatedServiceSessionTable(
+            new SimulatedSessionTable(
                 listeners.size(), services.size(), service, eventSender, clock, random.split()));
       }
       listeners.add(services);
     }
     for (Farm.SimulatedService service : farm.globalServices()) {
-      globals.add(
-          new SimulatedServiceSessionTable(0, 0, service, eventSender, clock, random.split()));
+      globals.add(new SimulatedSessionTable(0, 0, service, eventSender, clock, random.split()));
     }
   }
 
@@ -46,12 +45,11 @@ final class SimulatorSessionTables {
    * Returns the service at the given indexes, or null if there is none. Listener -1 selects the
    * global services.
    */
-  @Nullable SimulatedServiceSessionTable service(int listener, int service) {
+  @Nullable SimulatedSessionTable service(int listener, int service) {
     if (listener != -1 && !hasListener(listener)) {
       return null;
     }
-    List<SimulatedServiceSessionTable> services =
-        listener == -1 ? globals : listeners.get(listener);
+    List<SimulatedSessionTable> services = listener == -1 ? globals : listeners.get(listener);
     return service >= 0 && service < services.size() ? services.get(service) : null;
   }
 
@@ -59,27 +57,27 @@ final class SimulatorSessionTables {
    * Returns the services of all listeners in the order in which Pound dumps them. Global services,
    * which are outside any listener, are excluded.
    */
-  List<SimulatedServiceSessionTable> servicesOfAllListeners() {
-    List<SimulatedServiceSessionTable> all = new ArrayList<>();
+  List<SimulatedSessionTable> servicesOfAllListeners() {
+    List<SimulatedSessionTable> all = new ArrayList<>();
     listeners.forEach(all::addAll);
     return all;
   }
 
   /** Returns the services of all listeners, followed by the global services. */
-  List<SimulatedServiceSessionTable> allServices() {
-    List<SimulatedServiceSessionTable> all = servicesOfAllListeners();
+  List<SimulatedSessionTable> allServices() {
+    List<SimulatedSessionTable> all = servicesOfAllListeners();
     all.addAll(globals);
     return all;
   }
 
   int sessionCount() {
-    return allServices().stream().mapToInt(SimulatedServiceSessionTable::size).sum();
+    return allServices().stream().mapToInt(SimulatedSessionTable::size).sum();
   }
 
   /** Returns the sessions in dump order, without those of global services. */
   List<SimulatedSession> sessions() {
     List<SimulatedSession> all = new ArrayList<>();
-    for (SimulatedServiceSessionTable service : servicesOfAllListeners()) {
+    for (SimulatedSessionTable service : servicesOfAllListeners()) {
       all.addAll(service.sessions());
     }
     return all;

@@ -19,7 +19,7 @@ final class SimulatorTrafficGenerator {
   /** How long the traffic thread sleeps when it is ahead of schedule. */
   private static final long SLEEP_NANOS = 1_000_000;
 
-  private final List<SimulatedServiceSessionTable> services;
+  private final List<SimulatedSessionTable> services;
   private final String prefix;
   private final int distinct;
 
@@ -81,7 +81,7 @@ final class SimulatorTrafficGenerator {
 
   private void simulateClientRequest(long number) {
     long key = number % distinct;
-    SimulatedServiceSessionTable service = services.get((int) (key % services.size()));
+    SimulatedSessionTable service = services.get((int) (key % services.size()));
     service.routeClientRequestToBackend((prefix + key).getBytes(StandardCharsets.ISO_8859_1));
   }
 }

@@ -139,7 +139,7 @@ class PoundSimulatorTest {
   }
 
   @Test
-  void idleSessionsAreDeletedByFirstExpiryRunAfterTtl() throws IOException {
+  void idleSessionExpiresOnlyAfterItsTtl() throws IOException {
     try (PoundSimulator pound = start(farm("f1", service(60, 1)))) {
       clock.set(1_000);
       pound.routeClientRequestToBackend(0, 0, key("old"));
@@ -200,7 +200,7 @@ class PoundSimulatorTest {
   }
 
   @Test
-  void globalServiceSendsSessionEventsButIsOmittedFromSessionDump() throws IOException {
+  void sessionsOfGlobalServiceAppearInEventsButNotInDump() throws IOException {
     Farm farm =
         new Farm(
             "f1",

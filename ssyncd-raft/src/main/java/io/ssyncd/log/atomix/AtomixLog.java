@@ -142,7 +142,7 @@ public final class AtomixLog implements ReplicatedLog {
     }
     LocalRaftMember member = localMember;
     if (member == null) {
-      return failWithLogNotRunning();
+      return logNotRunningFailure();
     }
     return member
         .proposals
@@ -154,7 +154,7 @@ public final class AtomixLog implements ReplicatedLog {
   public CompletableFuture<Long> barrier() {
     LocalRaftMember member = localMember;
     if (member == null) {
-      return failWithLogNotRunning();
+      return logNotRunningFailure();
     }
     // Commit a no-op instead of using Atomix's linearizable query. A new Atomix leader serves
     // queries before it has applied its predecessor's entries, which violates section 8 of the Raft
@@ -190,7 +190,7 @@ public final class AtomixLog implements ReplicatedLog {
   public CompletableFuture<Void> snapshot() {
     LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return failWithLogNotRunning();
+      return logNotRunningFailure();
     }
     return member.raftServer.takeSnapshot(
         () -> {
@@ -204,7 +204,7 @@ public final class AtomixLog implements ReplicatedLog {
   public CompletableFuture<Void> transfer(String successor) {
     LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return failWithLogNotRunning();
+      return logNotRunningFailure();
     }
     if (!member.isMember(successor)) {
       return CompletableFuture.failedFuture(
@@ -216,7 +216,7 @@ public final class AtomixLog implements ReplicatedLog {
   @Override
   public boolean wasElectedByFailover() {
     LocalRaftMember member = localMember;
-    return member != null && !member.raftServer.wasLeadershipTakeoverRequestedRecently();
+    return member != null && !member.raftServer.hasRecentlyRequestedLeadership();
   }
 
   @Override
@@ -238,7 +238,7 @@ public final class AtomixLog implements ReplicatedLog {
       BiFunction<LocalRaftMember, MemberListChange, CompletableFuture<Void>> submit) {
     LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return failWithLogNotRunning();
+      return logNotRunningFailure();
     }
     try {
       byte[] checked = changeFactory.get().encode();
@@ -362,7 +362,7 @@ public final class AtomixLog implements ReplicatedLog {
   public CompletableFuture<byte[]> ask(String other, byte[] request) {
     LocalRaftMember member = localMember;
     if (member == null || member.isStopped()) {
-      return failWithLogNotRunning();
+      return logNotRunningFailure();
     }
     if (other.equals(config.member()) || !member.isMember(other)) {
       return CompletableFuture.failedFuture(
@@ -406,7 +406,7 @@ public final class AtomixLog implements ReplicatedLog {
     }
   }
 
-  private static <T> CompletableFuture<T> failWithLogNotRunning() {
+  private static <T> CompletableFuture<T> logNotRunningFailure() {
     return CompletableFuture.failedFuture(
         new LogUnavailableException("the Raft log is not running"));
   }

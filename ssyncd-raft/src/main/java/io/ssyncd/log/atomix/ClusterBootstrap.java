@@ -1,7 +1,7 @@
 package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.LogConfig;
-import io.ssyncd.log.atomix.codec.LastEntry;
+import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.peers.RaftPeerProber;
 import io.ssyncd.log.atomix.roster.ClusterStateResponse;
@@ -79,7 +79,7 @@ final class ClusterBootstrap {
     if (raftServer.clusterJoiner().hasJoined()) {
       joined = true;
     } else if (config.members().size() == 1) {
-      completeJoin(null, LastEntry.EMPTY, 0);
+      completeJoin(null, LastLogPosition.EMPTY, 0);
     } else {
       thread.execute(this::pollClusterInfoUntilJoined);
     }
@@ -158,7 +158,7 @@ final class ClusterBootstrap {
       joinExistingCluster(newestInfo);
     } else if (responses.size() + 1 > config.members().size() / 2) {
       log.info("{} is forming a new cluster with {}.", config.member(), responses.keySet());
-      completeJoin(null, LastEntry.EMPTY, 0);
+      completeJoin(null, LastLogPosition.EMPTY, 0);
     }
   }
 
@@ -169,7 +169,7 @@ final class ClusterBootstrap {
       waitReason = self + " is not a member of this cluster yet";
     } else if (!newestInfo.configuration().isVoter(self)) {
       log.info("{} was added to the cluster and is copying the Raft log from the leader.", self);
-      completeJoin(newestInfo, LastEntry.EMPTY, newestInfo.term());
+      completeJoin(newestInfo, LastLogPosition.EMPTY, newestInfo.term());
     } else {
       rejoinAsVoter(newestInfo);
     }
@@ -188,11 +188,11 @@ final class ClusterBootstrap {
               config.member(), needed, voters, voterResponses.size());
       return;
     }
-    LastEntry catchUpTarget =
+    LastLogPosition catchUpTarget =
         voterResponses.stream()
             .map(ClusterStateResponse::lastEntry)
             .max(Comparator.naturalOrder())
-            .orElse(LastEntry.EMPTY);
+            .orElse(LastLogPosition.EMPTY);
     long term = voterResponses.stream().mapToLong(ClusterStateResponse::term).max().orElse(0);
     log.info(
         "{} is rejoining with an empty Raft log. It votes normally again once it has copied the log"
@@ -203,7 +203,7 @@ final class ClusterBootstrap {
   }
 
   private void completeJoin(
-      @Nullable ClusterStateResponse clusterInfo, LastEntry catchUpTarget, long term) {
+      @Nullable ClusterStateResponse clusterInfo, LastLogPosition catchUpTarget, long term) {
     joined = true;
     waitReason = null;
     raftServer

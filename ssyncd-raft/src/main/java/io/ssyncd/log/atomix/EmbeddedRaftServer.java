@@ -14,9 +14,9 @@ import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.PeriodicRaftTasks;
 import io.ssyncd.log.atomix.base.ProposalResponse;
+import io.ssyncd.log.atomix.base.RaftRequestTimeout;
 import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
-import io.ssyncd.log.atomix.base.RequestTimeout;
-import io.ssyncd.log.atomix.base.ServerThread;
+import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import io.ssyncd.log.atomix.base.ShutdownSequence;
 import io.ssyncd.log.atomix.client.PendingOperation;
 import io.ssyncd.log.atomix.codec.WireFormat;
@@ -34,11 +34,11 @@ import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
 import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import io.ssyncd.log.atomix.server.ClusterJoiner;
+import io.ssyncd.log.atomix.server.LeadershipTransferRequester;
 import io.ssyncd.log.atomix.server.MemberChangeValidator;
 import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.server.RaftMessaging;
 import io.ssyncd.log.atomix.server.RaftStateReader;
-import io.ssyncd.log.atomix.server.SuccessorElectionStarter;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.IdleLogReaderAdvancer;
@@ -76,7 +76,7 @@ final class EmbeddedRaftServer {
   private final ServerContext context;
   private final VoteAndAckFiles ledgers;
   private final DurabilityTrackingLogWriter.LogWriteComponents guards;
-  private final ServerThread thread;
+  private final RaftThreadExecutor thread;
   private final SnapshotTaker snapshots;
   private final ClusterJoiner joinState;
   private final ElectionEligibility eligibility;
@@ -137,7 +137,7 @@ final class EmbeddedRaftServer {
                 WireFormat.serializer(),
                 new RaftMessaging(
                     dependencies.transport(),
-                    RequestTimeout.forElectionTimeout(config.electionTimeout()))),
+                    RaftRequestTimeout.forElectionTimeout(config.electionTimeout()))),
             dependencies.localRequestHandlers(),
             dependencies.lastContact(),
             dependencies.logWriteComponents().syncer());
@@ -159,7 +159,7 @@ final class EmbeddedRaftServer {
     context.setElectionTimeout(config.electionTimeout());
     context.setHeartbeatInterval(config.heartbeat());
     context.setSessionTimeout(tuning.sessionTimeout());
-    thread = new ServerThread(context);
+    thread = new RaftThreadExecutor(context);
     RaftConfigurationTracker configurations = new RaftConfigurationTracker(config, context);
     CommitIndexNotifier commitNotifier =
         new CommitIndexNotifier(context, protocol::sendAppendWithoutLogSync);
@@ -354,12 +354,13 @@ final class EmbeddedRaftServer {
 
   /**
    * Starts a leadership transfer to this member: asks the current leader to step down, and then
-   * stands for election. Fails if this member is not a voter. See {@link SuccessorElectionStarter}.
+   * stands for election. Fails if this member is not a voter. See {@link
+   * LeadershipTransferRequester}.
    */
   CompletableFuture<Void> takeOverLeadership() {
     takeoverRequestedNanos = System.nanoTime();
     return context.getCluster().getMember().getType() == RaftMember.Type.ACTIVE
-        ? new SuccessorElectionStarter(context).becomeLeader()
+        ? new LeadershipTransferRequester(context).becomeLeader()
         : CompletableFuture.failedFuture(
             new IllegalStateException("this member is not a voter yet"));
   }
@@ -368,7 +369,7 @@ final class EmbeddedRaftServer {
    * Returns whether {@link #takeOverLeadership} was called recently enough to have caused the
    * latest election.
    */
-  boolean wasLeadershipTakeoverRequestedRecently() {
+  boolean hasRecentlyRequestedLeadership() {
     return System.nanoTime() - takeoverRequestedNanos < TAKEOVER_REQUEST_WINDOW.toNanos();
   }
 

@@ -91,7 +91,7 @@ final class ForceNewCluster {
             config.member());
       }
       catchUpFile.delete();
-      PairModeJoinHandler.autoAddedPeerFile(config).delete();
+      PairModeJoinHandler.autoJoinedMemberNameFile(config).delete();
       log.warn(
           "{} continues as the only member of cluster {} from log entry {}. The previous members"
               + " were {}.",

@@ -1,7 +1,7 @@
 package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.SharedKey;
-import io.ssyncd.log.atomix.net.JoinConnection;
+import io.ssyncd.log.atomix.net.ClusterJoinClient;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -28,7 +28,7 @@ public final class Introduce {
       throws IOException {
     InetAddress from = InetAddress.getByName(request.address().host());
     byte[] response =
-        JoinConnection.sendJoinRequest(request.name(), from, to, key, request.encode());
+        ClusterJoinClient.sendJoinRequest(request.name(), from, to, key, request.encode());
     try {
       return Introduced.decodeJoinResponse(response);
     } catch (IllegalArgumentException e) {

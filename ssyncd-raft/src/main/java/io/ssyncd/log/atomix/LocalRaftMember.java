@@ -166,7 +166,7 @@ final class LocalRaftMember {
                     preallocator, logEnd, ledger, syncer, counters, halt),
                 peers::isReachable,
                 proposals::submit,
-                this::onRoleLeaderOrTermChanged));
+                this::onRaftStateChanged));
     status =
         new ClusterStatus(
             config, tuning.proposalTimeout(), membership, raftServer, peers, lastContact, applied);
@@ -290,11 +290,11 @@ final class LocalRaftMember {
         + "` on a current member";
   }
 
-  private void onRoleLeaderOrTermChanged(RaftRoleLeaderAndTerm raftState) {
+  private void onRaftStateChanged(RaftRoleLeaderAndTerm raftState) {
     lastView = raftState;
     proposals.onLeaderChanged();
     leaderChangeLogger.logIfLeaderChanged(raftState);
-    listenerNotifier.onRoleLeaderOrTermChanged(raftState);
+    listenerNotifier.onRaftStateChanged(raftState);
   }
 
   /**

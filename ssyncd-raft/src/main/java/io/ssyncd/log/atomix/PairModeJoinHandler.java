@@ -59,14 +59,14 @@ final class PairModeJoinHandler implements JoinService {
     this.config = config;
     this.membership = membership;
     this.proposeChange = proposeChange;
-    this.firstPeerFile = autoAddedPeerFile(config);
+    this.firstPeerFile = autoJoinedMemberNameFile(config);
   }
 
   /**
    * Returns the file that stores the name of the one host that was added to this cluster
    * automatically.
    */
-  static ChecksummedFile autoAddedPeerFile(LogConfig config) {
+  static ChecksummedFile autoJoinedMemberNameFile(LogConfig config) {
     return new ChecksummedFile(config.directory(), "first-comer", 255);
   }
 

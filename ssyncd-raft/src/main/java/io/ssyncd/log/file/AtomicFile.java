@@ -38,7 +38,7 @@ public final class AtomicFile {
 
   /** Runs when the temporary file is complete. An exception leaves the old file in place. */
   @FunctionalInterface
-  public interface BeforeRename {
+  public interface BeforeRenameHook {
     void run() throws IOException;
   }
 
@@ -59,7 +59,7 @@ public final class AtomicFile {
    * and a new one gets mode 0600.
    */
   public static void replace(
-      Path file, Path temporary, byte[] content, FsyncMode sync, BeforeRename beforeRename)
+      Path file, Path temporary, byte[] content, FsyncMode sync, BeforeRenameHook beforeRename)
       throws IOException {
     try (FileChannel channel = OwnFiles.create(temporary)) {
       ByteBuffer buffer = ByteBuffer.wrap(content);

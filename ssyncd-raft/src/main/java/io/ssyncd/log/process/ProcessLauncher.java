@@ -82,8 +82,8 @@ public final class ProcessLauncher {
 
   /**
    * Makes {@link ChildProcess#tryKillWithTrackedDescendants} also kill every process that the
-   * program starts. This changes the environment as {@link
-   * ProcessTracker#addDescendantMarkerToEnvironment} describes.
+   * program starts. This changes the environment as {@link ProcessTracker#prepareChildEnvironment}
+   * describes.
    */
   public ProcessLauncher trackDescendantsForLaterKill() {
     trackDescendants = true;
@@ -99,7 +99,7 @@ public final class ProcessLauncher {
       return new ChildProcess(builder.start(), null);
     }
     ProcessTracker tracker = new ProcessTracker();
-    tracker.addDescendantMarkerToEnvironment(builder.environment());
+    tracker.prepareChildEnvironment(builder.environment());
     return new ChildProcess(builder.start(), tracker);
   }
 }

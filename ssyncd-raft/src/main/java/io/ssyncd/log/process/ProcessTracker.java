@@ -36,7 +36,7 @@ public final class ProcessTracker {
    * <p>Also removes systemd's sd_notify(3) variables. systemd accepts notifications only from the
    * ssyncd daemon, and would log a warning if the program sent one.
    */
-  public void addDescendantMarkerToEnvironment(Map<String, String> environment) {
+  public void prepareChildEnvironment(Map<String, String> environment) {
     environment.keySet().removeIf(name -> name.matches("NOTIFY_SOCKET|WATCHDOG_.*"));
     environment.put(MARKER_VARIABLE, runId);
   }

@@ -62,7 +62,7 @@ public final class Authority {
   public static Authority create(Path directory, String cluster) throws IOException {
     requireFilesDoNotExist(directory.resolve(CERTIFICATE), directory.resolve(KEY));
     CertificateAndKey generated =
-        generateCertificateAndKeyWithKeytool(
+        generateCertificateAndKey(
             ALIAS,
             null,
             "-alias",
@@ -153,7 +153,7 @@ public final class Authority {
               + " days.");
     }
     CertificateAndKey generated =
-        generateCertificateAndKeyWithKeytool(
+        generateCertificateAndKey(
             MEMBER,
             this,
             "-alias",
@@ -183,7 +183,7 @@ public final class Authority {
    * Runs keytool to generate a key and certificate in a temporary key store, which is deleted
    * afterwards.
    */
-  private static CertificateAndKey generateCertificateAndKeyWithKeytool(
+  private static CertificateAndKey generateCertificateAndKey(
       String alias, @org.jspecify.annotations.Nullable Authority signer, String... keytoolArguments)
       throws IOException {
     Path directory = Files.createTempDirectory("ssyncd-tls");

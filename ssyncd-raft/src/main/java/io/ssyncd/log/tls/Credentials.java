@@ -57,7 +57,7 @@ public record Credentials(
             Part.CA, files.ca(), MemberName.describe(each) + " is not a CA certificate");
       }
     }
-    MemberTrust trust = new MemberTrust(authorities, files.ca());
+    MemberTrustManager trust = new MemberTrustManager(authorities, files.ca());
     validateOwnCertificate(files.certificate(), chain, trust, name);
     return new Credentials(chain, key, trust);
   }
@@ -128,7 +128,7 @@ public record Credentials(
 
   /** Validates this member's own certificate with the same checks that its peers will apply. */
   private static void validateOwnCertificate(
-      Path file, List<X509Certificate> chain, MemberTrust trust, MemberName name)
+      Path file, List<X509Certificate> chain, MemberTrustManager trust, MemberName name)
       throws CredentialsException {
     X509Certificate[] presented = chain.toArray(X509Certificate[]::new);
     try {

@@ -62,7 +62,7 @@ public final class PurgeCoordinator {
   private final ReplicatedLog raft;
   private final SessionTable table;
   private final ClusterMemberView members;
-  private final PurgeLogCompactor compactor;
+  private final PostPurgeLogCompactor compactor;
   private final Proposer proposer;
   private final AtomicBoolean busy = new AtomicBoolean();
 
@@ -75,7 +75,7 @@ public final class PurgeCoordinator {
       SessionTable table,
       Proposer proposer,
       ClusterMemberView members,
-      PurgeLogCompactor compactor) {
+      PostPurgeLogCompactor compactor) {
     this.self = config.name();
     this.raft = raft;
     this.table = table;
@@ -177,7 +177,7 @@ public final class PurgeCoordinator {
     for (long i = 1; i < steps; i++) {
       commitPaddingToFillLogSegment(step);
     }
-    return commitEndOfPurgeEntry(step);
+    return commitFinalPurgeEntry(step);
   }
 
   private void commitDeletes(BatchBuilder batch)
@@ -191,7 +191,7 @@ public final class PurgeCoordinator {
   }
 
   /** Commits the entry that ends the purge, and returns its index. */
-  private long commitEndOfPurgeEntry(BatchBuilder batch)
+  private long commitFinalPurgeEntry(BatchBuilder batch)
       throws LogUnavailableException, InterruptedException {
     return commitPurgeEntry(batch, batch.encodePurge(PADDING_BYTES, /* last= */ true));
   }

@@ -119,23 +119,23 @@ public final class WriteCommandExecutor {
       return reportBuilder.build(Result.UNAVAILABLE);
     }
     Scope scope = reportBuilder.request().scope();
-    if (scope != null && !scope.kind().isProxy() && !replicatedStateHasRecordsFor(scope, targets)) {
+    if (scope != null && !scope.kind().isProxy() && !hasReplicatedRecordsFor(scope, targets)) {
       reportBuilder.addError("the replicated state has no records of " + scope);
       return reportBuilder.build(Result.REFUSED);
     }
-    reportBuilder.captureReplicaLogPositionAndAge();
+    reportBuilder.captureReplicaStatus();
     WriteOrder.Fence fence = leadershipFenceFor(reportBuilder.request());
     boolean wrote = false;
     for (LocalFeed target : targets) {
       if (requiresForceFlag(target, reportBuilder.request())) {
-        reportBuilder.addForceFlagRequiredError(target.feed());
+        reportBuilder.addErrorThatWriteRequiresForce(target.feed());
       } else {
         wrote |= tryWriteToProxyOrKernel(target, fence, reportBuilder);
       }
     }
     if (wrote
         && reportBuilder.request().lastKnown()
-        && coversAllRecordsNeededForFailover(reportBuilder.request(), targets)) {
+        && isFullRestoreRequest(reportBuilder.request(), targets)) {
       onLastKnownWritten.run();
     }
     return reportBuilder.buildFinalReport(wrote);
@@ -148,21 +148,21 @@ public final class WriteCommandExecutor {
    *
    * @param targets the destinations that the operator's request writes to
    */
-  private boolean replicatedStateHasRecordsFor(Scope scope, List<LocalFeed> targets) {
+  private boolean hasReplicatedRecordsFor(Scope scope, List<LocalFeed> targets) {
     return table.counts().keySet().stream()
         .anyMatch(
             held ->
                 held.equals(scope)
                     || held.kind() != scope.kind()
                         && targets.stream()
-                            .anyMatch(target -> target.sink().isDestinationForRecordsOf(held)));
+                            .anyMatch(target -> target.sink().acceptsRecordsFrom(held)));
   }
 
   /**
    * Returns whether the operator's request selects all records that a new leader would restore.
    * Only such a request can make this host ready to serve clients.
    */
-  private boolean coversAllRecordsNeededForFailover(WriteRequest request, List<LocalFeed> targets) {
+  private boolean isFullRestoreRequest(WriteRequest request, List<LocalFeed> targets) {
     Scope scope = request.scope();
     boolean wholeFeeds = scope == null || scope.kind().isProxy();
     return !request.dryRun()

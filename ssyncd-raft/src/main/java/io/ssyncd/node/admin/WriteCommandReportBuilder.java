@@ -45,7 +45,7 @@ final class WriteCommandReportBuilder {
     this.raft = raft;
     this.table = table;
     this.freshness = freshness;
-    captureReplicaLogPositionAndAge();
+    captureReplicaStatus();
   }
 
   WriteRequest request() {
@@ -56,7 +56,7 @@ final class WriteCommandReportBuilder {
    * Stores the local replica's current log position and age for the report. Call just before the
    * replica is written to Pound or the kernel.
    */
-  void captureReplicaLogPositionAndAge() {
+  void captureReplicaStatus() {
     LogStatus status = raft.status();
     index = table.appliedIndex();
     epoch = table.epoch();
@@ -126,7 +126,7 @@ final class WriteCommandReportBuilder {
    * Adds an error that says that the write was refused because this leader is currently replicating
    * new sessions from the farm's Pound.
    */
-  void addForceFlagRequiredError(Feed feed) {
+  void addErrorThatWriteRequiresForce(Feed feed) {
     errors.add(
         feed
             + ": the write was refused, because this leader is replicating new sessions from the"

@@ -191,7 +191,7 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Returns a warning if the last {@link #saveReplicaFreshness} found the directory removed or
+   * Returns a warning if the last {@link #saveLastUpToDateTime} found the directory removed or
    * replaced, or null. The Raft log keeps writing to its open files in that case, but the data is
    * lost at the next start.
    */
@@ -220,7 +220,7 @@ public final class DataDirectory implements AutoCloseable {
    * @param upToDateAtMs the time in Unix milliseconds
    * @param appliedIndex the applied log index at that time
    */
-  void saveReplicaFreshness(long upToDateAtMs, long appliedIndex) {
+  void saveLastUpToDateTime(long upToDateAtMs, long appliedIndex) {
     warnIfDirectoryRemovedOrReplaced();
     Path file = directory.resolve("current");
     Path next = directory.resolve("current.next");

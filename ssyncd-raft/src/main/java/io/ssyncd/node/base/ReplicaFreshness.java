@@ -43,7 +43,7 @@ public final class ReplicaFreshness {
     long current = upToDateAtMs;
     if (Math.abs(current - savedAtMs) >= SAVE_INTERVAL.toMillis()) {
       savedAtMs = current;
-      directory.saveReplicaFreshness(current, index);
+      directory.saveLastUpToDateTime(current, index);
     }
   }
 

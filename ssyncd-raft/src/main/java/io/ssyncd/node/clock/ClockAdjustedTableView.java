@@ -55,14 +55,14 @@ public final class ClockAdjustedTableView implements TableView {
     OptionalLong at = table.clearedOrPurgedAtMs(scope);
     return at.isEmpty() || scope.kind().isProxy()
         ? at
-        : OptionalLong.of(at.getAsLong() + timestampOffsetFromClusterTimeMs(scope.kind()));
+        : OptionalLong.of(at.getAsLong() + offsetFromClusterTimeMs(scope.kind()));
   }
 
   /**
    * Returns how far this host's timestamps for a record kind are ahead of cluster time, which is
    * the median of all members' clocks.
    */
-  private long timestampOffsetFromClusterTimeMs(Kind kind) {
+  private long offsetFromClusterTimeMs(Kind kind) {
     long aheadOfMedianMs =
         clock.offsetFromClusterTimeMillis()
             + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);

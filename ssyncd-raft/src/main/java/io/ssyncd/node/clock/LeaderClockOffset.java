@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
  * host.
  *
  * <p>Each new leader converts all timestamps to its own clock before it replicates changes; see
- * {@link LeaderClockTimestampConverter}. This class therefore tracks the last leader that was seen
+ * {@link ClockChangeTimestampConverter}. This class therefore tracks the last leader that was seen
  * replicating changes. The estimate is relative to the local monotonic clock, and stays valid after
  * that leader dies.
  *

@@ -29,7 +29,7 @@ final class ActiveReplicaComparisons implements TableListener {
 
   private static final class ActiveComparison {
     private long usedNanos = System.nanoTime();
-    private @Nullable StateCopyForComparison frozen;
+    private @Nullable ReplicatedStateCopy frozen;
   }
 
   ActiveReplicaComparisons(SessionTable table) {
@@ -59,7 +59,7 @@ final class ActiveReplicaComparisons implements TableListener {
    * Returns the copy of the replicated state that was made for a comparison. Returns null if the
    * copy has not been made yet or was already released.
    */
-  synchronized @Nullable StateCopyForComparison find(UUID comparisonId) {
+  synchronized @Nullable ReplicatedStateCopy find(UUID comparisonId) {
     ActiveComparison known = comparisons.get(comparisonId);
     if (known == null) {
       return null;
@@ -89,7 +89,7 @@ final class ActiveReplicaComparisons implements TableListener {
     }
     ActiveComparison known = comparisons.get(mark.request());
     if (known != null && known.frozen == null) {
-      known.frozen = new StateCopyForComparison(table.copy(), describeReplicationMetadata());
+      known.frozen = new ReplicatedStateCopy(table.copy(), describeReplicationMetadata());
     }
   }
 

@@ -64,7 +64,7 @@ final class DiffRequestHandler {
       tables.releaseComparison(request.comparisonId());
       return encodeStatusOnlyResponse(OK);
     }
-    StateCopyForComparison table = tables.find(request.comparisonId());
+    ReplicatedStateCopy table = tables.find(request.comparisonId());
     if (table == null) {
       return encodeStatusOnlyResponse(
           tables.isComparisonActive(request.comparisonId()) ? WAIT : GONE);
@@ -88,7 +88,7 @@ final class DiffRequestHandler {
   }
 
   private static void writeScopeDigests(
-      StateCopyForComparison table, int scopeOffset, DataOutputStream to) throws IOException {
+      ReplicatedStateCopy table, int scopeOffset, DataOutputStream to) throws IOException {
     List<Scope> scopes = table.scopes();
     to.writeLong(table.logIndex());
     to.writeUTF(truncateAndAppendHash(table.replicationMetadata()));
@@ -119,9 +119,7 @@ final class DiffRequestHandler {
   }
 
   private static void writeRecords(
-      StateCopyForComparison table,
-      DiffRequest.GetBucketRecords recordsRequest,
-      DataOutputStream to)
+      ReplicatedStateCopy table, DiffRequest.GetBucketRecords recordsRequest, DataOutputStream to)
       throws IOException {
     ScopeBuckets buckets = table.hashBuckets(recordsRequest.scope(), recordsRequest.bucketCount());
     if (recordsRequest.bucket() < 0

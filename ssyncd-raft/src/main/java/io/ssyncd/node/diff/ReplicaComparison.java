@@ -79,7 +79,7 @@ final class ReplicaComparison {
   }
 
   /** One member's record count and digest for each farm, table and map at a log index. */
-  private record MemberScopeDigests(
+  private record ReplicaDigests(
       long index, String metadata, SortedMap<Scope, RecordSetDigest> digestsByScope) {}
 
   private record RecordSetDigest(long recordCount, long digest) {
@@ -92,8 +92,8 @@ final class ReplicaComparison {
    */
   TableDiff compare() throws LogUnavailableException, InterruptedException {
     try {
-      MemberScopeDigests one = fetchScopeDigests(first);
-      MemberScopeDigests two = fetchScopeDigests(second);
+      ReplicaDigests one = fetchScopeDigests(first);
+      ReplicaDigests two = fetchScopeDigests(second);
       SortedSet<Scope> all = new TreeSet<>(one.digestsByScope().keySet());
       all.addAll(two.digestsByScope().keySet());
       for (Scope scope : all) {
@@ -108,7 +108,7 @@ final class ReplicaComparison {
                 secondSide.recordCount(),
                 firstSide.equals(secondSide)));
         if (!firstSide.equals(secondSide)) {
-          compareHashBucketsOfScope(
+          compareBuckets(
               scope,
               ScopeBuckets.countFor(Math.max(firstSide.recordCount(), secondSide.recordCount())));
         }
@@ -129,7 +129,7 @@ final class ReplicaComparison {
    * Tells both members to discard the copies of the replicated state that they made for this
    * comparison.
    */
-  void tellMembersToDiscardStateCopies() throws InterruptedException {
+  void endComparisonOnBothMembers() throws InterruptedException {
     for (String member : List.of(first, second)) {
       try {
         byte[] unused = sender.send(member, new DiffRequest.EndComparison(request));
@@ -140,7 +140,7 @@ final class ReplicaComparison {
     }
   }
 
-  private MemberScopeDigests fetchScopeDigests(String member)
+  private ReplicaDigests fetchScopeDigests(String member)
       throws IOException, LogUnavailableException, InterruptedException {
     SortedMap<Scope, RecordSetDigest> scopes = new TreeMap<>();
     while (true) {
@@ -155,12 +155,12 @@ final class ReplicaComparison {
         scopes.put(scope, new RecordSetDigest(from.readInt(), from.readLong()));
       }
       if (!hasMore || count == 0) {
-        return new MemberScopeDigests(index, metadata, scopes);
+        return new ReplicaDigests(index, metadata, scopes);
       }
     }
   }
 
-  private void compareHashBucketsOfScope(Scope scope, int bucketCount)
+  private void compareBuckets(Scope scope, int bucketCount)
       throws IOException, MalformedEntryException, LogUnavailableException, InterruptedException {
     long[] firstSide = fetchBucketDigests(first, scope, bucketCount);
     long[] secondSide = fetchBucketDigests(second, scope, bucketCount);

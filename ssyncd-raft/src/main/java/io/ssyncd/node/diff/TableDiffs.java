@@ -157,7 +157,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
       commitComparisonRequestToLog(request);
       return comparison.compare();
     } finally {
-      comparison.tellMembersToDiscardStateCopies();
+      comparison.endComparisonOnBothMembers();
     }
   }
 

@@ -33,7 +33,7 @@ final class CpuBudget {
   }
 
   /** Returns the CPU usage over the last minute as a fraction of one core. */
-  synchronized double lastMinuteUsageAsFractionOfCore(long nowNanos) {
+  synchronized double averageCoresUsedInLastMinute(long nowNanos) {
     discardUsageOlderThanWindow(nowNanos);
     long sum = 0;
     for (long each : spent) {
@@ -43,7 +43,7 @@ final class CpuBudget {
   }
 
   /** Returns the CPU limit as a fraction of one core. */
-  double limitAsFractionOfCore() {
+  double limitInCores() {
     return percent / 100.0;
   }
 

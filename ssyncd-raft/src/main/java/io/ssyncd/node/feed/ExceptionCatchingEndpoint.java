@@ -77,7 +77,7 @@ final class ExceptionCatchingEndpoint {
    * Tests the wrapped {@link Endpoint} with the condition. Returns false if the endpoint could not
    * be opened or the condition throws an exception.
    */
-  boolean isOpenAndMatches(Predicate<Endpoint> condition) {
+  boolean endpointSatisfies(Predicate<Endpoint> condition) {
     return queryOrFallback(condition::test, /* fallback= */ false);
   }
 
@@ -87,7 +87,7 @@ final class ExceptionCatchingEndpoint {
    */
   void runIfOpen(Consumer<Endpoint> action) {
     boolean unused =
-        isOpenAndMatches(
+        endpointSatisfies(
             end -> {
               action.accept(end);
               return true;

@@ -79,7 +79,7 @@ public final class FeedReadiness {
       boolean syncIntervalExceedsOneSecond,
       boolean vipFollowsLeader,
       boolean holdsVip,
-      ProxiesRunOnStandbyFlag marker) {}
+      StandbyRunsProxiesMarkerFile marker) {}
 
   FeedReadiness(LocalFeed local) {
     this.local = local;
@@ -119,7 +119,7 @@ public final class FeedReadiness {
       Readiness omitted =
           replicatedRecordCount == 0
               ? Readiness.READY
-              : intentionallyDegradedReadiness(
+              : degradedByDesign(
                   Impact.STATE_LOST,
                   "the promotion.write setting excludes this record kind, so a failover would not"
                       + " restore its records",
@@ -169,7 +169,7 @@ public final class FeedReadiness {
     } else if (nowNanos - idleSinceNanos >= MIN_STANDBY_UPTIME.toNanos()) {
       ranOnStandby = true;
       if (!roleAndSettings.vipFollowsLeader()) {
-        roleAndSettings.marker().rememberThatProxiesRunOnStandby();
+        roleAndSettings.marker().setAndPersist();
       }
     }
   }
@@ -196,7 +196,7 @@ public final class FeedReadiness {
                 && (roleAndSettings.vipFollowsLeader()
                     || roleAndSettings.marker().areProxiesExpectedOnStandby()));
     boolean startsOnPromotion = !expected;
-    return startsOnPromotion && local.source().isProxyOrKernelKnownUnreachable()
+    return startsOnPromotion && local.source().isKnownToBeUnreachable()
         ? Readiness.unavailable(
                 "Pound is not running on this standby, so a failover must wait for Pound to start"
                     + " and receive its sessions")
@@ -212,7 +212,7 @@ public final class FeedReadiness {
     if (local.source().isProxyFailingToSendSessionEvents()) {
       return Readiness.notReplicating("Pound sends no session events");
     }
-    if (local.source().isProxyOrKernelKnownUnreachable()) {
+    if (local.source().isKnownToBeUnreachable()) {
       return Readiness.unavailable("Pound is not reachable");
     }
     Warning unprepared = local.incompatibilityWarning();
@@ -248,7 +248,7 @@ public final class FeedReadiness {
       backlog.markAllRecordsUnwritten();
       return replicatedRecordCount == 0
           ? Readiness.READY
-          : intentionallyDegradedReadiness(
+          : degradedByDesign(
               Impact.DELAY,
               "standby sync is off, so records are restored only during a failover",
               replicatedRecordCount);
@@ -266,8 +266,7 @@ public final class FeedReadiness {
     return current || writtenAsLeader ? readiness : readiness.markedAsIntentional();
   }
 
-  private Readiness intentionallyDegradedReadiness(
-      Impact impact, String reason, long unwrittenRecordCount) {
+  private Readiness degradedByDesign(Impact impact, String reason, long unwrittenRecordCount) {
     Duration estimate =
         impact == Impact.DELAY
             ? local.backlog().estimateWriteTime(unwrittenRecordCount)

@@ -61,8 +61,8 @@ public final class FeedSink {
    * Returns whether this sink writes the records of the given farm, table or map, either directly
    * or by converting them from another record kind.
    */
-  public boolean isDestinationForRecordsOf(Scope scope) {
-    return feed.covers(scope) || endpoint.isOpenAndMatches(end -> end.takesIn(scope));
+  public boolean acceptsRecordsFrom(Scope scope) {
+    return feed.covers(scope) || endpoint.endpointSatisfies(end -> end.takesIn(scope));
   }
 
   /**
@@ -71,7 +71,7 @@ public final class FeedSink {
    */
   public long countRecordsDestinedForThisSink(Map<Scope, Integer> recordCountsByFarmOrTable) {
     return recordCountsByFarmOrTable.entrySet().stream()
-        .filter(each -> isDestinationForRecordsOf(each.getKey()))
+        .filter(each -> acceptsRecordsFrom(each.getKey()))
         .mapToLong(Map.Entry::getValue)
         .sum();
   }
@@ -95,7 +95,7 @@ public final class FeedSink {
    * process.
    */
   boolean isProxyEmptyAfterRestart() {
-    return endpoint.isOpenAndMatches(end -> end.sink().isUnwritten());
+    return endpoint.endpointSatisfies(end -> end.sink().isUnwritten());
   }
 
   /**
@@ -134,6 +134,6 @@ public final class FeedSink {
       health.resetToIdleIfInState(SinkState.PARTIAL);
     }
     health.clearObsoleteWriteFailures(
-        table, nowNanos, report -> endpoint.isOpenAndMatches(end -> end.sink().isOver(report)));
+        table, nowNanos, report -> endpoint.endpointSatisfies(end -> end.sink().isOver(report)));
   }
 }

@@ -90,7 +90,7 @@ public final class FeedSource {
    * SessionSource#canReportLocalChangesAsFollower}.
    */
   public boolean canReportChangesOnFollower() {
-    return endpoint.isOpenAndMatches(end -> end.source().canReportLocalChangesAsFollower());
+    return endpoint.endpointSatisfies(end -> end.source().canReportLocalChangesAsFollower());
   }
 
   SessionSource.SourceStatus status() {
@@ -106,7 +106,7 @@ public final class FeedSource {
    * the first connection attempt is still in progress, so that a slow start moves neither
    * leadership nor the VIP.
    */
-  boolean isProxyOrKernelKnownUnreachable() {
+  boolean isKnownToBeUnreachable() {
     SessionSource.SourceStatus now = status();
     return !now.connected()
         && (!endpoint.isOpen()
@@ -119,7 +119,7 @@ public final class FeedSource {
    * SessionSource#isDeaf}.
    */
   boolean isProxyFailingToSendSessionEvents() {
-    return endpoint.isOpenAndMatches(end -> end.source().isDeaf());
+    return endpoint.endpointSatisfies(end -> end.source().isDeaf());
   }
 
   /**

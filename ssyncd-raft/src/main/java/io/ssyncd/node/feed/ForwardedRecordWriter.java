@@ -73,7 +73,7 @@ final class ForwardedRecordWriter {
     this.loop = loop;
     this.retry = retry;
     this.initialWriteDone = initialWriteDone;
-    local.changeForwardingSwitch().setForwardedWriteBacklogSupplier(this::countUnwrittenRecords);
+    local.changeForwardingSwitch().setUnwrittenRecordCountSupplier(this::countUnwrittenRecords);
   }
 
   /**
@@ -102,7 +102,7 @@ final class ForwardedRecordWriter {
    */
   void queueForwardedRecords(List<SessionRecord> forwardedRecords) {
     for (SessionRecord record : forwardedRecords) {
-      if (local.sink().isDestinationForRecordsOf(record.key().scope())) {
+      if (local.sink().acceptsRecordsFrom(record.key().scope())) {
         pending.add(record.key());
       }
     }
@@ -170,7 +170,7 @@ final class ForwardedRecordWriter {
 
   private WriteOrder createWriteOrder(Set<SessionKey> keys) {
     Set<Scope> scopes = keys.stream().map(SessionKey::scope).collect(Collectors.toSet());
-    return WriteOrder.ofStandbySyncAllowingClientTraffic(table, scopes, leaderTerm);
+    return WriteOrder.ofStandbySyncToLiveProxy(table, scopes, leaderTerm);
   }
 
   /**

@@ -8,7 +8,7 @@ import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
-import io.ssyncd.node.clock.LeaderClockTimestampConverter;
+import io.ssyncd.node.clock.ClockChangeTimestampConverter;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.IngestBatcher;
 import io.ssyncd.session.Feed;
@@ -42,7 +42,7 @@ public final class LeaderFeed {
   private final LeaderTerm leaderTerm;
   private final IngestBatcher ingest;
   private final FeedIntake intake;
-  private final LeaderClockTimestampConverter rebase;
+  private final ClockChangeTimestampConverter rebase;
   private final NodeLoop loop;
   private final NodeTuning tuning;
   private final TableView localTimeTable;
@@ -98,7 +98,7 @@ public final class LeaderFeed {
       NodeLoop loop,
       NodeTuning tuning,
       TableView table,
-      LeaderClockTimestampConverter rebase,
+      ClockChangeTimestampConverter rebase,
       Runnable onPhaseChange) {
     this.local = local;
     this.leaderTerm = leaderTerm;
@@ -127,8 +127,7 @@ public final class LeaderFeed {
             loop,
             new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax()),
             this::areRecordsRestored);
-    intake.setUncommittedRecordHandler(
-        local.changeForwardingSwitch()::requeueForForwardingToLeader);
+    intake.setUncommittedRecordHandler(local.changeForwardingSwitch()::requeueForNextLeader);
     ingest.addQueue(intake);
   }
 
@@ -152,7 +151,7 @@ public final class LeaderFeed {
    * Returns whether this term's first write to Pound or the kernel has succeeded, has failed, or
    * has been running for longer than the timeout.
    */
-  boolean hasInitialRestoreEndedOrTimedOut(Duration timeout) {
+  boolean isDoneWaitingForInitialRestore(Duration timeout) {
     return writeAttempted
         || phase == PromotionPhase.WRITTEN
         || phase == PromotionPhase.INGESTING
@@ -255,7 +254,7 @@ public final class LeaderFeed {
     rebasingTimestamps = true;
     var unused =
         rebase
-            .startConvertingTimestampsToLocalClock()
+            .startConversionToLocalClock()
             .thenRun(
                 () -> {
                   rebasingTimestamps = false;

@@ -86,7 +86,7 @@ public final class LeaderFeeds {
    * in the configured order. A kind's turn comes when all writes of the earlier kinds have
    * succeeded, failed or taken too long.
    */
-  public void startRestoringRecordsInConfiguredOrder() {
+  public void startPendingRestores() {
     while (currentKindIndex < order.size()
         && haveInitialRestoresEndedOrTimedOut(order.get(currentKindIndex))) {
       currentKindIndex++;
@@ -102,7 +102,7 @@ public final class LeaderFeeds {
   private boolean haveInitialRestoresEndedOrTimedOut(Kind kind) {
     return feeds.values().stream()
         .filter(feed -> feed.feed().kind() == kind)
-        .allMatch(feed -> feed.hasInitialRestoreEndedOrTimedOut(kindTimeout));
+        .allMatch(feed -> feed.isDoneWaitingForInitialRestore(kindTimeout));
   }
 
   /**
@@ -155,10 +155,10 @@ public final class LeaderFeeds {
    * record limit. The resync is postponed until the record count is below the low watermark; see
    * {@link RecordCountLimiter#isRecordCountBelowLowWatermark}.
    */
-  public void resyncIfRecordCountFellBelowLimit(RecordCountLimiter limits) {
+  public void resyncIfBackBelowRecordLimit(RecordCountLimiter limits) {
     for (LeaderFeed feed : feeds.values()) {
       if (limits.isRecordCountBelowLowWatermark(feed.feed().kind())
-          && feed.pendingChangeQueue().getAndClearRecordLimitHitFlag()) {
+          && feed.pendingChangeQueue().wasRecordLimitHitSinceLastCheck()) {
         feed.resync();
       }
     }

@@ -44,7 +44,7 @@ public final class LocalChangeForwardingSwitch {
      * Queues a local record for forwarding to the next leader. Called when this member stops
      * replicating as the leader, for each local record whose commit it has not seen confirmed.
      */
-    void requeueForForwardingToLeader(SessionRecord record);
+    void requeueForNextLeader(SessionRecord record);
 
     /**
      * Returns whether local records are currently reaching the leader. Returns false if the leader
@@ -122,7 +122,7 @@ public final class LocalChangeForwardingSwitch {
    * Sets the supplier of the number of forwarded records that this leader has committed but not yet
    * written to its proxy or kernel.
    */
-  void setForwardedWriteBacklogSupplier(LongSupplier unwrittenRecordCount) {
+  void setUnwrittenRecordCountSupplier(LongSupplier unwrittenRecordCount) {
     unwrittenMerges = unwrittenRecordCount;
   }
 
@@ -194,10 +194,10 @@ public final class LocalChangeForwardingSwitch {
     return queue != null;
   }
 
-  void requeueForForwardingToLeader(SessionRecord record) {
+  void requeueForNextLeader(SessionRecord record) {
     ForwardingQueue to = queue;
     if (to != null) {
-      to.requeueForForwardingToLeader(record);
+      to.requeueForNextLeader(record);
     }
   }
 

@@ -309,7 +309,7 @@ public final class LocalFeedRegistry implements HostRecords {
     } else {
       try {
         endpoint = factory.open(feed);
-        endpoint.takenInElsewhere(this::isConvertedBeforeLocalWrite);
+        endpoint.takenInElsewhere(this::isRestoredAsDifferentRecordKind);
         log.info("Replication of {} is enabled on this member.", feed);
       } catch (RuntimeException | LinkageError e) {
         refusal = String.valueOf(e.getMessage());
@@ -332,18 +332,17 @@ public final class LocalFeedRegistry implements HostRecords {
   boolean isRestoredOnPromotion(Scope scope) {
     LocalFeed own = byFeed.get(Feed.of(scope));
     return own != null && own.isOpen() && promotionKinds.contains(scope.kind())
-        || isConvertedBeforeLocalWrite(scope);
+        || isRestoredAsDifferentRecordKind(scope);
   }
 
   /**
    * Returns whether a new leader restores the records of this table or map by converting them to
    * another record kind. Thread-safe.
    */
-  private boolean isConvertedBeforeLocalWrite(Scope scope) {
+  private boolean isRestoredAsDifferentRecordKind(Scope scope) {
     return publishedFeeds.stream()
         .filter(local -> promotionKinds.contains(local.feed().kind()))
-        .anyMatch(
-            local -> !local.feed().covers(scope) && local.sink().isDestinationForRecordsOf(scope));
+        .anyMatch(local -> !local.feed().covers(scope) && local.sink().acceptsRecordsFrom(scope));
   }
 
   /**

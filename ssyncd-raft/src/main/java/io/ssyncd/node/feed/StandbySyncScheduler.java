@@ -41,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>During a write, a proxy may fail to report the sessions that its clients create. A proxy with
  * client traffic is therefore written only if ssyncd can recover those sessions afterwards; see
- * {@link WriteOrder#ofStandbySyncAllowingClientTraffic}.
+ * {@link WriteOrder#ofStandbySyncToLiveProxy}.
  *
  * <p>Confined to the node thread, except for {@link #cancelStandbySyncUnlessFollower}, the status
  * getters and the {@link TableListener} methods. The listener methods must receive every log entry.
@@ -148,7 +148,7 @@ public final class StandbySyncScheduler implements TableListener {
     reconcileSyncTrackers();
     for (StandbySyncTracker feed : feedSyncs.values()) {
       LocalFeed local = feed.localFeed();
-      String serving = explainWhyProxyMayBeServingClients(feed, now);
+      String serving = describeSignsOfClientTraffic(feed, now);
       String why = local.changeForwardingSwitch().canForwardToLeader() ? null : serving;
       feed.setPauseReason(why);
       if (why != null) {
@@ -156,9 +156,9 @@ public final class StandbySyncScheduler implements TableListener {
         // (not-kept-current) already reports the pause.
         local.health().resetToIdleIfInState(SinkState.FAILED);
       }
-      feed.onProxyOrKernelLostRecords(local.sink().pollExternallyFlushedScopes(), now);
+      feed.onLocalRecordsLost(local.sink().pollExternallyFlushedScopes(), now);
       if (why == null && feed.isWriteDue(now) && budget.mayStartNextTask(now)) {
-        startStandbySyncWrite(feed, serving != null);
+        startWrite(feed, serving != null);
       }
     }
   }
@@ -183,8 +183,7 @@ public final class StandbySyncScheduler implements TableListener {
    * Returns why clients may be using the local proxy. Returns null if the proxy is idle, and always
    * for kernel tables.
    */
-  private @Nullable String explainWhyProxyMayBeServingClients(
-      StandbySyncTracker feed, long nowNanos) {
+  private @Nullable String describeSignsOfClientTraffic(StandbySyncTracker feed, long nowNanos) {
     if (!feed.feed().kind().isProxy()) {
       return null;
     }
@@ -209,7 +208,7 @@ public final class StandbySyncScheduler implements TableListener {
         : null;
   }
 
-  private void startStandbySyncWrite(StandbySyncTracker feed, boolean proxyMayHaveClients) {
+  private void startWrite(StandbySyncTracker feed, boolean proxyMayHaveClients) {
     CancellableTask<List<ScopeReport>> write =
         feed.startWrite(
             table, new StandbySyncAbortCheck(feed, proxyMayHaveClients), proxyMayHaveClients);
@@ -287,7 +286,7 @@ public final class StandbySyncScheduler implements TableListener {
               each -> {
                 Set<Scope> its =
                     touched.stream()
-                        .filter(each.localFeed().sink()::isDestinationForRecordsOf)
+                        .filter(each.localFeed().sink()::acceptsRecordsFrom)
                         .collect(Collectors.toSet());
                 if (!its.isEmpty()) {
                   each.onReplicatedRecordsChanged(its);
@@ -342,8 +341,8 @@ public final class StandbySyncScheduler implements TableListener {
   /** Returns the standby sync status, including its CPU usage. Thread-safe. */
   public FollowedSinks standbySyncStatus() {
     return new FollowedSinks(
-        budget.lastMinuteUsageAsFractionOfCore(System.nanoTime()),
-        budget.limitAsFractionOfCore(),
+        budget.averageCoresUsedInLastMinute(System.nanoTime()),
+        budget.limitInCores(),
         feedSyncs.values().stream().map(StandbySyncTracker::standbySyncStatus).toList());
   }
 
@@ -355,7 +354,7 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   /** Returns a warning if standby sync is paused or its initial sync is slow, or null. */
-  public @Nullable Warning pausedOrIncompleteSyncWarning() {
+  public @Nullable Warning syncLagWarning() {
     long now = System.nanoTime();
     String paused =
         feedSyncs.values().stream()

@@ -104,24 +104,24 @@ final class StandbySyncTracker {
   synchronized void onReplicatedRecordsChanged(Set<Scope> scopes) {
     changeCount++;
     fullSyncNeeded |= scopes.isEmpty();
-    markScopesForNextWrite(scopes);
+    markScopesDirty(scopes);
   }
 
   /**
    * Records that the given farms, tables or maps lost their local contents and must be rewritten.
    */
-  synchronized void onProxyOrKernelLostRecords(Set<Scope> scopes, long nowNanos) {
+  synchronized void onLocalRecordsLost(Set<Scope> scopes, long nowNanos) {
     if (!scopes.isEmpty()) {
       // Count at least one change as unwritten, so that the status shows a lag until the lost
       // records have been written to Pound or the kernel again.
       changeCount += changeCount == writtenChangeCount ? 1 : 0;
       initialSyncSinceNanos =
           initialSyncSinceNanos == null ? Long.valueOf(nowNanos) : initialSyncSinceNanos;
-      markScopesForNextWrite(scopes);
+      markScopesDirty(scopes);
     }
   }
 
-  private void markScopesForNextWrite(Set<Scope> scopes) {
+  private void markScopesDirty(Set<Scope> scopes) {
     dirtyScopes.addAll(scopes);
     fullSyncNeeded |= dirtyScopes.size() > MAX_DIRTY_SCOPES;
     if (fullSyncNeeded) {
@@ -158,7 +158,7 @@ final class StandbySyncTracker {
     lastFullSyncNanos = scopes.isEmpty() ? System.nanoTime() : lastFullSyncNanos;
     WriteOrder order =
         proxyMayHaveClients
-            ? WriteOrder.ofStandbySyncAllowingClientTraffic(table, scopes, abortCheck)
+            ? WriteOrder.ofStandbySyncToLiveProxy(table, scopes, abortCheck)
             : WriteOrder.ofStandbySync(table, scopes, abortCheck);
     CancellableTask<List<ScopeReport>> now =
         local.writer().enqueueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.STANDBY_SYNC);

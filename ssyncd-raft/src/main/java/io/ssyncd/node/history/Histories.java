@@ -70,9 +70,9 @@ public final class Histories {
     try {
       scanLock.acquire();
       try (LogCursor cursor = log.read()) {
-        return scanLogAndBuildHistory(
+        return buildHistoryFromLog(
             cursor,
-            new RecordHistoryLogScan(
+            new RecordHistoryCollector(
                 keyFilter,
                 aliases,
                 currentKeys,
@@ -86,7 +86,7 @@ public final class Histories {
     }
   }
 
-  private static LogHistory scanLogAndBuildHistory(LogCursor cursor, RecordHistoryLogScan scan)
+  private static LogHistory buildHistoryFromLog(LogCursor cursor, RecordHistoryCollector scan)
       throws LogUnavailableException, InterruptedException {
     Interner interner = new Interner();
     long from = 1;

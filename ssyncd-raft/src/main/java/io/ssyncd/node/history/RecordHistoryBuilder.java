@@ -49,7 +49,7 @@ final class RecordHistoryBuilder {
     this.stateKnown = fromTheBeginning;
   }
 
-  void addKeyFoundInReplicatedState(SessionKey recordKey) {
+  void markKeyAsCurrentlyReplicated(SessionKey recordKey) {
     currentKeys.add(recordKey);
   }
 
@@ -74,7 +74,7 @@ final class RecordHistoryBuilder {
   }
 
   /** Records a clear or a snapshot restore, which affects all of the record's keys. */
-  void addChangeThatAffectsAllKeys(RecordChange change) {
+  void addClearOrRestoreEvent(RecordChange change) {
     liveKeys.clear();
     SessionRecord after = change.record();
     if (after != null) {

@@ -60,7 +60,7 @@ final class StaleOrDuplicateEntryFilter {
    *
    * @return true if the inferred leader was forgotten
    */
-  boolean forgetInferredLeaderIfSuperseded(Entry.Batch batch) {
+  boolean discardLeaderGuessIfDisproved(Entry.Batch batch) {
     boolean refuted = epochAssumed && batch.epoch() > epoch && batch.epoch() < firstLogIndex;
     if (refuted) {
       epoch = 0;
@@ -93,7 +93,7 @@ final class StaleOrDuplicateEntryFilter {
    *
    * @param index the log index at which the period starts, which is called its epoch
    */
-  void setLeaderAndResetBatchSequence(long index, @Nullable String leaderName) {
+  void startNewEpoch(long index, @Nullable String leaderName) {
     epoch = index;
     sequence = 0;
     ingester = leaderName;

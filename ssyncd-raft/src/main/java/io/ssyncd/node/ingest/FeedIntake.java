@@ -110,7 +110,7 @@ public final class FeedIntake implements Intake {
   }
 
   /** Works like {@link #offer}, but keeps an already queued record that is at least as new. */
-  boolean enqueueUnlessNewerRecordIsQueued(Mutation.Put put) {
+  boolean enqueueIfNewer(Mutation.Put put) {
     synchronized (pending) {
       return (pending.get(keyOf(put)) instanceof Mutation.Put queued
               && queued.session().usedMs() >= put.session().usedMs())
@@ -249,7 +249,7 @@ public final class FeedIntake implements Intake {
   }
 
   /** Returns whether a record limit has rejected any record since the previous call. */
-  public boolean getAndClearRecordLimitHitFlag() {
+  public boolean wasRecordLimitHitSinceLastCheck() {
     synchronized (pending) {
       boolean was = refused;
       refused = false;
@@ -270,7 +270,7 @@ public final class FeedIntake implements Intake {
   void close() {
     synchronized (pending) {
       closed = true;
-      passUncommittedRecordsToHandler();
+      reportUncommittedRecords();
       inFlight.clear();
       pending.clear();
       bytes = 0;
@@ -283,7 +283,7 @@ public final class FeedIntake implements Intake {
    * from {@link #setUncommittedRecordHandler}. Skips a proposed record if a queued change has since
    * replaced or deleted it.
    */
-  private void passUncommittedRecordsToHandler() {
+  private void reportUncommittedRecords() {
     Stream.concat(
             inFlight.stream()
                 .filter(each -> !pending.containsKey(keyOf(each)))

@@ -40,7 +40,7 @@ public final class ForwardedRecordMerger {
             () -> {},
             ingest::clusterSupportsStablePoundServiceIds);
     intake.setRecordFilter(record -> shouldMerge(record, localTimeTable, aliases));
-    ingest.addPriorityQueue(intake);
+    ingest.addHighPriorityQueue(intake);
   }
 
   /**
@@ -67,8 +67,7 @@ public final class ForwardedRecordMerger {
    */
   public CompletableFuture<Boolean> merge(List<SessionRecord> records) {
     for (SessionRecord record : records) {
-      if (!isSupportedByAllMembers(record)
-          || !intake.enqueueUnlessNewerRecordIsQueued(new Mutation.Put(record))) {
+      if (!isSupportedByAllMembers(record) || !intake.enqueueIfNewer(new Mutation.Put(record))) {
         return CompletableFuture.completedFuture(false);
       }
     }

@@ -11,7 +11,7 @@ import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
-import io.ssyncd.node.members.UpgradeGate;
+import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.session.Kind;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -58,7 +58,7 @@ public final class IngestBatcher {
   private final String member;
   private final Proposer proposer;
   private final RecordCountLimiter limits;
-  private final UpgradeGate gate;
+  private final RollingUpgradeGate gate;
   private final NodeLoop thread;
   private final IngestCounters counters;
   private final Consumer<String> onFailure;
@@ -112,7 +112,7 @@ public final class IngestBatcher {
       String member,
       Proposer proposer,
       RecordCountLimiter limits,
-      UpgradeGate gate,
+      RollingUpgradeGate gate,
       NodeLoop thread,
       NodeTuning tuning,
       IngestCounters counters,
@@ -137,7 +137,7 @@ public final class IngestBatcher {
    * (label) instead of by its position in pound.cfg. Thread-safe.
    */
   public boolean clusterSupportsStablePoundServiceIds() {
-    return gate.mayProposeEntriesOfFormat(UpgradeGate.LABELS);
+    return gate.mayProposeEntriesOfFormat(RollingUpgradeGate.LABELS);
   }
 
   /** Returns whether every member's software version supports a record kind. Thread-safe. */
@@ -151,7 +151,7 @@ public final class IngestBatcher {
   }
 
   /** Registers the one queue whose changes come first in every batch. Thread-safe. */
-  void addPriorityQueue(FeedIntake intake) {
+  void addHighPriorityQueue(FeedIntake intake) {
     priorityIntake = intake;
     addQueue(intake);
   }
@@ -160,7 +160,7 @@ public final class IngestBatcher {
   public void removeAndCloseQueue(FeedIntake intake) {
     intakes.remove(intake);
     intake.close();
-    thread.execute(this::notifyWaitersOfDrainedQueues);
+    thread.execute(this::completeQueueDrainFutures);
   }
 
   /** Signals that a queue has new changes. Thread-safe; never blocks. */
@@ -184,7 +184,7 @@ public final class IngestBatcher {
           // Propose now instead of waiting out the pause between batches, because a leadership
           // handover may be waiting for this queue to empty.
           proposeNextBatch();
-          notifyWaitersOfDrainedQueues();
+          completeQueueDrainFutures();
         });
     return done;
   }
@@ -197,7 +197,7 @@ public final class IngestBatcher {
       intake.close();
     }
     ended = true;
-    thread.execute(this::notifyWaitersOfDrainedQueues);
+    thread.execute(this::completeQueueDrainFutures);
   }
 
   private void proposeNextBatch() {
@@ -221,7 +221,7 @@ public final class IngestBatcher {
       currentBatch = InFlightBatch.firstAttempt(sequence + 1, bytes, builder.mutations(), from);
       propose(currentBatch);
     } else {
-      notifyWaitersOfDrainedQueues();
+      completeQueueDrainFutures();
       notifyCapacityAvailable();
       schedulePollForMemberUpgrades();
     }
@@ -359,7 +359,7 @@ public final class IngestBatcher {
     currentBatch = null;
     batchInFlight = false;
     proposeNextBatch();
-    notifyWaitersOfDrainedQueues();
+    completeQueueDrainFutures();
     notifyCapacityAvailable();
   }
 
@@ -382,7 +382,7 @@ public final class IngestBatcher {
     onFailure.accept(why);
   }
 
-  private void notifyWaitersOfDrainedQueues() {
+  private void completeQueueDrainFutures() {
     InFlightBatch now = currentBatch;
     drains.removeIf(
         drain -> {

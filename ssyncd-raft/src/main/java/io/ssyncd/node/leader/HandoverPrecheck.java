@@ -1,10 +1,10 @@
 package io.ssyncd.node.leader;
 
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.LeadershipTransferDecision;
+import io.ssyncd.node.LeadershipTransferDecision.Verdict;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Readiness;
-import io.ssyncd.node.TransferCheck;
-import io.ssyncd.node.TransferCheck.Verdict;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.members.SuccessorSelector;
@@ -38,7 +38,7 @@ public record HandoverPrecheck(
    * Decides whether a handover to the member should proceed, wait or be refused; see {@link
    * io.ssyncd.node.SyncNode#checkLeadershipTransfer}.
    */
-  public TransferCheck check(@Nullable String targetMember) {
+  public LeadershipTransferDecision check(@Nullable String targetMember) {
     String name = targetMember == null ? successors.findBestSuccessor().orElse(null) : targetMember;
     Optional<MemberInfo> target =
         members
@@ -53,7 +53,7 @@ public record HandoverPrecheck(
     // reports that error. Also skip it if no leader is reachable or the target already leads,
     // because clients then have nothing to lose from the handover.
     if (target.isEmpty() || leader.isEmpty() || leader.get().name().equals(name)) {
-      return new TransferCheck(name, Verdict.PROCEED, "");
+      return new LeadershipTransferDecision(name, Verdict.PROCEED, "");
     }
     MemberReadiness targetReadiness = readinessAsHandoverTarget(target.get());
     MemberReadiness leaderReadiness = readinessAsHandoverTarget(leader.get());
@@ -64,7 +64,7 @@ public record HandoverPrecheck(
     // follow the leader.
     if (MemberReadinessRanking.isSuccessorWorseThanLeader(targetReadiness, leaderReadiness)
         && (vipFollowsLeader || !targetHasClients)) {
-      return new TransferCheck(
+      return new LeadershipTransferDecision(
           name,
           Verdict.REFUSE,
           name
@@ -83,9 +83,9 @@ public record HandoverPrecheck(
         targetReadiness.resourcesWithProblems().values().stream()
             .anyMatch(problem -> problem.state() == Readiness.State.CATCHING_UP);
     return catchingUp && !urgent
-        ? new TransferCheck(
+        ? new LeadershipTransferDecision(
             name, Verdict.WAIT, name + " is catching up (" + targetReadiness.describe() + ")")
-        : new TransferCheck(name, Verdict.PROCEED, "");
+        : new LeadershipTransferDecision(name, Verdict.PROCEED, "");
   }
 
   /**

@@ -43,8 +43,8 @@ import org.slf4j.LoggerFactory;
  *       instead.
  * </ul>
  *
- * <p>Confined to the node thread, except for {@link #abortLeaderWritesIfRoleOrTermChanged} and
- * {@link #stateSnapshot}.
+ * <p>Confined to the node thread, except for {@link #abortWritesIfLeadershipEnded} and {@link
+ * #stateSnapshot}.
  */
 public final class LeaderPromotion {
   private static final Logger log = LoggerFactory.getLogger(LeaderPromotion.class);
@@ -121,7 +121,7 @@ public final class LeaderPromotion {
    * Aborts the leader's writes immediately if its role or term has changed, without waiting for the
    * node thread. Thread-safe.
    */
-  public void abortLeaderWritesIfRoleOrTermChanged(Role role, long inTerm) {
+  public void abortWritesIfLeadershipEnded(Role role, long inTerm) {
     LeaderTerm now = leaderTerm;
     if (now != null && (role != Role.LEADER || now.term() != inTerm)) {
       now.end();
@@ -182,10 +182,10 @@ public final class LeaderPromotion {
                 "The first log entry of term " + now.term(),
                 open)
             .whenComplete(
-                (done, error) -> loop.execute(() -> onInitialProposalCompleted(now, error)));
+                (done, error) -> loop.execute(() -> onFirstProposalOfTermCompleted(now, error)));
   }
 
-  private void onInitialProposalCompleted(LeaderTerm proposingTerm, @Nullable Throwable error) {
+  private void onFirstProposalOfTermCompleted(LeaderTerm proposingTerm, @Nullable Throwable error) {
     if (error == null) {
       continueOrRestartPromotion();
     } else if (isWaitingForFirstEntryOfTerm(proposingTerm)) {
@@ -222,14 +222,12 @@ public final class LeaderPromotion {
           onFirstEntryOfTermApplied(now, index.getAsLong());
         } else {
           abortPromotionAndRetryAfterBackoff(
-              describeWhatSupersededThisPromotion() + " superseded this member's promotion");
+              describeFencingCause() + " superseded this member's promotion");
         }
       }
     } else if (now.firstEntryIndex() != 0 && !isLeaderEpochCurrent(now.firstEntryIndex())) {
       abortPromotionAndRetryAfterBackoff(
-          describeWhatSupersededThisPromotion()
-              + " superseded this member's epoch "
-              + now.firstEntryIndex());
+          describeFencingCause() + " superseded this member's epoch " + now.firstEntryIndex());
     }
   }
 
@@ -246,7 +244,7 @@ public final class LeaderPromotion {
    * Describes, for log messages, why this leader's changes are no longer accepted: a snapshot was
    * restored, or another promotion took effect.
    */
-  private String describeWhatSupersededThisPromotion() {
+  private String describeFencingCause() {
     String ingester = table.ingester();
     return ingester == null ? "a snapshot restore" : "a promotion of " + ingester;
   }
@@ -260,7 +258,7 @@ public final class LeaderPromotion {
     transitionTo(
         NodeState.WRITING,
         "Restoring the replicated records to Pound and the kernel on this host.");
-    restoreRecordsAndAdvancePromotion();
+    advancePromotion();
   }
 
   /**
@@ -358,7 +356,7 @@ public final class LeaderPromotion {
    */
   public void stopIngest() {
     gate.close();
-    restoreRecordsAndAdvancePromotion();
+    advancePromotion();
   }
 
   /** Ends the current leader term and prevents further promotions. */
@@ -381,17 +379,17 @@ public final class LeaderPromotion {
       startPromotion();
     }
     gate.updateQuorumAndVipConditions(status, vipMayBeOnThisHost);
-    restoreRecordsAndAdvancePromotion();
+    advancePromotion();
   }
 
   /** Starts the writes that are due and performs any state transition whose conditions are met. */
-  public void restoreRecordsAndAdvancePromotion() {
+  public void advancePromotion() {
     LeaderFeeds sinks = feeds;
     LeaderTerm now = leaderTerm;
     if (sinks == null || now == null || now.hasEnded()) {
       return;
     }
-    sinks.startRestoringRecordsInConfiguredOrder();
+    sinks.startPendingRestores();
     if (!verified && ensureReplicatedServicesAreReady(now) && sinks.areAllRecordsRestored()) {
       verified = true;
       String outcome = describePromotionOutcome(sinks.countUnrestoredRecords());
@@ -437,9 +435,7 @@ public final class LeaderPromotion {
     if (begun == null) {
       begun = delegate.startServices(activeTerm);
       services = begun;
-      var unused =
-          begun.whenComplete(
-              (done, error) -> loop.execute(this::restoreRecordsAndAdvancePromotion));
+      var unused = begun.whenComplete((done, error) -> loop.execute(this::advancePromotion));
     }
     return begun.isDone();
   }

@@ -266,8 +266,7 @@ public final class LeadershipTransferCoordinator {
             .orElse(null);
     otherMemberServesMore =
         now - begunNanos >= STARTUP_GRACE_PERIOD.toNanos()
-            && successors.hasSuccessorWithAcceptableReadiness(
-                policy::wouldHandoverEndPersistentOutage);
+            && successors.hasAcceptableSuccessor(policy::wouldHandoverEndPersistentOutage);
     String successor =
         isLeader
             ? successors.findBestSuccessorMatching(policy::shouldHandOverNowTo, status).orElse(null)

@@ -64,14 +64,14 @@ public final class LeadershipTransferDelayer {
       @Nullable String target, CompletableFuture<Void> transferAllowed) {
     if (transferAllowed.isDone()
         || !raft.status().quorum()
-        || !mayTransferLoseUnreplicatedSessions(target)) {
+        || !transferRisksLosingSessions(target)) {
       transferAllowed.complete(null);
     } else {
       var unused = loop.schedule(POLL, () -> completeWhenTransferAllowed(target, transferAllowed));
     }
   }
 
-  private boolean mayTransferLoseUnreplicatedSessions(@Nullable String target) {
+  private boolean transferRisksLosingSessions(@Nullable String target) {
     if (!self.equals(target) && hasUncommittedSessions.getAsBoolean()) {
       return true;
     }

@@ -155,7 +155,7 @@ public final class QuorumLossRecovery {
    * records. Only this host knows its clients' sessions in that case. Call before this member first
    * publishes its status.
    */
-  public void detectSessionsThatPredateCluster() {
+  public void detectPreexistingSessions() {
     if (!servedWithoutQuorum
         && mayPredateCluster
         && vip.get().holdsVip()
@@ -188,19 +188,19 @@ public final class QuorumLossRecovery {
     long now = System.nanoTime();
     this.leaderIsBetterPrepared = leaderIsBetterPrepared;
     if (!view.leads()) {
-      detectSessionsThatPredateCluster();
+      detectPreexistingSessions();
     }
     servedBeforeCluster &= !view.leads();
     mayPredateCluster =
         mayPredateCluster
             && view.state() != NodeState.INGESTING
-            && !isAnotherMemberLeadingAndServingClients(status);
+            && !isRemoteLeaderServingClients(status);
     if (servedBeforeCluster && contents.isClusterKnownToHaveRecords()) {
       finishRecovery("the cluster already holds records");
     }
     if (!status.quorum()) {
       quorumRestoredNanos = null;
-      resetWaitForLocalSessionsToCommit();
+      resetSessionCommitTracking();
       keepVipHolderServingWithoutQuorum(localReplicaRestored, now);
     } else {
       quorumLostNanos = null;
@@ -222,7 +222,7 @@ public final class QuorumLossRecovery {
    * the clients' current sessions, so any sessions that this host created before the cluster was
    * formed no longer need to be replicated.
    */
-  private boolean isAnotherMemberLeadingAndServingClients(LogStatus status) {
+  private boolean isRemoteLeaderServingClients(LogStatus status) {
     String leader = status.leader();
     return leader != null
         && !vip.get().mayHoldVip()
@@ -244,7 +244,7 @@ public final class QuorumLossRecovery {
         markServingWithoutQuorum();
       }
       if (mayStartRestoreFromLocalReplica(nowNanos)) {
-        restoreOutdatedProxiesAndKernelTables();
+        restoreRecordsWhereNeeded();
       }
     }
   }
@@ -275,7 +275,7 @@ public final class QuorumLossRecovery {
       long nowNanos) {
     boolean ingests = view.state() == NodeState.INGESTING;
     if (!ingests || view.epoch() != epoch) {
-      resetWaitForLocalSessionsToCommit();
+      resetSessionCommitTracking();
       epoch = view.epoch();
     }
     if (!ingests) {
@@ -288,7 +288,7 @@ public final class QuorumLossRecovery {
     return merged != null && merged.isDone();
   }
 
-  private void resetWaitForLocalSessionsToCommit() {
+  private void resetSessionCommitTracking() {
     ingestsSince = null;
     merged = null;
   }
@@ -344,7 +344,7 @@ public final class QuorumLossRecovery {
    * others. Skipping matters, because a Pound that is serving clients must send a full listing of
    * its sessions after every write.
    */
-  private void restoreOutdatedProxiesAndKernelTables() {
+  private void restoreRecordsWhereNeeded() {
     List<LocalFeed> lacking =
         feeds.listOpenFeedsOfKinds(kinds).stream()
             .filter(local -> local.sink().needsWrite())

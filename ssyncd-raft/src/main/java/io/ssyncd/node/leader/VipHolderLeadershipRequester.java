@@ -17,7 +17,7 @@ public final class VipHolderLeadershipRequester {
   private final String self;
   private final Duration holdDownTime;
   private final LeadershipTransferCoordinator transfers;
-  private final VipHoldDown holdDown;
+  private final VipHoldDownTimer holdDown;
   private volatile long moves;
   private volatile @Nullable Warning warning;
 
@@ -28,7 +28,7 @@ public final class VipHolderLeadershipRequester {
     this.self = config.name();
     this.holdDownTime = following.holdDown();
     this.transfers = transfers;
-    this.holdDown = new VipHoldDown(tuning.vipSettleTime(), following.holdDown());
+    this.holdDown = new VipHoldDownTimer(tuning.vipSettleTime(), following.holdDown());
   }
 
   public @Nullable Warning warning() {
@@ -51,8 +51,7 @@ public final class VipHolderLeadershipRequester {
     // If the VIP is configured to follow the leader, it is expected to arrive when this member
     // leads and to leave when another member leads. Such a move does not count as flapping.
     boolean expected =
-        !enabled
-            && (holdsVip ? self.equals(status.leader()) : isAnotherMemberLeaderWithQuorum(status));
+        !enabled && (holdsVip ? self.equals(status.leader()) : isFollowerWithQuorum(status));
     holdDown.recordVipLocation(holdsVip, expected, now);
     moves = holdDown.vipMoveCount();
     warning =
@@ -63,14 +62,12 @@ public final class VipHolderLeadershipRequester {
                     + holdDownTime.toMillis()
                     + " ms.")
             : null;
-    if (enabled
-        && holdDown.hasHeldVipForHoldDownTime(now)
-        && isAnotherMemberLeaderWithQuorum(status)) {
+    if (enabled && holdDown.hasHoldDownElapsed(now) && isFollowerWithQuorum(status)) {
       transfers.requestLeadership(self, "this member holds the VIP", holdDownTime);
     }
   }
 
-  private boolean isAnotherMemberLeaderWithQuorum(LogStatus status) {
+  private boolean isFollowerWithQuorum(LogStatus status) {
     String leader = status.leader();
     return status.quorum() && leader != null && !leader.equals(self);
   }

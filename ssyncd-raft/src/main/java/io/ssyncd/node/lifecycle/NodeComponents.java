@@ -14,8 +14,8 @@ import io.ssyncd.node.admin.FarmNameValidator;
 import io.ssyncd.node.admin.LocalClearCommandExecutor;
 import io.ssyncd.node.admin.OperatorCommandExecutor;
 import io.ssyncd.node.admin.OperatorCommands;
+import io.ssyncd.node.admin.PostPurgeLogCompactor;
 import io.ssyncd.node.admin.PurgeCoordinator;
-import io.ssyncd.node.admin.PurgeLogCompactor;
 import io.ssyncd.node.admin.RecordImportFactory;
 import io.ssyncd.node.admin.ReplicatedStateBackupAndRestore;
 import io.ssyncd.node.admin.WriteCommandExecutor;
@@ -32,32 +32,32 @@ import io.ssyncd.node.feed.FollowerTrafficDetector;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.node.feed.ProxiesRunOnStandbyFlag;
+import io.ssyncd.node.feed.StandbyRunsProxiesMarkerFile;
 import io.ssyncd.node.feed.StandbySyncScheduler;
 import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.ingest.RecordCountLimiter;
 import io.ssyncd.node.leader.EmptyClusterCheck;
 import io.ssyncd.node.leader.HandoverPrecheck;
+import io.ssyncd.node.leader.HandoverToVipHolder;
 import io.ssyncd.node.leader.LeaderLeaseRenewer;
 import io.ssyncd.node.leader.LeaderPromotion;
-import io.ssyncd.node.leader.LeaderTermFactory;
+import io.ssyncd.node.leader.LeaderTermComponentFactory;
 import io.ssyncd.node.leader.LeadershipTransferCoordinator;
 import io.ssyncd.node.leader.LeadershipTransferDelayer;
 import io.ssyncd.node.leader.QuorumLossRecovery;
-import io.ssyncd.node.leader.VipHolderHandover;
 import io.ssyncd.node.leader.VipHolderLeadershipRequester;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MembershipMismatchCheck;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
+import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.members.SuccessorSelector;
-import io.ssyncd.node.members.UpgradeGate;
 import io.ssyncd.node.merge.RecordMergeCoordinator;
 import io.ssyncd.node.readiness.ReadinessChangeLogger;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.status.LeaderChangeHistory;
 import io.ssyncd.node.status.MemberStatusPublisher;
-import io.ssyncd.node.status.NodeChangeNotifier;
+import io.ssyncd.node.status.NodeStateChangeNotifier;
 import io.ssyncd.node.status.NodeStatusAssembler;
 import io.ssyncd.node.status.ReadinessMonitor;
 import io.ssyncd.node.status.TrackFileUpdater;
@@ -105,28 +105,28 @@ public final class NodeComponents {
   final ReadinessMonitor readiness;
   final ReadinessChangeLogger readinessLog = new ReadinessChangeLogger();
   public final HandoverPrecheck transferChecks;
-  final UpgradeGate gate;
+  final RollingUpgradeGate gate;
   final ClusterServiceRegistry services;
   public final ReplicaConsistencyChecker digests;
   public final ReplicatedStateBackupAndRestore snapshots;
   public final LeadershipTransferCoordinator transfers;
   public final HandoverAndMaintenanceCommands leadershipControl;
   final VipHolderLeadershipRequester vipFollower;
-  final VipHolderHandover vipHolderHandover;
+  final HandoverToVipHolder vipHolderHandover;
   final NodeThreadWatchdog stallWatch;
   final QuorumLossRecovery recovery;
-  public final LeaderTermFactory leaderTerms;
+  public final LeaderTermComponentFactory leaderTerms;
   public final RecordImportFactory imports;
   final Proposer proposer;
   public final OperatorCommands operatorCommands;
   public final LocalClearCommandExecutor clears;
-  final PurgeLogCompactor purgeCompactor;
+  final PostPurgeLogCompactor purgeCompactor;
   public final PurgeCoordinator purges;
   final ReplicaFreshness freshness;
   public final WriteCommandExecutor writes;
   final FollowerTrafficDetector followerTraffic = new FollowerTrafficDetector();
   public final NodeStatusAssembler status;
-  final NodeChangeNotifier changes;
+  final NodeStateChangeNotifier changes;
   public final StandbySyncScheduler standbySync;
   final RecordMergeCoordinator merge;
   public final TableDiffs diffs;
@@ -185,13 +185,13 @@ public final class NodeComponents {
             config.name(),
             isVipExpectedToFollowLeader(config),
             services::totalReplicationLagOf);
-    this.gate = new UpgradeGate(members, table, services.servicesByCode().keySet());
+    this.gate = new RollingUpgradeGate(members, table, services.servicesByCode().keySet());
     this.proposer = new Proposer(raft, table, gate, loop, tuning);
     this.leaderClockOffset = new LeaderClockOffset(HostClock.system(), this::onClockOffsetChanged);
     TableView toWrite =
         new ClockAdjustedTableView(table, leaderClockOffset::leaderClockAheadOfLocalMs);
     raft.preferHeirs(successors.raftMemberPreferenceOrder());
-    this.purgeCompactor = new PurgeLogCompactor(raft);
+    this.purgeCompactor = new PostPurgeLogCompactor(raft);
     this.purges = new PurgeCoordinator(config, raft, table, proposer, members, purgeCompactor);
     this.digests =
         new ReplicaConsistencyChecker(proposer, table, members, loop, tuning, config.digestEvery());
@@ -201,7 +201,7 @@ public final class NodeComponents {
             config, tuning, loop, raft, members, successors, services);
     this.vipFollower = new VipHolderLeadershipRequester(config, tuning, transfers);
     this.leaderTerms =
-        new LeaderTermFactory(
+        new LeaderTermComponentFactory(
             config,
             tuning,
             loop,
@@ -258,7 +258,7 @@ public final class NodeComponents {
     this.readiness =
         new ReadinessMonitor(
             config,
-            new ReadinessMonitor.ReadinessSources(
+            new ReadinessMonitor.ReadinessInputs(
                 raft,
                 table,
                 limits,
@@ -271,7 +271,7 @@ public final class NodeComponents {
                 this::readinessToHoldVip,
                 maintenanceMode::isEnabled,
                 clears::canDetectReplayedClearCommands,
-                new ProxiesRunOnStandbyFlag(
+                new StandbyRunsProxiesMarkerFile(
                     config.dataDirectory(), threads.persistence()::execute)));
     this.transferChecks =
         new HandoverPrecheck(
@@ -282,7 +282,7 @@ public final class NodeComponents {
             readiness::localReadiness,
             () -> vipMonitor.vipWatch().holdsVip() || feeds.hasRecentClientTraffic(),
             config.promotion().drawsAddress());
-    this.vipHolderHandover = new VipHolderHandover(config, raft, members, successors, transfers);
+    this.vipHolderHandover = new HandoverToVipHolder(config, raft, members, successors, transfers);
     this.track =
         new TrackFileUpdater(
             config,
@@ -313,7 +313,7 @@ public final class NodeComponents {
             purgeCompactor,
             readiness);
     this.changes =
-        new NodeChangeNotifier(
+        new NodeStateChangeNotifier(
             raft,
             promotion::stateSnapshot,
             config.log().electionTimeout().multipliedBy(QUORUM_LOSS_ELECTION_TIMEOUTS),
@@ -342,7 +342,7 @@ public final class NodeComponents {
             raft,
             table,
             leaderClockOffset::leaderClockAheadOfLocalMs,
-            () -> gate.mayProposeEntriesOfFormat(UpgradeGate.LABELS),
+            () -> gate.mayProposeEntriesOfFormat(RollingUpgradeGate.LABELS),
             vipMonitor,
             promotion::leaderFeedsOfCurrentTerm,
             new RecordMergeCoordinator.ForwardingThreads(
@@ -368,7 +368,7 @@ public final class NodeComponents {
                 transfers::warning,
                 transfers::missingPoundEventsWarning,
                 followerTraffic::warning,
-                standbySync::pausedOrIncompleteSyncWarning,
+                standbySync::syncLagWarning,
                 track::warning,
                 unrestorableRecords::unrestorableRecordsWarning,
                 snapshots::unfinishedRestoreWarning,
@@ -412,7 +412,7 @@ public final class NodeComponents {
   private Readiness readinessToHoldVip() {
     return vipMonitor
         .readinessToTakeVip(track.currentTrackFileValue())
-        .worseOf(track.readinessToWriteTrackFile());
+        .worseOf(track.checkTrackFileWritable());
   }
 
   private void onVipMoved() {
@@ -472,17 +472,17 @@ public final class NodeComponents {
       LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
       if (leading != null) {
         leading.add(feed);
-        promotion.restoreRecordsAndAdvancePromotion();
+        promotion.advancePromotion();
       }
     }
 
     @Override
     public void beforeEndpointCloses(LocalFeed feed) {
-      merge.removeForwarderAndDropItsRecords(feed);
+      merge.discardForwarder(feed);
       LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
       if (leading != null) {
         leading.remove(feed.feed());
-        promotion.restoreRecordsAndAdvancePromotion();
+        promotion.advancePromotion();
       }
     }
   }

@@ -51,8 +51,7 @@ public final class NodeEventDispatcher {
    */
   public void initializeBeforeRaftLogStarts() {
     components.table.onApplied(
-        new LeaderChangeOrCommandListener(
-            components.threads.node(), this::reconcileWithReplicatedState));
+        new ClusterChangeListener(components.threads.node(), this::reconcileWithReplicatedState));
     components.table.onApplied(components.clears);
     components.table.onApplied(components.purgeCompactor);
     components.table.onApplied(components.standbySync);
@@ -68,7 +67,7 @@ public final class NodeEventDispatcher {
         components.members,
         components.table);
     components.vipMonitor.start();
-    components.recovery.detectSessionsThatPredateCluster();
+    components.recovery.detectPreexistingSessions();
     components.track.start(components.tuning.trackFileInterval());
     components.threads.node().execute(components.changes::notifyIfStateChanged);
   }
@@ -106,7 +105,7 @@ public final class NodeEventDispatcher {
    * node thread.
    */
   public void onRoleChanged(Role role, long term) {
-    components.promotion.abortLeaderWritesIfRoleOrTermChanged(role, term);
+    components.promotion.abortWritesIfLeadershipEnded(role, term);
     components.standbySync.cancelStandbySyncUnlessFollower(role);
     components
         .threads
@@ -121,7 +120,7 @@ public final class NodeEventDispatcher {
 
   public void onHalted(String reason) {
     haltWarning = WarningCatalogue.HALTED.createWarning(reason);
-    components.promotion.abortLeaderWritesIfRoleOrTermChanged(Role.INACTIVE, 0);
+    components.promotion.abortWritesIfLeadershipEnded(Role.INACTIVE, 0);
     components.standbySync.cancelStandbySyncUnlessFollower(Role.INACTIVE);
     components
         .threads
@@ -225,7 +224,7 @@ public final class NodeEventDispatcher {
     }
     LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
     if (leading != null) {
-      leading.resyncIfRecordCountFellBelowLimit(components.limits);
+      leading.resyncIfBackBelowRecordLimit(components.limits);
     }
     components.freshness.markUpToDateIfCaughtUp(now, components.table.appliedIndex());
     components.merge.tick(components.feeds.allFeeds());
@@ -280,8 +279,7 @@ public final class NodeEventDispatcher {
     components.readiness.recompute();
     components.statusPublisher.publish();
     components.readinessLog.logChanges(
-        components.members.readinessByMember(
-            components.readiness.readinessIncludingClusterWideProblems()));
+        components.members.readinessByMember(components.readiness.reportedReadiness()));
     components.digests.tick(leads);
     components.diffs.tick();
   }

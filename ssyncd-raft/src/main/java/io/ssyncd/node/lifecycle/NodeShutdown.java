@@ -133,7 +133,7 @@ public final class NodeShutdown {
     components.writes.close();
     components.diffs.close();
     stopReplicatingFarmsAndKernelTables();
-    writeFinalTrackValueAndRemoveHeartbeatFile();
+    closeTrackFileAndHeartbeatFile();
     components.threads.close();
     components.vipMonitor.close();
     if (!components.threads.persistence().awaitTermination(STEP_TIMEOUT)) {
@@ -165,7 +165,7 @@ public final class NodeShutdown {
    * exited, and removes the heartbeat file. Both run on the track file's writer thread, and the
    * wait has a timeout because the disk may hang.
    */
-  private void writeFinalTrackValueAndRemoveHeartbeatFile() {
+  private void closeTrackFileAndHeartbeatFile() {
     CompletableFuture<Void> fileReset = new CompletableFuture<>();
     components
         .threads

@@ -117,8 +117,7 @@ final class NodeThreadWatchdog {
     if (leads && System.nanoTime() - nextTransferNanos >= 0) {
       components
           .successors
-          .findBestSuccessorMatching(
-              this::wouldServeBetterThanStalledLeader, components.raft.status())
+          .findBestSuccessorMatching(this::isHealthierThanStalledLeader, components.raft.status())
           .ifPresent(this::transferLeadershipTo);
     }
   }
@@ -127,7 +126,7 @@ final class NodeThreadWatchdog {
    * Returns whether the given member could serve more clients than this leader. The comparison
    * assumes that this leader serves no clients, because its node thread is stalled.
    */
-  private boolean wouldServeBetterThanStalledLeader(MemberReadiness member) {
+  private boolean isHealthierThanStalledLeader(MemberReadiness member) {
     Readiness stuck = Readiness.unavailable("the daemon's main loop is stalled");
     return MemberReadinessRanking.hasFewerOutages(
         member, components.readiness.localReadiness().with(MemberReadiness.DAEMON, stuck));

@@ -256,7 +256,7 @@ public final class ClusterMemberView {
    *
    * @return a member that has the feature, or empty if this host need not have it
    */
-  public Optional<String> findPeerThatHasExpectedHostFeature(String featureName) {
+  public Optional<String> findPeerWithRequiredFeature(String featureName) {
     List<MemberInfo> others =
         listMembers().stream()
             .filter(known -> !known.name().equals(self))
@@ -348,7 +348,7 @@ public final class ClusterMemberView {
    * Returns the other members whose last status message shows that they do not support a log entry
    * format.
    */
-  List<String> membersKnownNotToSupportLogFormat(int formatCode) {
+  List<String> membersLackingSupportForLogFormat(int formatCode) {
     return otherMemberNames(
         known ->
             known.statusMessage() != null
@@ -374,7 +374,7 @@ public final class ClusterMemberView {
   }
 
   /** Returns the latest status message of one cluster service from each other member. */
-  public SortedMap<String, Bytes> statusMessagesOfService(int serviceCode) {
+  public SortedMap<String, Bytes> peerStatusMessagesForService(int serviceCode) {
     SortedMap<String, Bytes> messages = new TreeMap<>();
     for (MemberInfo known : listMembers()) {
       Bytes its =

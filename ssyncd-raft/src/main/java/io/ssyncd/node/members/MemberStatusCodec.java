@@ -248,7 +248,7 @@ public final class MemberStatusCodec {
             mark =
                 new MemberStatusMessage.StateDigest(
                     body.getLong(), formatDigestAsHex(body.getLong()), body.get() != 0, scopes);
-        case MARKED_SCOPE -> readDigestListEntry(body, scopes);
+        case MARKED_SCOPE -> readScopeDigest(body, scopes);
         case SUPPORTED_FORMATS -> {
           while (body.hasRemaining()) {
             reads.add(body.get() & 0xff);
@@ -288,7 +288,7 @@ public final class MemberStatusCodec {
   }
 
   /** Reads the digest of one farm, table or map, and skips it if its record kind is unknown. */
-  private static void readDigestListEntry(
+  private static void readScopeDigest(
       ByteBuffer body, SortedMap<Scope, MarkedScopes.Marked> scopes) {
     int code = body.get();
     var marked = new MarkedScopes.Marked(body.getLong(), formatDigestAsHex(body.getLong()));

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * @param stateDigest the digest of the replicated state at the newest log entry that requested a
  *     digest; null if there is no such entry
  * @param supportedFormats the supported log entry formats beyond those of the first release; see
- *     {@link UpgradeGate}
+ *     {@link RollingUpgradeGate}
  * @param maintenance the backends that operators enabled or disabled, by farm; see {@link
  *     Endpoint#maintenance}
  * @param services the status messages of the cluster services, by service code

@@ -123,7 +123,7 @@ public final class ReplicaConsistencyChecker {
    * a log entry that makes all members compute a new digest. Call several times a second.
    */
   public void tick(boolean isLeader) {
-    DigestReport report = compareDigestsAndUpdateLatestReport();
+    DigestReport report = refreshDigestReport();
     boolean due = System.nanoTime() - markedNanos >= interval.toNanos();
     if (!isLeader || !due || proposing || !(hasStateChangedSinceLastDigest() || report.differs())) {
       return;
@@ -150,7 +150,7 @@ public final class ReplicaConsistencyChecker {
    * until the affected members have been compared again. Otherwise the mismatch would briefly
    * disappear whenever those members report digests of different log indexes.
    */
-  private DigestReport compareDigestsAndUpdateLatestReport() {
+  private DigestReport refreshDigestReport() {
     DigestReport before = latestReport;
     DigestReport now = compareLastReportedDigests(0);
     boolean settled =

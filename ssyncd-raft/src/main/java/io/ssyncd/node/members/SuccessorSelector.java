@@ -84,7 +84,7 @@ public final class SuccessorSelector {
   }
 
   /** Returns whether any member that could lead has an acceptable readiness. */
-  public boolean hasSuccessorWithAcceptableReadiness(Predicate<MemberReadiness> acceptable) {
+  public boolean hasAcceptableSuccessor(Predicate<MemberReadiness> acceptable) {
     return candidates()
         .anyMatch(known -> known.statusMessage() != null && acceptable.test(known.readiness()));
   }
@@ -103,7 +103,7 @@ public final class SuccessorSelector {
             .filter(
                 known ->
                     known.statusMessage() != null
-                        && MemberReadinessRanking.hasFewerOutagesOrSessionLosses(
+                        && MemberReadinessRanking.hasFewerSevereProblems(
                             known.readiness(), ownReadiness))
             .isPresent();
   }

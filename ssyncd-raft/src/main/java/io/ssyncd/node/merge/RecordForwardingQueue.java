@@ -48,10 +48,10 @@ final class RecordForwardingQueue implements LocalChangeForwardingSwitch.Forward
   private final TableView table;
   private final BooleanSupplier readsLabels;
   private final Runnable wake;
-  private final LatestRecordPerKeyQueue collected =
-      new LatestRecordPerKeyQueue(LatestRecordPerKeyQueue.MAX_KEYS);
-  private final LatestRecordPerKeyQueue pending =
-      new LatestRecordPerKeyQueue(LatestRecordPerKeyQueue.MAX_KEYS);
+  private final CoalescingRecordQueue collected =
+      new CoalescingRecordQueue(CoalescingRecordQueue.MAX_KEYS);
+  private final CoalescingRecordQueue pending =
+      new CoalescingRecordQueue(CoalescingRecordQueue.MAX_KEYS);
   private final AtomicLong forwarded = new AtomicLong();
   private final AtomicLong withoutVip = new AtomicLong();
   private final AtomicBoolean overflowing = new AtomicBoolean();
@@ -80,7 +80,7 @@ final class RecordForwardingQueue implements LocalChangeForwardingSwitch.Forward
   }
 
   @Override
-  public void requeueForForwardingToLeader(SessionRecord record) {
+  public void requeueForNextLeader(SessionRecord record) {
     warnOnceIfSendQueueIsFull(pending.putIfNewer(record));
     wake.run();
   }
@@ -150,7 +150,7 @@ final class RecordForwardingQueue implements LocalChangeForwardingSwitch.Forward
         end -> end.source().resolveBackendConflict(record, replicatedRecord), record);
   }
 
-  LatestRecordPerKeyQueue recordsAwaitingAcknowledgement() {
+  CoalescingRecordQueue recordsAwaitingAcknowledgement() {
     return pending;
   }
 
@@ -205,7 +205,7 @@ final class RecordForwardingQueue implements LocalChangeForwardingSwitch.Forward
     return new NodeStatus.QueueStatus(
         "forward " + local.feed(),
         pending.size(),
-        LatestRecordPerKeyQueue.MAX_KEYS,
+        CoalescingRecordQueue.MAX_KEYS,
         collected.overflowCount() + pending.overflowCount());
   }
 }

@@ -129,7 +129,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
    * Discards the records that wait to be forwarded to the leader for one farm or record kind,
    * because its local replication is being closed. Called on the node thread.
    */
-  public void removeForwarderAndDropItsRecords(LocalFeed local) {
+  public void discardForwarder(LocalFeed local) {
     forwarders.remove(local.feed());
   }
 
@@ -213,7 +213,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
           forwarder
               .queue()
               .recordsAwaitingAcknowledgement()
-              .removeIfNotNewerThan(key, put.session().later(-ahead).usedMs());
+              .removeIfUnusedSince(key, put.session().later(-ahead).usedMs());
         }
       }
     }
@@ -228,11 +228,11 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
     if (vipMonitor.vipWatch().mayHoldVip()) {
       scheduleForwarding();
     } else if (vipPollScheduled.compareAndSet(false, true)) {
-      threads.vipPoller().execute(this::pollVipBeforeForwardingRecords);
+      threads.vipPoller().execute(this::pollVipAndScheduleForwarding);
     }
   }
 
-  private void pollVipBeforeForwardingRecords() {
+  private void pollVipAndScheduleForwarding() {
     NodeLoop.Timer unused =
         threads
             .vipPoller()

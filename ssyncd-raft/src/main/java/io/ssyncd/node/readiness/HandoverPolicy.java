@@ -57,7 +57,7 @@ public final class HandoverPolicy {
    * leadership over is futile for such a problem, because the next leader would probably get it
    * too.
    */
-  private final Map<String, LeadershipInducedProblem> futile = new HashMap<>();
+  private final Map<String, ProblemCausedByLeadership> futile = new HashMap<>();
 
   /**
    * The readiness problems that this member had when it last handed leadership over. They are kept
@@ -88,7 +88,7 @@ public final class HandoverPolicy {
    *     severe
    * @param readinessAsFollower the affected resource's readiness after the handover
    */
-  private record LeadershipInducedProblem(
+  private record ProblemCausedByLeadership(
       int severityAsLeader, int handoverCount, Readiness readinessAsFollower) {}
 
   /**
@@ -139,7 +139,7 @@ public final class HandoverPolicy {
       futile.keySet().retainAll(problems.keySet());
     }
     if (!leads && now - roleNanos >= holdDownNanos) {
-      detectLeadershipInducedProblems();
+      detectProblemsResolvedByHandover();
     }
     futile.forEach(
         (subject, its) -> {
@@ -154,11 +154,11 @@ public final class HandoverPolicy {
         });
   }
 
-  private void detectLeadershipInducedProblems() {
+  private void detectProblemsResolvedByHandover() {
     atHandover.forEach(
         (subject, before) -> {
           ReadinessProblem now = problems.get(subject);
-          LeadershipInducedProblem earlier = futile.remove(subject);
+          ProblemCausedByLeadership earlier = futile.remove(subject);
           if (now == null || now.severityLevel() < before.severityLevel()) {
             int times =
                 earlier == null || earlier.severityAsLeader() != before.severityLevel()
@@ -166,7 +166,7 @@ public final class HandoverPolicy {
                     : earlier.handoverCount();
             futile.put(
                 subject,
-                new LeadershipInducedProblem(
+                new ProblemCausedByLeadership(
                     before.severityLevel(), times + 1, own.readinessFor(subject)));
           }
         });

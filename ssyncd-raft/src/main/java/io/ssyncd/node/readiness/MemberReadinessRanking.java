@@ -38,10 +38,10 @@ public final class MemberReadinessRanking {
    */
   public static final Comparator<MemberReadiness> SUCCESSOR_ORDER =
       Comparator.<MemberReadiness>comparingInt(
-              member -> resourcesWithSeverityAtLeast(member, TOTAL_OUTAGE).size())
-          .thenComparingInt(member -> resourcesWithSeverityAtLeast(member, OUTAGE).size())
-          .thenComparingInt(member -> resourcesWithSeverityAtLeast(member, LOSS).size())
-          .thenComparingInt(member -> resourcesWithSeverityAtLeast(member, DELAY).size())
+              member -> resourcesWithProblems(member, TOTAL_OUTAGE).size())
+          .thenComparingInt(member -> resourcesWithProblems(member, OUTAGE).size())
+          .thenComparingInt(member -> resourcesWithProblems(member, LOSS).size())
+          .thenComparingInt(member -> resourcesWithProblems(member, DELAY).size())
           // Break a tie between two faults of equal severity. A Pound that sends no session events
           // is worse than a Pound that rejects restored sessions, because only the former prevents
           // new sessions from being replicated.
@@ -67,28 +67,27 @@ public final class MemberReadinessRanking {
    * clients that are served now.
    */
   public static boolean isBetter(MemberReadiness member, MemberReadiness other) {
-    return hasFewerProblemsAtOrAboveSeverity(member, other, DELAY);
+    return hasFewerProblems(member, other, DELAY);
   }
 
   /**
    * Returns whether one member is strictly better than another, counting only outages and lost
    * sessions.
    */
-  public static boolean hasFewerOutagesOrSessionLosses(
-      MemberReadiness member, MemberReadiness other) {
-    return hasFewerProblemsAtOrAboveSeverity(member, other, LOSS);
+  public static boolean hasFewerSevereProblems(MemberReadiness member, MemberReadiness other) {
+    return hasFewerProblems(member, other, LOSS);
   }
 
   /** Returns whether one member is strictly better than another, counting only outages. */
   public static boolean hasFewerOutages(MemberReadiness member, MemberReadiness other) {
-    return hasFewerProblemsAtOrAboveSeverity(member, other, OUTAGE);
+    return hasFewerProblems(member, other, OUTAGE);
   }
 
-  private static boolean hasFewerProblemsAtOrAboveSeverity(
+  private static boolean hasFewerProblems(
       MemberReadiness member, MemberReadiness other, int minSeverityToCompare) {
     for (int level = TOTAL_OUTAGE; level >= minSeverityToCompare; level--) {
-      Set<String> its = resourcesWithSeverityAtLeast(member, level);
-      Set<String> others = resourcesWithSeverityAtLeast(other, level);
+      Set<String> its = resourcesWithProblems(member, level);
+      Set<String> others = resourcesWithProblems(other, level);
       if (!its.equals(others)) {
         return others.containsAll(its);
       }
@@ -107,8 +106,8 @@ public final class MemberReadinessRanking {
   public static boolean isSuccessorWorseThanLeader(
       MemberReadiness successor, MemberReadiness leader) {
     for (int level = TOTAL_OUTAGE; level >= LOSS; level--) {
-      Set<String> targets = resourcesWithSeverityAtLeast(successor, level);
-      Set<String> leaders = resourcesWithSeverityAtLeast(leader, level);
+      Set<String> targets = resourcesWithProblems(successor, level);
+      Set<String> leaders = resourcesWithProblems(leader, level);
       if (!targets.equals(leaders)) {
         return !leaders.containsAll(targets);
       }
@@ -132,7 +131,7 @@ public final class MemberReadinessRanking {
     };
   }
 
-  private static Set<String> resourcesWithSeverityAtLeast(MemberReadiness member, int minSeverity) {
+  private static Set<String> resourcesWithProblems(MemberReadiness member, int minSeverity) {
     Set<String> subjects =
         resourcesMatching(
             member, its -> its.isProblem() && severity(its) >= Math.min(minSeverity, OUTAGE));

@@ -228,7 +228,7 @@ public final class ClusterServiceRegistry {
 
     @Override
     public SortedMap<String, Bytes> notices() {
-      return members.statusMessagesOfService(code);
+      return members.peerStatusMessagesForService(code);
     }
 
     @Override

@@ -4,7 +4,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Readiness;
-import io.ssyncd.node.admin.PurgeLogCompactor;
+import io.ssyncd.node.admin.PostPurgeLogCompactor;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.leader.PromotionState;
@@ -12,7 +12,7 @@ import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
-import io.ssyncd.node.members.UpgradeGate;
+import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.session.Bytes;
@@ -41,10 +41,10 @@ public final class MemberStatusPublisher {
   private final LocalFeedRegistry feeds;
   private final LocalVipMonitor vipMonitor;
   private final ReplicaConsistencyChecker digests;
-  private final UpgradeGate gate;
+  private final RollingUpgradeGate gate;
   private final ClusterServiceRegistry services;
   private final BooleanSupplier uncommitted;
-  private final PurgeLogCompactor purged;
+  private final PostPurgeLogCompactor purged;
   private final ReadinessMonitor monitor;
   private final long startedMs = System.currentTimeMillis();
   private @Nullable MemberStatusMessage last;
@@ -56,10 +56,10 @@ public final class MemberStatusPublisher {
       LocalFeedRegistry feeds,
       LocalVipMonitor vipMonitor,
       ReplicaConsistencyChecker digests,
-      UpgradeGate gate,
+      RollingUpgradeGate gate,
       ClusterServiceRegistry services,
       BooleanSupplier uncommitted,
-      PurgeLogCompactor purged,
+      PostPurgeLogCompactor purged,
       ReadinessMonitor monitor) {
     this.raft = raft;
     this.promotion = promotion;
@@ -75,7 +75,7 @@ public final class MemberStatusPublisher {
 
   /** Sends this member's status message to the other members if it has changed. */
   public void publish() {
-    MemberReadiness readiness = monitor.readinessIncludingClusterWideProblems();
+    MemberReadiness readiness = monitor.reportedReadiness();
     publish(
         new MemberStatusMessage(
             raft.status().appliedIndex(),
@@ -91,7 +91,7 @@ public final class MemberStatusPublisher {
             backendStatesByFarm(),
             services.statusMessagesByServiceCode(),
             readiness,
-            listOptionalFeaturesAvailableOnThisHost(),
+            availableHostFeatures(),
             RELEASE));
   }
 
@@ -137,7 +137,7 @@ public final class MemberStatusPublisher {
     }
   }
 
-  private Set<String> listOptionalFeaturesAvailableOnThisHost() {
+  private Set<String> availableHostFeatures() {
     return feeds.allFeeds().stream()
         .flatMap(local -> local.optionalHostFeatures().entrySet().stream())
         .filter(Map.Entry::getValue)

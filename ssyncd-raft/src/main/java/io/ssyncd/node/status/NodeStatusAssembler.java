@@ -20,7 +20,7 @@ import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
-import io.ssyncd.node.members.UpgradeGate;
+import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
@@ -49,7 +49,7 @@ public final class NodeStatusAssembler {
   private final LocalFeedRegistry feeds;
   private final ClusterMemberView members;
   private final ReadinessMonitor readiness;
-  private final UpgradeGate gate;
+  private final RollingUpgradeGate gate;
   private final ReplicaConsistencyChecker digests;
   private final RecordCountLimiter limits;
   private final Supplier<NodeStatus.AddressStatus> vipStatus;
@@ -73,7 +73,7 @@ public final class NodeStatusAssembler {
       LocalFeedRegistry feeds,
       ClusterMemberView members,
       ReadinessMonitor readiness,
-      UpgradeGate gate,
+      RollingUpgradeGate gate,
       ReplicaConsistencyChecker digests,
       RecordCountLimiter limits,
       Supplier<NodeStatus.AddressStatus> vipStatus,
@@ -100,8 +100,7 @@ public final class NodeStatusAssembler {
     LogStatus log = raft.status();
     PromotionState.PromotionSnapshot view = promotion.stateSnapshot();
     List<NodeStatus.MemberStatus> all =
-        members.buildMemberStatuses(
-            log, view.state(), readiness.readinessIncludingClusterWideProblems());
+        members.buildMemberStatuses(log, view.state(), readiness.reportedReadiness());
     DigestReport compared = digests.latestReport();
     return new NodeStatus(
         config.name(),

@@ -8,7 +8,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.feed.FeedReadiness;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.node.feed.ProxiesRunOnStandbyFlag;
+import io.ssyncd.node.feed.StandbyRunsProxiesMarkerFile;
 import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.ingest.RecordCountLimiter;
 import io.ssyncd.node.leader.PromotionState;
@@ -42,11 +42,11 @@ public final class ReadinessMonitor {
   private static final Duration MAX_AGE = Duration.ofSeconds(3);
 
   private final NodeConfig config;
-  private final ReadinessSources inputs;
+  private final ReadinessInputs inputs;
   private volatile NodeConfig.Materialise standbySyncConfig;
-  private volatile ComputedReadiness result;
+  private volatile CachedReadiness result;
 
-  private record ComputedReadiness(
+  private record CachedReadiness(
       MemberReadiness localReadiness, MemberReadiness reportedReadiness, long computedAtNanos) {}
 
   /**
@@ -56,7 +56,7 @@ public final class ReadinessMonitor {
    *     since the daemon started
    * @param vipReadiness whether keepalived would give the VIP to this member
    */
-  public record ReadinessSources(
+  public record ReadinessInputs(
       ReplicatedLog raft,
       TableView table,
       RecordCountLimiter limits,
@@ -69,9 +69,9 @@ public final class ReadinessMonitor {
       Supplier<Readiness> vipReadiness,
       BooleanSupplier maintenanceMode,
       BooleanSupplier caughtUp,
-      ProxiesRunOnStandbyFlag marker) {}
+      StandbyRunsProxiesMarkerFile marker) {}
 
-  public ReadinessMonitor(NodeConfig config, ReadinessSources inputs) {
+  public ReadinessMonitor(NodeConfig config, ReadinessInputs inputs) {
     this.config = config;
     this.inputs = inputs;
     this.standbySyncConfig = config.materialise();
@@ -80,7 +80,7 @@ public final class ReadinessMonitor {
             Map.of(
                 MemberReadiness.DAEMON,
                 Readiness.catchingUp("the daemon is starting", 0, Duration.ZERO)));
-    this.result = new ComputedReadiness(first, first, System.nanoTime());
+    this.result = new CachedReadiness(first, first, System.nanoTime());
   }
 
   /** Applies a reloaded configuration. */
@@ -100,8 +100,8 @@ public final class ReadinessMonitor {
    * Returns the readiness that this member reports to operators and to the other members, including
    * cluster-wide problems.
    */
-  public MemberReadiness readinessIncludingClusterWideProblems() {
-    ComputedReadiness last = result;
+  public MemberReadiness reportedReadiness() {
+    CachedReadiness last = result;
     return System.nanoTime() - last.computedAtNanos() < MAX_AGE.toNanos()
         ? last.reportedReadiness()
         : last.reportedReadiness()
@@ -133,9 +133,9 @@ public final class ReadinessMonitor {
         subjects,
         MemberReadiness.CLUSTER,
         readinessOfClusterConnectivity()
-            .worseOf(leads ? readinessToReplicateNewSessions() : Readiness.READY)
+            .worseOf(leads ? checkLeaderCanReplicate() : Readiness.READY)
             .worseOf(readinessOfSessionForwarding(now)));
-    result = new ComputedReadiness(own, MemberReadiness.of(subjects), now);
+    result = new CachedReadiness(own, MemberReadiness.of(subjects), now);
   }
 
   private static void addResourceIfNotReady(
@@ -172,16 +172,16 @@ public final class ReadinessMonitor {
                   nowNanos);
       readinessByResource.put(
           WarningSubjectNames.subjectForFeed(feed),
-          own.worseOf(readinessOfOptionalHostFeatures(local)));
+          own.worseOf(checkHostFeaturesAgainstPeers(local)));
     }
   }
 
-  private Readiness readinessOfOptionalHostFeatures(LocalFeed local) {
+  private Readiness checkHostFeaturesAgainstPeers(LocalFeed local) {
     for (Map.Entry<String, Boolean> part : new TreeMap<>(local.optionalHostFeatures()).entrySet()) {
       Optional<String> other =
           part.getValue()
               ? Optional.empty()
-              : inputs.members().findPeerThatHasExpectedHostFeature(part.getKey());
+              : inputs.members().findPeerWithRequiredFeature(part.getKey());
       if (other.isPresent()) {
         return Readiness.unavailable(
             part.getKey() + " exists on " + other.get() + " but is missing on this member");
@@ -239,7 +239,7 @@ public final class ReadinessMonitor {
   }
 
   /** Returns a readiness problem if this leader cannot replicate new sessions to the standbys. */
-  private Readiness readinessToReplicateNewSessions() {
+  private Readiness checkLeaderCanReplicate() {
     if (config.witness()) {
       return Readiness.notReplicating("the leader is a witness, which cannot serve clients");
     }

@@ -10,9 +10,9 @@ import io.ssyncd.node.base.MaintenanceModeFlag;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.feed.UnrestorableRecordsCheck;
+import io.ssyncd.node.leader.HandoverToVipHolder;
 import io.ssyncd.node.leader.LeadershipTransferCoordinator;
 import io.ssyncd.node.leader.PromotionState;
-import io.ssyncd.node.leader.VipHolderHandover;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.SuccessorSelector;
 import io.ssyncd.node.readiness.MemberReadinessRanking;
@@ -60,7 +60,7 @@ public final class TrackFileUpdater {
   private final boolean vipFollowsLeader;
   private final MaintenanceModeFlag maintenanceMode;
   private final FormerLeaderVipGracePeriod hold;
-  private final VipHolderHandover vipHolderHandover;
+  private final HandoverToVipHolder vipHolderHandover;
   private volatile boolean holding;
   private volatile boolean stalled;
   private final @Nullable TrackFile track;
@@ -82,7 +82,7 @@ public final class TrackFileUpdater {
       LeadershipTransferCoordinator transfers,
       TableView table,
       UnrestorableRecordsCheck unrestorableRecords,
-      VipHolderHandover vipHolderHandover) {
+      HandoverToVipHolder vipHolderHandover) {
     this.raft = raft;
     this.writer = writer;
     this.promotion = promotion;
@@ -180,9 +180,7 @@ public final class TrackFileUpdater {
     boolean yielding =
         transfers.isHandoverRunningOrAboutToStart() && !vipMonitor.vipWatch().holdsVip();
     now = policy.adjustForReadiness(now, own, rankAmongMembers(own), yielding, view, nanos);
-    now =
-        policy.lowerPriorityToProtectPeerSessions(
-            now, describeWhyPeerMayBeServingClients(), view, nanos);
+    now = policy.lowerPriorityIfPeerMayBeServing(now, reasonToLeaveVipToPeer(), view, nanos);
     if (now.value() == TrackFile.READY) {
       // Lower the track value from READY (100) to DEGRADED (50) if some records could not be
       // written to Pound or the kernel. adjustForReadiness above misses some of these failures,
@@ -195,7 +193,7 @@ public final class TrackFileUpdater {
     }
     if (vipFollowsLeader && !maintenanceMode.isEnabled()) {
       now = adjustForHandover(now, view, nanos);
-      if (now.value() == TrackFile.FORCE_FAULT && vipMonitor.hasExternalKeepalivedFault()) {
+      if (now.value() == TrackFile.FORCE_FAULT && vipMonitor.hasVrrpFaultUnrelatedToTrackFile()) {
         now =
             new TrackFileValuePolicy.TrackFileValue(
                 TrackFile.CANNOT_SERVE_ALL,
@@ -212,17 +210,16 @@ public final class TrackFileUpdater {
     }
   }
 
-  private TrackFileValuePolicy.ReadinessRank rankAmongMembers(MemberReadiness own) {
+  private TrackFileValuePolicy.RelativeReadiness rankAmongMembers(MemberReadiness own) {
     if (!vipFollowsLeader || own.resourcesWithProblems().isEmpty()) {
-      return TrackFileValuePolicy.ReadinessRank.BEST;
+      return TrackFileValuePolicy.RelativeReadiness.BEST;
     }
     if (transfers.canAnotherMemberServeMoreClients()) {
-      return TrackFileValuePolicy.ReadinessRank.SERVES_FEWER_CLIENTS;
+      return TrackFileValuePolicy.RelativeReadiness.SERVES_FEWER_CLIENTS;
     }
-    return successors.hasSuccessorWithAcceptableReadiness(
-            other -> MemberReadinessRanking.isBetter(other, own))
-        ? TrackFileValuePolicy.ReadinessRank.BEHIND
-        : TrackFileValuePolicy.ReadinessRank.BEST;
+    return successors.hasAcceptableSuccessor(other -> MemberReadinessRanking.isBetter(other, own))
+        ? TrackFileValuePolicy.RelativeReadiness.BEHIND
+        : TrackFileValuePolicy.RelativeReadiness.BEST;
   }
 
   /**
@@ -327,7 +324,7 @@ public final class TrackFileUpdater {
    *   <li>No other member can be serving clients.
    * </ul>
    */
-  private @Nullable String describeWhyPeerMayBeServingClients() {
+  private @Nullable String reasonToLeaveVipToPeer() {
     boolean served = vipMonitor.vipWatch().mayHoldVip() || uncommitted.getAsBoolean();
     if (served || !table.counts().isEmpty()) {
       return null;
@@ -366,7 +363,7 @@ public final class TrackFileUpdater {
    * Returns a readiness problem if the VIP must follow the leader but keepalived's track file
    * cannot be written.
    */
-  public Readiness readinessToWriteTrackFile() {
+  public Readiness checkTrackFileWritable() {
     return vipFollowsLeader && warning() != null
         ? Readiness.unavailable("the track file for keepalived cannot be written")
         : Readiness.READY;

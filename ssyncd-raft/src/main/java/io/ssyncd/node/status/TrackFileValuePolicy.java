@@ -110,7 +110,7 @@ public final class TrackFileValuePolicy {
   }
 
   /** How this member's readiness compares with that of the best other member. */
-  enum ReadinessRank {
+  enum RelativeReadiness {
     /** No other member is strictly better. */
     BEST,
     /** Another member would lose fewer sessions or take over sooner. */
@@ -131,7 +131,7 @@ public final class TrackFileValuePolicy {
   TrackFileValue adjustForReadiness(
       TrackFileValue baseValue,
       MemberReadiness own,
-      ReadinessRank rank,
+      RelativeReadiness rank,
       boolean aboutToHandOver,
       PromotionState.PromotionSnapshot view,
       long nowNanos) {
@@ -152,11 +152,11 @@ public final class TrackFileValuePolicy {
     if (gate == NodeConfig.Gate.STRICT || adjusted.value() < TrackFile.NOT_READY) {
       return adjusted;
     }
-    if (rank == ReadinessRank.SERVES_FEWER_CLIENTS) {
+    if (rank == RelativeReadiness.SERVES_FEWER_CLIENTS) {
       return new TrackFileValue(
           TrackFile.CANNOT_SERVE_ALL, "another member can serve more clients; " + problems);
     }
-    return rank == ReadinessRank.BEHIND && adjusted.value() == TrackFile.NOT_READY
+    return rank == RelativeReadiness.BEHIND && adjusted.value() == TrackFile.NOT_READY
         ? new TrackFileValue(
             TrackFile.BEHIND, "another member is better prepared to serve clients; " + problems)
         : adjusted;
@@ -169,7 +169,7 @@ public final class TrackFileValuePolicy {
    * @param possiblyServingPeer text that says which member may have such sessions; null if there is
    *     none
    */
-  TrackFileValue lowerPriorityToProtectPeerSessions(
+  TrackFileValue lowerPriorityIfPeerMayBeServing(
       TrackFileValue baseValue,
       @Nullable String possiblyServingPeer,
       PromotionState.PromotionSnapshot promotionSnapshot,

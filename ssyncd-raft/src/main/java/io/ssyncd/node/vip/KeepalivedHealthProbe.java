@@ -58,7 +58,7 @@ final class KeepalivedHealthProbe {
   }
 
   private @Nullable String findVipIneligibilityReason() throws IOException {
-    OptionalLong unread = host.unreadVrrpBytes();
+    OptionalLong unread = host.unreadBytesInVrrpSockets();
     boolean running = unread.isPresent();
     detectHangFromVrrpReceiveQueue(unread.orElse(0));
     expectsKeepalived |= running;

@@ -33,7 +33,7 @@ final class KernelNetworkState implements VipWatch.HostNetworkState {
   }
 
   @Override
-  public OptionalLong unreadVrrpBytes() throws IOException {
+  public OptionalLong unreadBytesInVrrpSockets() throws IOException {
     OptionalLong unread = OptionalLong.empty();
     for (Path table : RAW_SOCKETS) {
       Matcher socket = VRRP_SOCKET.matcher(Files.exists(table) ? Files.readString(table) : "");

@@ -100,8 +100,8 @@ public final class LocalVipMonitor implements AutoCloseable {
    * Returns whether keepalived is in the VRRP state FAULT for a reason other than the value in
    * ssyncd's track file. Call only on the node's event loop thread.
    */
-  public boolean hasExternalKeepalivedFault() {
-    return refusal.hasExternalKeepalivedFault();
+  public boolean hasVrrpFaultUnrelatedToTrackFile() {
+    return refusal.hasVrrpFaultUnrelatedToTrackFile();
   }
 
   /**

@@ -97,7 +97,7 @@ final class VipIneligibilityDetector {
    * file. While this is true, ssyncd must not force FAULT through the track file. The forced FAULT
    * would outlast the original fault, so ssyncd would never notice the recovery.
    */
-  boolean hasExternalKeepalivedFault() {
+  boolean hasVrrpFaultUnrelatedToTrackFile() {
     return faulted;
   }
 

@@ -45,7 +45,7 @@ public final class VipWatch {
      * Returns the number of unread bytes in the VRRP sockets of a process such as keepalived; empty
      * if no such socket is open.
      */
-    default OptionalLong unreadVrrpBytes() throws IOException {
+    default OptionalLong unreadBytesInVrrpSockets() throws IOException {
       return OptionalLong.of(0);
     }
 

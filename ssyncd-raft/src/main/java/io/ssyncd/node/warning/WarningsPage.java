@@ -64,7 +64,7 @@ public final class WarningsPage {
         .append("\n-->\n")
         .append(INTRODUCTION);
     for (WarningField field : WarningField.values()) {
-      appendRow(page, field.key(), formatWarningCodesWithField(field), field.description());
+      appendRow(page, field.key(), formatCodesThatUseField(field), field.description());
     }
     for (WarningTopic topic : WarningTopic.values()) {
       page.append("\n## ")
@@ -85,7 +85,7 @@ public final class WarningsPage {
     return page.toString();
   }
 
-  private static String formatWarningCodesWithField(WarningField field) {
+  private static String formatCodesThatUseField(WarningField field) {
     String codes =
         Arrays.stream(WarningCatalogue.values())
             .filter(entry -> entry.structuredFields().contains(field))

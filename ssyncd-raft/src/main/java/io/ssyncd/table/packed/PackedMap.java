@@ -150,9 +150,9 @@ public final class PackedMap {
    * Returns a copy-on-write view of all records, in about 20 microseconds per million records.
    * Several threads may call this method concurrently.
    */
-  public PackedView copyOnWriteView() {
+  public PackedMapView copyOnWriteView() {
     viewGeneration.incrementAndGet();
-    return new PackedView(Arrays.copyOf(segments, segmentCount), size);
+    return new PackedMapView(Arrays.copyOf(segments, segmentCount), size);
   }
 
   /**

@@ -10,8 +10,8 @@ import io.atomix.protocols.raft.storage.snapshot.Snapshot;
 import io.atomix.utils.time.WallClockTimestamp;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.atomix.base.LastContactTracker;
-import io.ssyncd.log.atomix.base.ServerThread;
-import io.ssyncd.log.atomix.codec.LastEntry;
+import io.ssyncd.log.atomix.base.RaftThreadExecutor;
+import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
 import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
@@ -84,7 +84,7 @@ class AckLedgerTest {
   }
 
   @Test
-  void truncatesUnacknowledgedTornTail() throws Exception {
+  void truncatesLogAtCorruptEntryThatWasNeverAcknowledged() throws Exception {
     long end;
     try (StandaloneRaftServer server = open()) {
       assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 100)), 100);
@@ -194,9 +194,10 @@ class AckLedgerTest {
                   .callOnRaftThread(eligibility::mayStandForElection)
                   .get(5, TimeUnit.SECONDS))
           .isFalse();
-      assertThat(eligibility.mayVoteFor(new LastEntry(2, 4_999)).get(5, TimeUnit.SECONDS))
+      assertThat(eligibility.mayVoteFor(new LastLogPosition(2, 4_999)).get(5, TimeUnit.SECONDS))
           .isFalse();
-      assertThat(eligibility.mayVoteFor(new LastEntry(2, 5_000)).get(5, TimeUnit.SECONDS)).isTrue();
+      assertThat(eligibility.mayVoteFor(new LastLogPosition(2, 5_000)).get(5, TimeUnit.SECONDS))
+          .isTrue();
     }
   }
 
@@ -247,7 +248,7 @@ class AckLedgerTest {
       assertThat(directory.resolve("ssyncd-3.log")).exists();
       content = Files.readAllBytes(first);
       writeEmptySnapshot(server, 160_001);
-      new ServerThread(server.context)
+      new RaftThreadExecutor(server.context)
           .runAndWait(() -> server.context.getLog().compact(160_001), Duration.ofSeconds(10));
       assertThat(first).doesNotExist();
       assertThat(directory.resolve("ssyncd-2.log")).doesNotExist();

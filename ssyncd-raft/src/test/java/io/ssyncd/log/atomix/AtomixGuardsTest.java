@@ -247,7 +247,7 @@ class AtomixGuardsTest {
    * With Atomix's own start method, a member with a different cluster name never finishes starting.
    */
   @Test
-  void memberOfAnotherClusterStartsWithoutDisruptingThisOne() throws Exception {
+  void memberWithWrongClusterNameDoesNotDisruptCluster() throws Exception {
     try (LogCluster cluster = cluster(3)) {
       cluster.start("m1");
       cluster.start("m2");
@@ -442,7 +442,7 @@ class AtomixGuardsTest {
   }
 
   @Test
-  void unconfiguredMemberCannotJoin() throws Exception {
+  void rejectsJoinRequestForUnknownMember() throws Exception {
     try (LogCluster cluster = cluster(3)) {
       Transport accomplice = transport(cluster.config("m1"), "m1");
       accomplice.start();

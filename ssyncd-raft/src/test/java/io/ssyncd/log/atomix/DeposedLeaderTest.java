@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.RaftServer.Role;
-import io.ssyncd.log.atomix.base.ServerThread;
+import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.ExecutionException;
@@ -36,7 +36,7 @@ class DeposedLeaderTest {
   }
 
   private void transitionTo(Role role) throws Exception {
-    new ServerThread(server.context)
+    new RaftThreadExecutor(server.context)
         .runAndWait(
             () -> {
               server.context.setTerm(2);

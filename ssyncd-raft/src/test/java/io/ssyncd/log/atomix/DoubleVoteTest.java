@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.atomix.protocols.raft.RaftServer;
-import io.ssyncd.log.atomix.base.ServerThread;
+import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import io.ssyncd.log.atomix.disk.VoteLedger;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,7 +30,7 @@ class DoubleVoteTest {
       assertThat(server.grantsVote("A", 5)).isTrue();
       server.heartbeat("A", 5);
       // Clear the known leader, as the follower's election timer does when heartbeats stop.
-      new ServerThread(server.context)
+      new RaftThreadExecutor(server.context)
           .runAndWait(() -> server.context.setLeader(null), Duration.ofSeconds(10));
       assertThat(server.grantsVote("B", 5)).isFalse();
       assertThat(server.context.getTerm()).isEqualTo(5);
@@ -68,7 +68,7 @@ class DoubleVoteTest {
   void persistsVoteForItselfBeforeRequestingVotes() throws Exception {
     long term;
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
-      new ServerThread(server.context)
+      new RaftThreadExecutor(server.context)
           .runAndWait(
               () -> server.context.transition(RaftServer.Role.CANDIDATE), Duration.ofSeconds(10));
       assertThat(server.sentCount("vote")).isEqualTo(2);

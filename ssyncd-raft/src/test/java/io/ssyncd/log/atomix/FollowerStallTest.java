@@ -14,8 +14,8 @@ import io.atomix.protocols.raft.storage.snapshot.Snapshot;
 import io.atomix.utils.time.WallClockTimestamp;
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
-import io.ssyncd.log.atomix.base.ServerThread;
-import io.ssyncd.log.atomix.disk.CompactedSegments;
+import io.ssyncd.log.atomix.base.RaftThreadExecutor;
+import io.ssyncd.log.atomix.disk.CompactedSegmentDeleter;
 import io.ssyncd.log.atomix.guard.StaleResponseFilter;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.RaftLogCompactor;
@@ -76,7 +76,7 @@ class FollowerStallTest {
   }
 
   private static void runOnRaftThread(StandaloneRaftServer server, Runnable task) throws Exception {
-    new ServerThread(server.context).runAndWait(task, Duration.ofSeconds(10));
+    new RaftThreadExecutor(server.context).runAndWait(task, Duration.ofSeconds(10));
   }
 
   /**
@@ -185,7 +185,7 @@ class FollowerStallTest {
       assertAppendedUpTo(server.append("A", 1, 10, 1, List.of()), 10);
       RaftMemberContext member = server.context.getCluster().getMemberState(MemberId.from("B"));
       runOnRaftThread(server, () -> member.getLogReader().reset(11));
-      CompactedSegments replaced = new CompactedSegments(directory, LogFiles.PREFIX);
+      CompactedSegmentDeleter replaced = new CompactedSegmentDeleter(directory, LogFiles.PREFIX);
       runOnRaftThread(
           server,
           () -> {
@@ -215,11 +215,9 @@ class FollowerStallTest {
       CompletableFuture<String> response = new CompletableFuture<>();
       AtomicReference<CompletableFuture<String>> before = new AtomicReference<>();
       AtomicReference<CompletableFuture<String>> after = new AtomicReference<>();
-      runOnRaftThread(
-          server, () -> before.set(staleFilter.dropIfReplicationStateWasReset(b, response)));
+      runOnRaftThread(server, () -> before.set(staleFilter.dropIfStale(b, response)));
       runOnRaftThread(server, () -> member.resetState(server.context.getLog()));
-      runOnRaftThread(
-          server, () -> after.set(staleFilter.dropIfReplicationStateWasReset(b, response)));
+      runOnRaftThread(server, () -> after.set(staleFilter.dropIfStale(b, response)));
       response.complete("late for one, in time for the other");
       after.get().get(10, TimeUnit.SECONDS);
       runOnRaftThread(server, () -> assertThat(before.get()).isNotDone());

@@ -202,7 +202,7 @@ class InterruptedSnapshotTest {
    * been purged.
    */
   @Test
-  void takingSnapshotDeletesOldSnapshotMarkedAsDamaged() throws Exception {
+  void newSnapshotRemovesDamagedSnapshotFile() throws Exception {
     Path where = directory.resolve("aside");
     AtomixLog log = new AtomixLog(configFor(where), AtomixLogTest.SMALL);
     try {

@@ -43,7 +43,7 @@ class LeadershipTransferTest {
    * witness had a slow disk.
    */
   @Test
-  void transferToMemberCutOffFromLeaderDoesNotDeposeLeader() throws Exception {
+  void leaderKeepsLeadershipIfTransferTargetIsUnreachable() throws Exception {
     FaultyNetwork network = new FaultyNetwork();
     try (LogCluster cluster =
         new LogCluster(

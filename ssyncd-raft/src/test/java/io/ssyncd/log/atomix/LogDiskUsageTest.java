@@ -52,7 +52,7 @@ class LogDiskUsageTest {
 
   @Tag("long")
   @Test
-  void diskUsageStaysBoundedWhileSameKeysChange() throws Exception {
+  void diskUsageStaysBoundedUnderRepeatedUpdates() throws Exception {
     runUpdatesAndAssertDiskBound(1_000_000);
   }
 

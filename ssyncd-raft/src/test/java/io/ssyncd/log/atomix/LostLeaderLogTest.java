@@ -22,7 +22,7 @@ class LostLeaderLogTest {
   @TempDir Path directory;
 
   @Test
-  void survivorsWarnAfterLeaderCrashButNotAfterHandover() throws Exception {
+  void logsWarningAfterLeaderCrashButNotAfterHandover() throws Exception {
     try (LogCluster cluster =
         new LogCluster(
                 directory,

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 
 import io.atomix.protocols.raft.cluster.RaftMember;
 import io.ssyncd.log.LogConfig.MemberAddress;
-import io.ssyncd.log.atomix.codec.LastEntry;
+import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.peers.Probe;
 import io.ssyncd.log.atomix.roster.ClusterStateResponse;
 import io.ssyncd.log.atomix.roster.MemberList;
@@ -121,7 +121,7 @@ class MemberMessagesTest {
         new ClusterStateResponse(
             true,
             9,
-            new LastEntry(8, 1234),
+            new LastLogPosition(8, 1234),
             new ClusterStateResponse.RaftConfiguration(
                 77,
                 8,
@@ -170,9 +170,9 @@ class MemberMessagesTest {
   @Test
   void lastLogEntryPositionMatchesGoldenBytes() {
     assertWireFormat(
-        new LastEntry(8, 1234),
+        new LastLogPosition(8, 1234),
         "0000000000000008" + "00000000000004d2",
-        LastEntry::encode,
-        LastEntry::decode);
+        LastLogPosition::encode,
+        LastLogPosition::decode);
   }
 }

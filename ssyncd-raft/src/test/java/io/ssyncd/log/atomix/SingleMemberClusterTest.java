@@ -211,7 +211,7 @@ class SingleMemberClusterTest {
       assertThatExceptionOfType(IOException.class)
           .isThrownBy(
               () ->
-                  io.ssyncd.log.atomix.net.JoinConnection.sendJoinRequest(
+                  io.ssyncd.log.atomix.net.ClusterJoinClient.sendJoinRequest(
                       "x",
                       java.net.InetAddress.getByName(network.address(2)),
                       new InetSocketAddress(network.address(1), LoopbackNetwork.PORT),

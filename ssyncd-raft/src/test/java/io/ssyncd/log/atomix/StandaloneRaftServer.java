@@ -33,7 +33,7 @@ import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
-import io.ssyncd.log.atomix.base.ServerThread;
+import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import io.ssyncd.log.atomix.disk.SegmentPreallocator;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
@@ -197,7 +197,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
             new CommitIndexNotifier(context, guards::sendAppendWithoutLogSync),
             lastContact));
     taker = new SnapshotTaker(context, type.stateMachineAdapter(), files, Long.MAX_VALUE, halt);
-    new ServerThread(context)
+    new RaftThreadExecutor(context)
         .runAndWait(
             () -> {
               context.setTerm(ledgers.highestTerm());
@@ -396,7 +396,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
   }
 
   public void tick() throws TimeoutException {
-    new ServerThread(context)
+    new RaftThreadExecutor(context)
         .runAndWait(taker::finalizeOrStartSnapshotIfDue, Duration.ofSeconds(10));
   }
 
@@ -407,7 +407,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
   @Override
   public void close() {
     try {
-      new ServerThread(context)
+      new RaftThreadExecutor(context)
           .runAndWait(
               () -> {
                 context.getCluster().close();

@@ -50,7 +50,7 @@ class AtomicFileTest {
 
   @Test
   void keepsTheOldFileAfterAFailureBeforeTheRename() {
-    AtomicFile.BeforeRename crash =
+    AtomicFile.BeforeRenameHook crash =
         () -> {
           throw new IOException("crash");
         };
@@ -73,7 +73,7 @@ class AtomicFileTest {
   }
 
   @Test
-  void replaceWithPermissionsRejectsSymlinkAsTemporaryFile() throws IOException {
+  void refusesTemporaryFileThatIsASymlink() throws IOException {
     Files.createSymbolicLink(temporary, file);
     assertThatThrownBy(() -> AtomicFile.replaceWithPermissions(file, temporary, NEW, "rw-------"))
         .isInstanceOf(FileAlreadyExistsException.class);

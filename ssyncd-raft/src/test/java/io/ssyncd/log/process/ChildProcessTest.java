@@ -45,7 +45,7 @@ class ChildProcessTest {
   }
 
   @Test
-  void unsetsSystemdEnvironmentOnlyIfDescendantsAreTracked() throws Exception {
+  void hidesSystemdVariablesOnlyFromTrackedProcesses() throws Exception {
     ProcessLauncher launcher =
         shell("echo $WATCHDOG_USEC").withEnvironmentVariable("WATCHDOG_USEC", "1");
     try (ChildProcess untracked = launcher.start();

@@ -38,7 +38,7 @@ class CredentialsTest {
   }
 
   @Test
-  void loadsCredentialsIssuedByOwnCa() throws Exception {
+  void loadsCredentialsIssuedByClusterCa() throws Exception {
     Credentials credentials = Credentials.load(files(), LB1);
 
     assertThat(files().exposure()).isEmpty();

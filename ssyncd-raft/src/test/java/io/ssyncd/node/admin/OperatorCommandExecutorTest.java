@@ -46,7 +46,7 @@ class OperatorCommandExecutorTest {
   }
 
   @Test
-  void rejectsStartingReplicationOfTooManyFarms() {
+  void limitsNumberOfReplicatedFarms() {
     for (int i = 0; i < LocalFeedRegistry.MAX_FEEDS; i++) {
       apply(new StartFeed(Feed.farm("f" + i)));
     }
@@ -54,7 +54,7 @@ class OperatorCommandExecutorTest {
   }
 
   @Test
-  void rejectsStoppingReplicationOfTooManyFarms() {
+  void limitsNumberOfFarmsWithReplicationStopped() {
     for (int i = 0; i < OperatorCommandExecutor.MAX_STOPPED; i++) {
       apply(new StopFeed(Feed.farm("f" + i)));
     }

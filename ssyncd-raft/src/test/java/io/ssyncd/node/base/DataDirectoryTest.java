@@ -18,7 +18,7 @@ class DataDirectoryTest {
     Path made = directory.resolve("a/b");
     try (DataDirectory first = DataDirectory.open(made, "prod", "lb1", false)) {
       assertThat(first.readLastUpToDateTimeMs()).isEmpty();
-      first.saveReplicaFreshness(System.currentTimeMillis(), 7);
+      first.saveLastUpToDateTime(System.currentTimeMillis(), 7);
       assertThat(first.readLastUpToDateTimeMs()).isPresent();
       assertThat(first.readLastUpToDateLogIndex()).isEqualTo(7);
       assertThatExceptionOfType(LogRefusedException.class)
@@ -50,16 +50,16 @@ class DataDirectoryTest {
   void warnsWhenTheDirectoryIsRemovedWhileOpen() throws Exception {
     Path made = directory.resolve("data");
     try (DataDirectory opened = DataDirectory.open(made, "prod", "lb1", false)) {
-      opened.saveReplicaFreshness(1, 7);
+      opened.saveLastUpToDateTime(1, 7);
       assertThat(opened.removedOrReplacedWarning()).isNull();
       Files.move(made, directory.resolve("away"));
-      opened.saveReplicaFreshness(1, 7);
+      opened.saveLastUpToDateTime(1, 7);
       assertThat(opened.removedOrReplacedWarning())
           .extracting("code")
           .isEqualTo("data-directory-gone");
       Files.createDirectory(made);
       Files.writeString(made.resolve("lock"), "another's");
-      opened.saveReplicaFreshness(1, 7);
+      opened.saveLastUpToDateTime(1, 7);
       assertThat(opened.removedOrReplacedWarning())
           .extracting("text")
           .asString()

@@ -94,7 +94,7 @@ class LeaderClockOffsetTest {
   }
 
   @Test
-  void tracksClockOffsetOfCurrentlyReplicatingLeader() {
+  void tracksClockOffsetAcrossLeaderChange() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     assertThat(clock.leaderClockAheadOfLocalMs()).isEqualTo(30_000);
     observeIngestingLeader("b", Duration.ofSeconds(-2));
@@ -103,7 +103,7 @@ class LeaderClockOffsetTest {
   }
 
   @Test
-  void ignoresClockOfNewLeaderStillRestoringSessions() {
+  void ignoresNewLeadersClockDuringPromotion() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     clock.updateClockOffsetEstimates(
         List.of(member("b", Role.LEADER, NodeState.WRITING, Duration.ofSeconds(7))), "me");
@@ -210,7 +210,7 @@ class LeaderClockOffsetTest {
    * Clocks drift, so a recent imprecise estimate eventually becomes better than an old precise one.
    */
   @Test
-  void usesLessPreciseClockOffsetAfterPreciseMeasurementExpires() {
+  void newerEstimateEventuallyReplacesMorePreciseOne() {
     observeEstimate(28, 2);
     advanceClocks(LeaderClockOffset.ESTIMATE_RETENTION);
     observeEstimate(5, 26);
@@ -218,7 +218,7 @@ class LeaderClockOffsetTest {
   }
 
   @Test
-  void usesLessPreciseClockOffsetIfItContradictsEarlierMeasurement() {
+  void newerClockOffsetWinsWhenMeasurementsConflict() {
     observeEstimate(28, 2);
     advanceClocks(Duration.ofSeconds(1));
     observeEstimate(100, 26);

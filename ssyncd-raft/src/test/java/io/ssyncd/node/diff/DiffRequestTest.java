@@ -39,7 +39,7 @@ class DiffRequestTest {
   }
 
   @Test
-  void corruptRequestThrowsOnlyIllegalArgumentExceptionWithMessage() {
+  void decodingCorruptRequestThrowsNoUnexpectedException() {
     long seed = System.nanoTime();
     Random random = new Random(seed);
     for (int i = 0; i < 20_000; i++) {

@@ -46,11 +46,11 @@ class CpuBudgetTest {
     CpuBudget budget = new CpuBudget(10);
     long now = System.nanoTime();
     budget.recordUsage(3 * SECOND, now);
-    assertThat(budget.lastMinuteUsageAsFractionOfCore(now)).isEqualTo(0.05);
-    assertThat(budget.lastMinuteUsageAsFractionOfCore(now + 58 * SECOND)).isEqualTo(0.05);
-    assertThat(budget.lastMinuteUsageAsFractionOfCore(now + 62 * SECOND)).isZero();
+    assertThat(budget.averageCoresUsedInLastMinute(now)).isEqualTo(0.05);
+    assertThat(budget.averageCoresUsedInLastMinute(now + 58 * SECOND)).isEqualTo(0.05);
+    assertThat(budget.averageCoresUsedInLastMinute(now + 62 * SECOND)).isZero();
     budget.recordUsage(SECOND, now + 10_000 * SECOND);
-    assertThat(budget.lastMinuteUsageAsFractionOfCore(now + 10_000 * SECOND))
+    assertThat(budget.averageCoresUsedInLastMinute(now + 10_000 * SECOND))
         .isCloseTo(1 / 60.0, within(1e-9));
   }
 

@@ -24,7 +24,7 @@ class ExceptionCatchingEndpointTest {
     assertThat(invoked).containsExactly(endpoint);
     assertThat(open.requireOpen()).isSameAs(endpoint);
     assertThat(open.queryOrFallback(target -> "result", "fallback")).isEqualTo("result");
-    assertThat(open.isOpenAndMatches(target -> true)).isTrue();
+    assertThat(open.endpointSatisfies(target -> true)).isTrue();
   }
 
   @Test
@@ -34,14 +34,14 @@ class ExceptionCatchingEndpointTest {
 
     assertThat(invoked).isEmpty();
     assertThat(missing.queryOrFallback(target -> "result", "fallback")).isEqualTo("fallback");
-    assertThat(missing.isOpenAndMatches(target -> true)).isFalse();
+    assertThat(missing.endpointSatisfies(target -> true)).isFalse();
     assertThatIOException()
         .isThrownBy(missing::requireOpen)
         .withMessageContaining("cannot be started");
   }
 
   @Test
-  void queryReturnsFallbackValueIfPlugInThrowsLinkageError() {
+  void queryReturnsFallbackValueIfPluginThrowsLinkageError() {
     String result =
         open.queryOrFallback(
             target -> {

@@ -36,7 +36,7 @@ class FollowerTrafficDetectorTest {
   }
 
   @Test
-  void warnsWhenFollowersPoundShowsSustainedTraffic() {
+  void warnsWhenFollowerKeepsReceivingTraffic() {
     simulateWindow(true);
     simulateWindow(true);
     simulateWindow(true);
@@ -49,7 +49,7 @@ class FollowerTrafficDetectorTest {
   }
 
   @Test
-  void isolatedBurstsDoNotCountAsTraffic() {
+  void occasionalBurstsDoNotTriggerTheTrafficWarning() {
     for (int i = 0; i < 20; i++) {
       simulateWindow(i % 3 == 0);
       assertThat(traffic.warning()).isNull();

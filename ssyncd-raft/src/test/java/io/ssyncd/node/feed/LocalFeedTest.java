@@ -195,7 +195,7 @@ class LocalFeedTest {
   }
 
   @Test
-  void writeAbortedByRoleChangeRaisesNoWriteFailureWarning() {
+  void doesNotWarnWhenRoleChangeAbortsWrite() {
     for (FeedWriter.WriteTrigger purpose : FeedWriter.WriteTrigger.values()) {
       assertThat(write(feed, () -> false, purpose).result())
           .failsWithin(AWAIT_TIMEOUT)

@@ -53,10 +53,10 @@ class StandbySyncTrackerTest {
     assertThat(feed.unwrittenLogEntryCount()).isZero();
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
 
-    feed.onProxyOrKernelLostRecords(Set.of(), later);
+    feed.onLocalRecordsLost(Set.of(), later);
     assertThat(feed.unwrittenLogEntryCount()).isZero();
-    feed.onProxyOrKernelLostRecords(Set.of(Scope.farm("f1")), later);
-    feed.onProxyOrKernelLostRecords(Set.of(Scope.farm("f1")), later);
+    feed.onLocalRecordsLost(Set.of(Scope.farm("f1")), later);
+    feed.onLocalRecordsLost(Set.of(Scope.farm("f1")), later);
     assertThat(feed.unwrittenLogEntryCount()).isEqualTo(1);
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isFalse();
     assertThat(feed.isInitialSyncOverdue(later + LONG.toNanos() + 1, LONG)).isTrue();

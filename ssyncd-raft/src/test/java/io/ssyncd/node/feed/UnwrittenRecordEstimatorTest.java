@@ -31,7 +31,7 @@ class UnwrittenRecordEstimatorTest {
   }
 
   @Test
-  void backlogIncludesUnwrittenRecordsAndThoseChangedDuringWrite() {
+  void backlogIncludesChangesThatArriveDuringWrite() {
     UnwrittenRecordEstimator.BacklogAtWriteStart unused = backlog.onWriteStarted(0);
     backlog.addChangedRecordCount(5);
 
@@ -107,7 +107,7 @@ class UnwrittenRecordEstimatorTest {
   }
 
   @Test
-  void writeTimeEstimateExcludesReadBackVerification() {
+  void estimatedWriteTimeExcludesVerification() {
     UnwrittenRecordEstimator.BacklogAtWriteStart write = backlog.onWriteStarted(0);
     Readiness unused = backlog.readiness(TOTAL, OptionalLong.of(0), 2 * SECOND);
     backlog.onWriteSucceeded(write, 5_000, 10 * SECOND);

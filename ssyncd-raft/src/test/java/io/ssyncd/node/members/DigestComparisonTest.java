@@ -53,7 +53,7 @@ class DigestComparisonTest {
   }
 
   @Test
-  void leadersDigestIsTheReferenceWhenTwoMembersDisagree() {
+  void digestOfLeaderWinsATie() {
     DigestReport report =
         DigestComparison.of(
             List.of(memberDigest("a", 7, A), memberDigest("b", 7, B, true, true)), 0);
@@ -71,7 +71,7 @@ class DigestComparisonTest {
   }
 
   @Test
-  void farmMissingFromCompleteDigestListCountsAsEmpty() {
+  void farmAbsentFromMemberReportCountsAsEmpty() {
     TreeMap<Scope, Marked> one = new TreeMap<>();
     one.put(Scope.farm("f1"), new Marked(3, B));
     DigestReport report =

@@ -35,7 +35,7 @@ class MemberStatusCodecTest {
         configurations,
         farms,
         sampleDigest(farms),
-        Set.of(UpgradeGate.LABELS, 127),
+        Set.of(RollingUpgradeGate.LABELS, 127),
         new TreeMap<>(Map.of("f1", Bytes.of((byte) 1, (byte) -1), "f2", Bytes.EMPTY)),
         new TreeMap<>(Map.of(200, Bytes.utf8("its own"))));
   }
@@ -49,7 +49,7 @@ class MemberStatusCodecTest {
   }
 
   @Test
-  void truncatesAndFlagsTableDigestsThatExceedMessageSize() {
+  void truncatesOversizedListOfTableDigests() {
     TreeMap<Scope, MarkedScopes.Marked> scopes = new TreeMap<>();
     for (int i = 0; i < 1_000; i++) {
       scopes.put(Scope.table("T" + i), new MarkedScopes.Marked(i, "9f00000000000001"));
@@ -147,10 +147,10 @@ class MemberStatusCodecTest {
   void decodesTheRecordFormatsThatAMemberSupports() {
     byte[] labels = {1, 12, 0, 1, 1};
     assertThat(MemberStatusCodec.decode(labels).supportedFormats())
-        .containsExactly(UpgradeGate.LABELS);
+        .containsExactly(RollingUpgradeGate.LABELS);
     byte[] more = {1, 12, 0, 3, 7, 1, (byte) 200};
     assertThat(MemberStatusCodec.decode(more).supportedFormats())
-        .containsExactly(UpgradeGate.LABELS, 7, 200);
+        .containsExactly(RollingUpgradeGate.LABELS, 7, 200);
   }
 
   @Test

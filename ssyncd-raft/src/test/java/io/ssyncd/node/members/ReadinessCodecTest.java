@@ -37,7 +37,7 @@ class ReadinessCodecTest {
   }
 
   @Test
-  void oversizedReadinessKeepsMostSevereProblemsAndCountsOmittedOnes() {
+  void truncatedReportKeepsMostSevereProblems() {
     Map<String, Readiness> subjects = new TreeMap<>();
     for (int i = 0; i < 256; i++) {
       subjects.put("http farm-" + i, Readiness.notReady("ä".repeat(200)));

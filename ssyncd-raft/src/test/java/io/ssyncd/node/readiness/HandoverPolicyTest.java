@@ -61,7 +61,7 @@ class HandoverPolicyTest {
   }
 
   @Test
-  void leaderWithBacklogDoesNotHandOverToColdStandby() {
+  void backlogDoesNotJustifyHandoverToUnsyncedStandby() {
     MemberReadiness onPromotion = member(FILLING.markedAsIntentional(), READY);
 
     assertThat(leaderWith(member(FILLING, READY), true).shouldHandOverNowTo(onPromotion)).isFalse();
@@ -69,13 +69,13 @@ class HandoverPolicyTest {
   }
 
   @Test
-  void leaderWithoutTrackFileHandsOverOnlyIfPoundSendsNoEvents() {
+  void withoutTrackFileLeaderHandsOverIfPoundIsSilentButNotIfItIsDown() {
     assertThat(leaderWith(member(DEAD, READY), false).shouldHandOverNowTo(GOOD)).isFalse();
     assertThat(leaderWith(member(DEAF, READY), false).shouldHandOverNowTo(GOOD)).isTrue();
   }
 
   @Test
-  void handoversStopIfEveryMemberBecomesUnhealthyOnceItIsLeader() {
+  void stopsHandingOverIfEveryNewLeaderBecomesUnhealthy() {
     MemberReadiness leading = member(READY, DEAD);
     Simulation cluster =
         new Simulation(List.of(GOOD, GOOD, GOOD), List.of(leading, leading, leading));

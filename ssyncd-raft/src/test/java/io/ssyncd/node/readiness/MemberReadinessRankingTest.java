@@ -46,7 +46,7 @@ class MemberReadinessRankingTest {
   }
 
   @Test
-  void outageIsWorseThanSessionLossWhichIsWorseThanBacklog() {
+  void ranksOutageWorstThenSessionLossThenBacklog() {
     assertThat(
             MemberReadinessRanking.isBetter(member(DEAF, REFUSING), member(Readiness.READY, DEAD)))
         .isTrue();
@@ -56,8 +56,7 @@ class MemberReadinessRankingTest {
         .isTrue();
     assertThat(MemberReadinessRanking.isBetter(GOOD, member(FILLING, Readiness.READY))).isTrue();
     assertThat(
-            MemberReadinessRanking.hasFewerOutagesOrSessionLosses(
-                GOOD, member(FILLING, Readiness.READY)))
+            MemberReadinessRanking.hasFewerSevereProblems(GOOD, member(FILLING, Readiness.READY)))
         .isFalse();
     assertThat(MemberReadinessRanking.hasFewerOutages(GOOD, member(DEAF, Readiness.READY)))
         .isFalse();
@@ -74,7 +73,7 @@ class MemberReadinessRankingTest {
   }
 
   @Test
-  void memberWithOneFailedFarmRanksAboveMemberThatCannotHoldVip() {
+  void oneFailedFarmIsLessSevereThanInabilityToHoldVip() {
     MemberReadiness noFarm = member(DEAD, Readiness.READY);
     MemberReadiness noVip = GOOD.with(MemberReadiness.VIP, DEAD);
 
@@ -84,7 +83,7 @@ class MemberReadinessRankingTest {
   }
 
   @Test
-  void silentProxyRanksEqualToProxyThatRejectsSessions() {
+  void missingSessionEventsAndRejectedSessionsRankEqually() {
     MemberReadiness deaf = member(DEAF, Readiness.READY);
     MemberReadiness refusing = member(REFUSING, Readiness.READY);
 

@@ -43,7 +43,7 @@ class FormerLeaderVipGracePeriodTest {
   }
 
   @Test
-  void unknownVipLocationEndsGracePeriodOnceSuccessorIsReady() {
+  void readySuccessorEndsGracePeriodIfVipHolderIsUnknown() {
     assertThat(keepsVip(VipLocation.UNKNOWN, false, 0)).isTrue();
     assertThat(keepsVip(VipLocation.UNKNOWN, true, 1)).isFalse();
   }

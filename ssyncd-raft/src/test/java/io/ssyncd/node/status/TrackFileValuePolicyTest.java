@@ -10,7 +10,7 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.leader.PromotionState;
-import io.ssyncd.node.status.TrackFileValuePolicy.ReadinessRank;
+import io.ssyncd.node.status.TrackFileValuePolicy.RelativeReadiness;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -81,7 +81,7 @@ class TrackFileValuePolicyTest {
   }
 
   @Test
-  void leaderThatLosesQuorumKeepsReducedVrrpPriority() {
+  void quorumLossLowersVrrpPriorityOfLeader() {
     TrackFileValuePolicy policy = policy(NodeConfig.Gate.STRICT);
     assertThat(
             value(
@@ -126,15 +126,12 @@ class TrackFileValuePolicyTest {
     PromotionState.PromotionSnapshot verified = view(NodeState.VERIFIED, true, 0, true);
     TrackFileValuePolicy.TrackFileValue ready =
         new TrackFileValuePolicy.TrackFileValue(100, "written");
-    assertThat(policy.lowerPriorityToProtectPeerSessions(ready, null, verified, SECOND))
+    assertThat(policy.lowerPriorityIfPeerMayBeServing(ready, null, verified, SECOND))
         .isEqualTo(ready);
     assertThat(
-            policy
-                .lowerPriorityToProtectPeerSessions(ready, "b may serve", verified, SECOND)
-                .value())
+            policy.lowerPriorityIfPeerMayBeServing(ready, "b may serve", verified, SECOND).value())
         .isEqualTo(-254);
-    assertThat(
-            policy.lowerPriorityToProtectPeerSessions(ready, "b may serve", verified, 10 * SECOND))
+    assertThat(policy.lowerPriorityIfPeerMayBeServing(ready, "b may serve", verified, 10 * SECOND))
         .isEqualTo(
             new TrackFileValuePolicy.TrackFileValue(
                 0, "the replicated state is still empty, and b may serve"));
@@ -142,7 +139,7 @@ class TrackFileValuePolicyTest {
         new TrackFileValuePolicy.TrackFileValue(50, "no majority");
     assertThat(
             policy
-                .lowerPriorityToProtectPeerSessions(alone, "b may serve", FOLLOWER, 10 * SECOND)
+                .lowerPriorityIfPeerMayBeServing(alone, "b may serve", FOLLOWER, 10 * SECOND)
                 .value())
         .isZero();
   }
@@ -150,7 +147,7 @@ class TrackFileValuePolicyTest {
   private int trackValueWithProblem(
       NodeConfig.Gate gate,
       int value,
-      TrackFileValuePolicy.ReadinessRank rank,
+      TrackFileValuePolicy.RelativeReadiness rank,
       boolean yielding,
       long nowNanos) {
     MemberReadiness own = MemberReadiness.of(Map.of("nft", Readiness.notReady("no map")));
@@ -168,33 +165,37 @@ class TrackFileValuePolicyTest {
   @Test
   void unreadyLeaderTemporarilyYieldsVipToHealthierMember() {
     NodeConfig.Gate strict = NodeConfig.Gate.STRICT;
-    assertThat(trackValueWithProblem(strict, 100, ReadinessRank.BEST, false, SECOND)).isEqualTo(50);
-    assertThat(trackValueWithProblem(strict, 100, ReadinessRank.BEHIND, true, SECOND))
+    assertThat(trackValueWithProblem(strict, 100, RelativeReadiness.BEST, false, SECOND))
+        .isEqualTo(50);
+    assertThat(trackValueWithProblem(strict, 100, RelativeReadiness.BEHIND, true, SECOND))
         .isEqualTo(-254);
-    assertThat(trackValueWithProblem(strict, 100, ReadinessRank.BEHIND, true, 10 * SECOND))
+    assertThat(trackValueWithProblem(strict, 100, RelativeReadiness.BEHIND, true, 10 * SECOND))
         .isEqualTo(50);
     assertThat(
-            trackValueWithProblem(strict, 100, ReadinessRank.SERVES_FEWER_CLIENTS, false, SECOND))
+            trackValueWithProblem(
+                strict, 100, RelativeReadiness.SERVES_FEWER_CLIENTS, false, SECOND))
         .isEqualTo(50);
     assertThat(
-            trackValueWithProblem(strict, -254, ReadinessRank.SERVES_FEWER_CLIENTS, false, SECOND))
+            trackValueWithProblem(
+                strict, -254, RelativeReadiness.SERVES_FEWER_CLIENTS, false, SECOND))
         .isEqualTo(-254);
   }
 
   @Test
   void lessReadyFollowersGetLowerVrrpPriority() {
     NodeConfig.Gate priority = NodeConfig.Gate.PRIORITY;
-    assertThat(trackValueWithProblem(priority, 0, ReadinessRank.BEST, false, SECOND)).isZero();
-    assertThat(trackValueWithProblem(priority, 0, ReadinessRank.BEHIND, false, SECOND))
+    assertThat(trackValueWithProblem(priority, 0, RelativeReadiness.BEST, false, SECOND)).isZero();
+    assertThat(trackValueWithProblem(priority, 0, RelativeReadiness.BEHIND, false, SECOND))
         .isEqualTo(-25);
     assertThat(
-            trackValueWithProblem(priority, 0, ReadinessRank.SERVES_FEWER_CLIENTS, false, SECOND))
+            trackValueWithProblem(
+                priority, 0, RelativeReadiness.SERVES_FEWER_CLIENTS, false, SECOND))
         .isEqualTo(-50);
-    assertThat(trackValueWithProblem(priority, 100, ReadinessRank.BEHIND, false, SECOND))
+    assertThat(trackValueWithProblem(priority, 100, RelativeReadiness.BEHIND, false, SECOND))
         .isEqualTo(50);
     assertThat(
             trackValueWithProblem(
-                priority, -254, ReadinessRank.SERVES_FEWER_CLIENTS, false, SECOND))
+                priority, -254, RelativeReadiness.SERVES_FEWER_CLIENTS, false, SECOND))
         .isEqualTo(-254);
   }
 
@@ -207,7 +208,7 @@ class TrackFileValuePolicyTest {
     PromotionState.PromotionSnapshot verified = view(NodeState.VERIFIED, true, 0, true);
     assertThat(
             policy(NodeConfig.Gate.STRICT)
-                .adjustForReadiness(ready, own, ReadinessRank.BEST, false, verified, SECOND))
+                .adjustForReadiness(ready, own, RelativeReadiness.BEST, false, verified, SECOND))
         .isEqualTo(ready);
   }
 

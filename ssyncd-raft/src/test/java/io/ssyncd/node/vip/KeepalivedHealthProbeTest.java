@@ -19,7 +19,7 @@ class KeepalivedHealthProbeTest {
             }
 
             @Override
-            public OptionalLong unreadVrrpBytes() {
+            public OptionalLong unreadBytesInVrrpSockets() {
               return OptionalLong.of(unreadBytes);
             }
           },

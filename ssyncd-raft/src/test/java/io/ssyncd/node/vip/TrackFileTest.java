@@ -122,7 +122,7 @@ class TrackFileTest {
    * that is not ready.
    */
   @Test
-  void deletesTrackFileIfWritingLowerPriorityFails() throws Exception {
+  void deletesTrackFileIfPriorityCannotBeLowered() throws Exception {
     Path file = directory.resolve("ready");
     TrackFile track = new TrackFile(file, () -> 0);
     track.write(100);

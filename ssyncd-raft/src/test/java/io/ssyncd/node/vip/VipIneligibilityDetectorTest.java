@@ -38,10 +38,10 @@ class VipIneligibilityDetectorTest {
     assertThat(reason(TrackFile.READY, STATE_DELAY)).isEqualTo(VipIneligibilityDetector.FAULT);
     assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ofHours(1)))
         .isEqualTo(VipIneligibilityDetector.FAULT);
-    assertThat(refusal.hasExternalKeepalivedFault()).isTrue();
+    assertThat(refusal.hasVrrpFaultUnrelatedToTrackFile()).isTrue();
     reportState(VrrpState.BACKUP, 53);
     assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ZERO)).isNull();
-    assertThat(refusal.hasExternalKeepalivedFault()).isFalse();
+    assertThat(refusal.hasVrrpFaultUnrelatedToTrackFile()).isFalse();
   }
 
   @Test
@@ -51,7 +51,7 @@ class VipIneligibilityDetectorTest {
   }
 
   @Test
-  void reportsStoppedKeepalivedEvenWhileTrackFileForcesVrrpFault() {
+  void forcedVrrpFaultDoesNotHideThatKeepalivedIsStopped() {
     reportState(VrrpState.FAULT, 103);
     obstacle = VipIneligibilityDetector.NOT_RUNNING;
     assertThat(reason(TrackFile.FORCE_FAULT, Duration.ZERO)).isNull();
@@ -86,14 +86,14 @@ class VipIneligibilityDetectorTest {
    * after one Pound failure.
    */
   @Test
-  void ignoresVrrpPriorityOneCausedByTrackFile() {
+  void ignoresVrrpPriorityDropCausedByTheTrackFile() {
     reportState(VrrpState.BACKUP, 50);
     reportState(VrrpState.BACKUP_PRIORITY, 1);
     assertThat(reasonAfterDelay(TrackFile.CANNOT_SERVE_ALL)).isNull();
   }
 
   @Test
-  void ineligibilityExpiresAMinuteAfterTrackFileLowersPriority() {
+  void lowVrrpPriorityIsEventuallyIgnoredIfTrackFileExplainsIt() {
     reportState(VrrpState.BACKUP, 50);
     reportState(VrrpState.BACKUP_PRIORITY, 1);
     assertThat(reasonAfterDelay(TrackFile.NOT_READY)).isNotNull();
@@ -103,7 +103,7 @@ class VipIneligibilityDetectorTest {
 
   /** Without {@code vrrp_notify_priority_changes}, keepalived would not report the recovery. */
   @Test
-  void ignoresMinimumVrrpPriorityWithoutPriorityNotifications() {
+  void ignoresLowPriorityIfKeepalivedDoesNotReportPriorityChanges() {
     reportState(VrrpState.BACKUP, 1);
     assertThat(reasonAfterDelay(TrackFile.NOT_READY)).isNull();
   }

@@ -37,7 +37,7 @@ class VipTest {
   }
 
   @Test
-  void leaderRestoresSessionsButDelaysIngestUntilItHoldsVip() {
+  void leaderStartsReplicatingOnlyOnceItHoldsVip() {
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
@@ -96,7 +96,7 @@ class VipTest {
   }
 
   @Test
-  void aHandOverThatFailsIsTriedAgainAfterAPause() {
+  void retriesFailedHandover() {
     cluster.log.refuseTransfers(true);
     cluster.addresses.get("b").add(vip);
     cluster.log.elect("a");

@@ -81,7 +81,7 @@ class VrrpLineDecoderTest {
   }
 
   @Test
-  void rejectsLinesPaddedToOrBeyondMaximumLength() {
+  void rejectsLinesWithExcessivePadding() {
     String start = "INSTANCE \"VI_1\" MASTER 100";
     feed(start + " ".repeat(VrrpLineDecoder.MAX_LINE - start.length()) + "\n");
     feed(start + " ".repeat(VrrpLineDecoder.MAX_LINE - start.length() + 1) + "\n");

@@ -31,7 +31,7 @@ class VrrpStateTrackerTest {
   }
 
   @Test
-  void remembersMasterTransitionAfterInstanceReturnsToBackup() {
+  void remembersHavingRecentlyBecomeVrrpMaster() {
     reportState("VI_1", VrrpState.BACKUP);
     assertThat(states.becameVrrpMasterWithin(Duration.ofHours(1))).isFalse();
     reportState("VI_1", VrrpState.MASTER);
@@ -41,7 +41,7 @@ class VrrpStateTrackerTest {
   }
 
   @Test
-  void instanceRemovedByAReloadIsNotMaster() {
+  void removedVrrpInstanceNoLongerCountsAsMaster() {
     startAsMaster("VI_1", "VI_2");
     reportState("VI_1", VrrpState.BACKUP);
     assertThat(states.isMasterOfAnyInstance()).isTrue();
@@ -90,7 +90,7 @@ class VrrpStateTrackerTest {
 
   /** keepalived sends DELETED only if {@code notify_deleted} is configured. */
   @Test
-  void deletedInstanceIsForgottenAndNotMaster() {
+  void deletedVrrpInstanceNoLongerCountsAsMaster() {
     startAsMaster("VI_1");
     assertThat(reportState("VI_1", VrrpState.DELETED)).isTrue();
     assertThat(states.isMasterOfAnyInstance()).isFalse();

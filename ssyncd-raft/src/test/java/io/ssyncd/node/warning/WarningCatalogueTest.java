@@ -82,7 +82,7 @@ class WarningCatalogueTest {
   }
 
   @Test
-  void killAdviceUsesPidFieldInsteadOfParsingWarningText() {
+  void suggestedKillCommandUsesStructuredPidField() {
     WarningCatalogue deaf = WarningCatalogue.POUND_DEAF;
     WarningField.FieldValue pid = WarningField.PID.withValue(4711);
 

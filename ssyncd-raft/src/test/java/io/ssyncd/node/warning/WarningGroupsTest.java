@@ -29,7 +29,7 @@ class WarningGroupsTest {
   }
 
   @Test
-  void groupsWriteFailureUnderPoundOutageOfSameFarm() {
+  void groupsWriteFailureWithThePoundOutageThatCausedIt() {
     assertThat(
             groups(
                 "promotion-late lb1 cluster",

@@ -49,7 +49,7 @@ class PackedMapTest {
 
   private final RandomRecords generator = RandomRecords.withRepeatingKeys(KEYS);
   private final Map<Bytes, Bytes> model = new HashMap<>();
-  private final Map<PackedView, Map<Bytes, Bytes>> views = new HashMap<>();
+  private final Map<PackedMapView, Map<Bytes, Bytes>> views = new HashMap<>();
   private long sum;
 
   @ParameterizedTest
@@ -129,13 +129,13 @@ class PackedMapTest {
     }
   }
 
-  private static Map<Bytes, Bytes> contents(PackedView view) {
+  private static Map<Bytes, Bytes> contents(PackedMapView view) {
     Map<Bytes, Bytes> contents = new HashMap<>();
-    PackedView.Cursor cursor = view.cursor();
+    PackedMapView.Cursor cursor = view.cursor();
     int index = 0;
     while (cursor.next()) {
       Bytes record = Bytes.of(cursor.bytes(), cursor.offset(), cursor.length());
-      PackedView.Cursor there = view.cursor(index++);
+      PackedMapView.Cursor there = view.cursor(index++);
       assertThat(Bytes.of(there.bytes(), there.offset(), there.length())).isEqualTo(record);
       contents.put(
           Bytes.of(record.toArray(), 0, KEY_LENGTH_OFFSET + 1 + record.at(KEY_LENGTH_OFFSET)),

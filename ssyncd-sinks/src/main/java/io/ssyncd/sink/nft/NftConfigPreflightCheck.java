@@ -46,12 +46,12 @@ record NftConfigPreflightCheck(
         if (rules != null
             && forwarding.isForwardingNeededButDisabled(
                 rules, IpForwardingSettings.IpVersion.IPV4)) {
-          all.add(forwardingOffWarning(table, "IPv4", "net.ipv4.ip_forward"));
+          all.add(ipForwardingDisabledWarning(table, "IPv4", "net.ipv4.ip_forward"));
         }
         if (rules != null
             && forwarding.isForwardingNeededButDisabled(
                 rules, IpForwardingSettings.IpVersion.IPV6)) {
-          all.add(forwardingOffWarning(table, "IPv6", "net.ipv6.conf.all.forwarding"));
+          all.add(ipForwardingDisabledWarning(table, "IPv6", "net.ipv6.conf.all.forwarding"));
         }
       }
     } catch (IOException e) {
@@ -80,7 +80,7 @@ record NftConfigPreflightCheck(
             .formatted(settingName, name, effect));
   }
 
-  private static Warning forwardingOffWarning(String table, String family, String setting) {
+  private static Warning ipForwardingDisabledWarning(String table, String family, String setting) {
     return WarningCatalogue.FORWARDING_OFF.createWarning(
         "%1$s forwarding is off, so the farm in table %2$s cannot send %1$s clients to backends on other hosts. Set %3$s = 1."
             .formatted(family, table, setting));

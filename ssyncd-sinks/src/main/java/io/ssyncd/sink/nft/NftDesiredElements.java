@@ -24,7 +24,7 @@ import java.util.Set;
 final class NftDesiredElements {
   private final MapShape map;
   private final TableView cluster;
-  private final Optional<RecentToNftConverter> recent;
+  private final Optional<XtRecentToNftConverter> recent;
   private final NftRecordsToWrite records;
   private final Map<Bytes, Element> byKey;
 
@@ -46,7 +46,7 @@ final class NftDesiredElements {
       MapShape map,
       TableView cluster,
       NftRecordsToWrite records,
-      Optional<RecentToNftConverter> recent,
+      Optional<XtRecentToNftConverter> recent,
       ScopeReport.Tally tally) {
     this.map = map;
     this.cluster = cluster;
@@ -87,8 +87,8 @@ final class NftDesiredElements {
   }
 
   private void addElementsFromXtRecentTables(
-      RecentToNftConverter converter, ScopeReport.Tally tally) {
-    if (!RecentToNftConverter.isAddressToMarkMap(map)) {
+      XtRecentToNftConverter converter, ScopeReport.Tally tally) {
+    if (!XtRecentToNftConverter.isAddressToMarkMap(map)) {
       int count = converter.countEntriesInMatchingTables(cluster);
       String type = NftElementFormatter.formatType(map.key(), map.data());
       tally.refused(
@@ -103,7 +103,7 @@ final class NftDesiredElements {
     for (NftEntry entry : converter.convertEntriesToMapElements(map, cluster)) {
       Element known = byKey.get(entry.key());
       boolean isLater = known == null || entry.endMs() > known.endMs();
-      if (isLater && entry.usedMs() > clusterDeletionTimeMs(entry)) {
+      if (isLater && entry.usedMs() > replicatedDeletionTimeMs(entry)) {
         put(entry);
         convertedKeys.add(entry.element(map).key());
         taken++;
@@ -154,14 +154,14 @@ final class NftDesiredElements {
    * Returns whether the cluster deleted this element's record, and the element's client has sent no
    * packet to this host since the deletion.
    */
-  boolean wasDeletedInClusterAfterLastLocalUse(Element localElement, long nowMs) {
+  boolean isSupersededByReplicatedDeletion(Element localElement, long nowMs) {
     NftEntry entry = NftEntry.of(map, localElement, nowMs);
-    long atMs = clusterDeletionTimeMs(entry);
-    if (recent.isPresent() && RecentToNftConverter.isAddressToMarkMap(map)) {
+    long atMs = replicatedDeletionTimeMs(entry);
+    if (recent.isPresent() && XtRecentToNftConverter.isAddressToMarkMap(map)) {
       atMs =
           Math.max(
               atMs,
-              recent.get().deletionTimeMsOfXtRecentEntry(entry, cluster).orElse(Long.MIN_VALUE));
+              recent.get().findSourceEntryDeletionTimeMs(entry, cluster).orElse(Long.MIN_VALUE));
     }
     return entry.usedMs() < atMs;
   }
@@ -173,11 +173,11 @@ final class NftDesiredElements {
   boolean wasDeletedInClusterDuringWrite(Element wanted, long nowMs) {
     NftEntry entry = NftEntry.of(map, wanted, nowMs);
     return cluster.get(NftEntry.key(map.name(), map.key(), entry.key())) == null
-        && clusterDeletionTimeMs(entry) != Long.MIN_VALUE
+        && replicatedDeletionTimeMs(entry) != Long.MIN_VALUE
         && !convertedKeys.contains(wanted.key());
   }
 
-  private long clusterDeletionTimeMs(NftEntry entry) {
+  private long replicatedDeletionTimeMs(NftEntry entry) {
     return cluster
         .droppedAtMs(NftEntry.key(map.name(), map.key(), entry.key()))
         .orElse(Long.MIN_VALUE);

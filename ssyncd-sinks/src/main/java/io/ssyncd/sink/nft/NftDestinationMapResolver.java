@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
  */
 final class NftDestinationMapResolver {
   private final NftConfig config;
-  private final Map<String, RecentToNftConverter> recent;
+  private final Map<String, XtRecentToNftConverter> recent;
 
   NftDestinationMapResolver(NftConfig config) {
     this.config = config;
@@ -26,14 +26,14 @@ final class NftDestinationMapResolver {
         config.fromRecent().entrySet().stream()
             .collect(
                 Collectors.toMap(
-                    Map.Entry::getKey, each -> new RecentToNftConverter(each.getValue())));
+                    Map.Entry::getKey, each -> new XtRecentToNftConverter(each.getValue())));
   }
 
   /**
    * Returns the converter for the xt_recent tables that {@code nft.from-recent} assigns to the map,
    * if any.
    */
-  Optional<RecentToNftConverter> findXtRecentConverterForMap(String map) {
+  Optional<XtRecentToNftConverter> findXtRecentConverterForMap(String map) {
     return Optional.ofNullable(recent.get(map));
   }
 
@@ -41,7 +41,7 @@ final class NftDestinationMapResolver {
    * Returns the other nftables maps that are filled from the same xt_recent tables as the given
    * map. Typically the result is the IPv6 counterpart of an IPv4 map, or vice versa.
    */
-  List<String> mapsSharingSourceTablesWith(String map) {
+  List<String> otherMapsWithSameSourceTables(String map) {
     return recent.entrySet().stream()
         .filter(each -> !each.getKey().equals(map))
         .filter(

@@ -53,7 +53,7 @@ public final class NftEndpoint implements Endpoint {
   /** Creates a reader and writer that access the nftables maps through {@code opener}. */
   NftEndpoint(NftConfig config, MapsOpener opener) {
     this.maps = new SharedNftConnection(opener);
-    NftMapContentLossDetector written = new NftMapContentLossDetector(maps);
+    RecreatedNftMapDetector written = new RecreatedNftMapDetector(maps);
     this.source = new NftSource(config, opener, written::wasRecreated, written::lastWrittenRecord);
     this.sink = new NftSink(config, maps, written, source::has);
     this.check =
@@ -69,7 +69,7 @@ public final class NftEndpoint implements Endpoint {
             new ReadinessPoller.Check() {
               @Override
               public Readiness run(TableView table) throws IOException {
-                written.markMapsWithLostElementsForRewrite();
+                written.detectLostElements();
                 return check.run(table);
               }
 

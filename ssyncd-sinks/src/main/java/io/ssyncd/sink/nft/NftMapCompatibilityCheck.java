@@ -44,7 +44,7 @@ final class NftMapCompatibilityCheck {
   Readiness checkMapCanHoldReplicatedElements(MapShape map, TableView table) {
     Scope scope = new Scope(Kind.NFT, map.name());
     if (scopes.findXtRecentConverterForMap(map.name()).isPresent()
-        && !RecentToNftConverter.isAddressToMarkMap(map)) {
+        && !XtRecentToNftConverter.isAddressToMarkMap(map)) {
       return Readiness.notReady(
           "nft.from-recent needs a map from addresses to marks, but "
               + map.name()

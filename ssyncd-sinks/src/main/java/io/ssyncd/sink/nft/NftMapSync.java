@@ -78,7 +78,7 @@ final class NftMapSync {
    * @param isValidBackend tests whether a map value is a valid backend
    * @return an upper bound on the number of elements in the map afterwards
    */
-  int syncMapAndEstimateElementCount(Predicate<Bytes> isValidBackend)
+  int syncMap(Predicate<Bytes> isValidBackend)
       throws IOException, InterruptedException, FencedException {
     NftElementWriter writer = new NftElementWriter(maps, map, order.fence(), existing);
     loadExistingElements(writer);
@@ -98,7 +98,7 @@ final class NftMapSync {
     dropped.removeIf(
         key -> {
           Element current = existing.get(key);
-          return current == null || !shouldRemoveBecauseDeletedInCluster(current);
+          return current == null || !shouldApplyReplicatedDeletion(current);
         });
     tally.removed(writer.remove(dropped));
     writer.writeElementsToKernel(
@@ -223,7 +223,7 @@ final class NftMapSync {
       if (current.endMs() == 0 || wanted.containsKey(current.key())) {
         continue;
       }
-      if (shouldRemoveBecauseDeletedInCluster(current)) {
+      if (shouldApplyReplicatedDeletion(current)) {
         dropped.add(current.key());
         recordDryRunAction(
             "remove",
@@ -249,9 +249,9 @@ final class NftMapSync {
    * <p>While this host polls the map to replicate its changes, the local map takes precedence over
    * the replicated state. An element that the last poll found is therefore never removed.
    */
-  private boolean shouldRemoveBecauseDeletedInCluster(Element current) {
+  private boolean shouldApplyReplicatedDeletion(Element current) {
     return !seenByPoller.test(current.key())
-        && wanted.wasDeletedInClusterAfterLastLocalUse(current, System.currentTimeMillis());
+        && wanted.isSupersededByReplicatedDeletion(current, System.currentTimeMillis());
   }
 
   private void recordDryRunAction(String action, Supplier<String> element) {

@@ -41,7 +41,7 @@ record NftRecordsToWrite(
    * @param lastWrittenRecords the records that the last write left in the map, or empty if they are
    *     unknown
    */
-  static NftRecordsToWrite ofChangedOrAllRecords(
+  static NftRecordsToWrite selectForNextWrite(
       Map<SessionKey, SessionRecord> lastWrittenRecords, Map<SessionKey, SessionRecord> records) {
     List<SessionRecord> changed = new ArrayList<>();
     List<OpaqueKey> deletedKeys = new ArrayList<>();

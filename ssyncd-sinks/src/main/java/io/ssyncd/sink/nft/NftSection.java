@@ -63,7 +63,7 @@ public final class NftSection {
             nft.integer("refresh-percent", 10, 1, 50),
             nft.word("conntrack", ConntrackMode.AUTO, ConntrackMode.class) == ConntrackMode.AUTO,
             readBackendSets(nft.section("backends")),
-            readXtRecentToNftMigrationSettings(nft.section("from-recent"), maps)),
+            readMigrationSettings(nft.section("from-recent"), maps)),
         warningsForDuplicateGlobs(globs));
   }
 
@@ -112,7 +112,7 @@ public final class NftSection {
     return sets;
   }
 
-  private static Map<String, RecentTables> readXtRecentToNftMigrationSettings(
+  private static Map<String, RecentTables> readMigrationSettings(
       KindSettings fromRecentSection, MapGlobs maps) {
     Map<String, RecentTables> all = new LinkedHashMap<>();
     for (String map : fromRecentSection.names()) {

@@ -6,7 +6,7 @@ import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.warning.Redaction;
+import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -46,8 +46,8 @@ public final class NftSink implements SessionSink {
   private final NftDestinationMapResolver scopes;
   private final NftBackendSets backends;
   private final BiPredicate<MapShape, Bytes> seenByPoller;
-  private final NftWarningChecker warningChecker;
-  private final NftMapContentLossDetector written;
+  private final NftWarningRechecker warningChecker;
+  private final RecreatedNftMapDetector written;
   private final ScopeWarnings warnings = new ScopeWarnings(Kind.NFT);
   private volatile Optional<Warning> missingMapsWarning = Optional.empty();
 
@@ -60,13 +60,13 @@ public final class NftSink implements SessionSink {
   NftSink(
       NftConfig config,
       SharedNftConnection maps,
-      NftMapContentLossDetector written,
+      RecreatedNftMapDetector written,
       BiPredicate<MapShape, Bytes> seenByPoller) {
     this.maps = maps;
     this.scopes = new NftDestinationMapResolver(config);
     this.backends = new NftBackendSets(config.backends());
     this.seenByPoller = seenByPoller;
-    this.warningChecker = new NftWarningChecker(maps, scopes);
+    this.warningChecker = new NftWarningRechecker(maps, scopes);
     this.written = written;
   }
 
@@ -103,7 +103,7 @@ public final class NftSink implements SessionSink {
   @Override
   public List<ScopeReport> write(WriteOrder order)
       throws IOException, InterruptedException, FencedException {
-    WriteOrder mapOrder = replaceXtRecentTablesWithNftMaps(order);
+    WriteOrder mapOrder = redirectToNftMaps(order);
     if (mapOrder.scopes().isEmpty() && !order.scopes().isEmpty()) {
       return List.of();
     }
@@ -115,7 +115,7 @@ public final class NftSink implements SessionSink {
       reports = maps.runWithConnectionLocked(in -> write(mapOrder, in, failures));
     } catch (IOException e) {
       warnings.warn(
-          NftWarningChecker.UNAVAILABLE,
+          NftWarningRechecker.UNAVAILABLE,
           "",
           "Cannot access nftables, so no elements can be written: " + e.getMessage());
       throw e;
@@ -164,14 +164,14 @@ public final class NftSink implements SessionSink {
     NftDesiredElements wanted =
         new NftDesiredElements(map, order.table(), only, Optional.empty(), tally);
     return new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally)
-        .syncMapAndEstimateElementCount(backends.loadValidBackendFilter(map, kernelMaps, tally));
+        .syncMap(backends.loadValidBackendFilter(map, kernelMaps, tally));
   }
 
   /**
    * Returns a copy of the write request in which each xt_recent table is replaced by the nftables
    * maps that receive the table's entries.
    */
-  private WriteOrder replaceXtRecentTablesWithNftMaps(WriteOrder order) {
+  private WriteOrder redirectToNftMaps(WriteOrder order) {
     Set<Scope> wanted =
         order.scopes().stream()
             .flatMap(scope -> scopes.destinationMapsFor(scope).stream())
@@ -238,14 +238,14 @@ public final class NftSink implements SessionSink {
           "the map " + mapName + " cannot hold replicated elements: " + map.objection().get();
       if (count > 0) {
         warnings.warn(
-            NftWarningChecker.DIFFERS,
+            NftWarningRechecker.DIFFERS,
             mapName,
             count + " elements are not written, because " + why + ".");
       }
       return Optional.of(tally.refused(Reason.TYPE_DIFFERS, count, why).report())
           .filter(report -> count > 0);
     }
-    Optional<RecentToNftConverter> recent = scopes.findXtRecentConverterForMap(mapName);
+    Optional<XtRecentToNftConverter> recent = scopes.findXtRecentConverterForMap(mapName);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, mapName));
     // On a follower, only ssyncd changes the map, so a background write (order.isStandbySync())
     // needs to
@@ -257,24 +257,21 @@ public final class NftSink implements SessionSink {
     NftRecordsToWrite changed =
         order.scopes().isEmpty() || recordsByKey.isEmpty()
             ? NftRecordsToWrite.ofAllRecords(records)
-            : NftRecordsToWrite.ofChangedOrAllRecords(
-                written.lastWrittenRecords(map), recordsByKey);
+            : NftRecordsToWrite.selectForNextWrite(written.lastWrittenRecords(map), recordsByKey);
     NftDesiredElements wanted = new NftDesiredElements(map, order.table(), changed, recent, tally);
     if (recent.isPresent()) {
       reportClientsWithUnsupportedIpVersion(map, recent.get(), order, kernelMaps, tally);
     }
     NftMapSync write =
         new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally);
-    long elements =
-        write.syncMapAndEstimateElementCount(
-            backends.loadValidBackendFilter(map, kernelMaps, tally));
+    long elements = write.syncMap(backends.loadValidBackendFilter(map, kernelMaps, tally));
     ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
     if (!order.dryRun()) {
       written.recordWrite(map, report.complete() ? recordsByKey : Map.of());
       write.updateSampleOfWrittenElements(written.sampleOfElementsWrittenTo(map));
     }
-    warnOfTypeMismatchOrNearlyFullMap(map, Math.max(elements, records.size()), report);
-    return Optional.of(order.isStandbySync() ? report : logAndReturnReport(report));
+    warnAboutMapProblems(map, Math.max(elements, records.size()), report);
+    return Optional.of(order.isStandbySync() ? report : logWriteReport(report));
   }
 
   /**
@@ -283,17 +280,17 @@ public final class NftSink implements SessionSink {
    */
   private void reportClientsWithUnsupportedIpVersion(
       MapShape map,
-      RecentToNftConverter recent,
+      XtRecentToNftConverter recent,
       WriteOrder order,
       NftMaps kernelMaps,
       ScopeReport.Tally tally)
       throws IOException {
-    for (String sibling : scopes.mapsSharingSourceTablesWith(map.name())) {
+    for (String sibling : scopes.otherMapsWithSameSourceTables(map.name())) {
       if (kernelMaps.find(sibling).filter(its -> !its.key().equals(map.key())).isPresent()) {
         return;
       }
     }
-    if (RecentToNftConverter.isAddressToMarkMap(map)) {
+    if (XtRecentToNftConverter.isAddressToMarkMap(map)) {
       tally.refused(
           Reason.TYPE_DIFFERS,
           recent.countEntriesWithMismatchedIpVersion(map, order.table()),
@@ -306,23 +303,22 @@ public final class NftSink implements SessionSink {
     }
   }
 
-  private void warnOfTypeMismatchOrNearlyFullMap(
-      MapShape map, long elementCount, ScopeReport report) {
+  private void warnAboutMapProblems(MapShape map, long elementCount, ScopeReport report) {
     long differ = report.reasons().getOrDefault(Reason.TYPE_DIFFERS, 0L);
     if (differ > 0) {
       String example = report.examples().stream().findFirst().orElse("");
       warnings.warn(
-          NftWarningChecker.DIFFERS,
+          NftWarningRechecker.DIFFERS,
           map.name(),
           differ
               + " elements do not fit the type of the nftables map "
               + map.name()
               + " and are not written. Example: "
-              + Redaction.markAsPrivateText(example));
+              + ClientDataRedactor.markAsPrivateText(example));
     }
-    if (NftWarningChecker.isNearlyFull(map, elementCount)) {
+    if (NftWarningRechecker.isNearlyFull(map, elementCount)) {
       warnings.warn(
-          NftWarningChecker.FULL,
+          NftWarningRechecker.FULL,
           map.name(),
           "The nftables map "
               + map.name()
@@ -343,14 +339,16 @@ public final class NftSink implements SessionSink {
             ? "the nftables map " + name + " does not exist"
             : "nft.maps does not include the map " + name;
     warnings.warn(
-        NftWarningChecker.MISSING, name, count + " elements are not written, because " + why + ".");
+        NftWarningRechecker.MISSING,
+        name,
+        count + " elements are not written, because " + why + ".");
     return new ScopeReport.Tally(new Scope(Kind.NFT, name))
         .refused(Reason.TABLE_MISSING, count, why)
         .note(why)
         .report();
   }
 
-  private static ScopeReport logAndReturnReport(ScopeReport report) {
+  private static ScopeReport logWriteReport(ScopeReport report) {
     log.info(
         "Write to {} finished: {} written, {} unchanged, {} removed, {} refused, {} mismatched on"
             + " read-back, {} only in the kernel.",
@@ -365,7 +363,7 @@ public final class NftSink implements SessionSink {
       log.info(
           "Some elements could not be written to {}. Example: {}",
           report.scope(),
-          Redaction.markAsPrivateText(report.examples().stream().findFirst().orElse("")));
+          ClientDataRedactor.markAsPrivateText(report.examples().stream().findFirst().orElse("")));
     }
     return report;
   }

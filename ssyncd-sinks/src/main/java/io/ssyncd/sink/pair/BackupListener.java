@@ -128,7 +128,7 @@ public final class BackupListener implements AutoCloseable {
    */
   public void look() {
     try {
-      thread.execute(this::listenOnlyIfLeader);
+      thread.execute(this::openOrClosePortToMatchRole);
     } catch (RejectedExecutionException e) {
       log.debug(
           "Skipped checking whether to serve legacy backups, because the listener for them has been"
@@ -147,7 +147,7 @@ public final class BackupListener implements AutoCloseable {
         counters.sentFrameCount(),
         counters.unsentChangeCountsByReason(),
         counters.disconnectsByReason(),
-        counters.hasSeenMultiServicePoundListener());
+        counters.hasSeenListenerWithMultipleServices());
   }
 
   /** Returns the current warnings about legacy backups. May be called from any thread. */
@@ -174,7 +174,7 @@ public final class BackupListener implements AutoCloseable {
                   + " session changes were not sent to legacy backups, because this host's"
                   + " pound.cfg lacks their service or backend."));
     }
-    if (counters.hasSeenMultiServicePoundListener() && !connections.isEmpty()) {
+    if (counters.hasSeenListenerWithMultipleServices() && !connections.isEmpty()) {
       all.add(
           WarningCatalogue.OLD_BACKUP_SERVICES.createWarning(
               "A Pound listener has sessions in several services, but a legacy backup stores the"
@@ -184,7 +184,7 @@ public final class BackupListener implements AutoCloseable {
     return all;
   }
 
-  private void listenOnlyIfLeader() {
+  private void openOrClosePortToMatchRole() {
     try {
       boolean wanted = !closed && isLeader.getAsBoolean();
       if (wanted && server == null) {

@@ -24,7 +24,7 @@ final class LegacyBackupCounters {
     dropped.computeIfAbsent(reason, unused -> new AtomicLong()).incrementAndGet();
   }
 
-  void recordMultiServicePoundListener() {
+  void recordListenerWithMultipleServices() {
     multipleServicesSent = true;
   }
 
@@ -32,7 +32,7 @@ final class LegacyBackupCounters {
     return frames.get();
   }
 
-  boolean hasSeenMultiServicePoundListener() {
+  boolean hasSeenListenerWithMultipleServices() {
     return multipleServicesSent;
   }
 

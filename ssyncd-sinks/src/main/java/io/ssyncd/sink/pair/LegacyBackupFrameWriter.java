@@ -69,12 +69,12 @@ final class LegacyBackupFrameWriter {
       counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
       return;
     }
-    HttpSession other = indexMapper.findSessionUnderAlternateServiceKey(replicatedSession.key());
+    HttpSession other = indexMapper.findSessionByAlternateKey(replicatedSession.key());
     boolean newer = other != null && other.lastAccessMs() > replicatedSession.lastAccessMs();
     if (newer || !checkSendable(PairEncoder.refusal(session))) {
       return;
     }
-    detectMultiServicePoundListener(session.key());
+    detectListenerWithMultipleServices(session.key());
     sentScopes.add(session.key().scope());
     PairEncoder.session(session, bufferWithSpaceForOneFrame());
     counters.countSentFrame();
@@ -85,10 +85,10 @@ final class LegacyBackupFrameWriter {
    * legacy backup (the old C++ ssyncd) keeps only the service that appeared last, so it loses the
    * other service's sessions.
    */
-  private void detectMultiServicePoundListener(HttpKey key) {
+  private void detectListenerWithMultipleServices(HttpKey key) {
     Long before = serviceOf.putIfAbsent(key.farm() + "/" + key.listener(), key.service());
     if (before != null && before != key.service()) {
-      counters.recordMultiServicePoundListener();
+      counters.recordListenerWithMultipleServices();
     }
   }
 
@@ -133,7 +133,7 @@ final class LegacyBackupFrameWriter {
       counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
       return;
     }
-    HttpSession other = indexMapper.findSessionUnderAlternateServiceKey(replicatedKey);
+    HttpSession other = indexMapper.findSessionByAlternateKey(replicatedKey);
     if (other != null) {
       // A session can be replicated under two keys: one with its service's stable ID, and one with
       // the service's position in pound.cfg. The record under the other key still exists, so send

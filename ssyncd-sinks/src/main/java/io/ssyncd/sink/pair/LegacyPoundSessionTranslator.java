@@ -24,7 +24,7 @@ final class LegacyPoundSessionTranslator {
   private final TableView table;
 
   /** One sample session for each backend that this host's Pound lacks. */
-  private final Map<FarmBackendKey, HttpSession> unmappable = new HashMap<>();
+  private final Map<PoundBackendId, HttpSession> unmappable = new HashMap<>();
 
   private long lastCheckNanos = System.nanoTime();
 
@@ -33,10 +33,10 @@ final class LegacyPoundSessionTranslator {
     this.table = table;
   }
 
-  private record FarmBackendKey(String farm, long listener, long service, long backend) {
-    static FarmBackendKey of(HttpSession session) {
+  private record PoundBackendId(String farm, long listener, long service, long backend) {
+    static PoundBackendId of(HttpSession session) {
       HttpKey key = session.key();
-      return new FarmBackendKey(key.farm(), key.listener(), key.service(), session.backend());
+      return new PoundBackendId(key.farm(), key.listener(), key.service(), session.backend());
     }
   }
 
@@ -48,7 +48,7 @@ final class LegacyPoundSessionTranslator {
     HttpSession mapped =
         session.key().isLabelled() ? translateSessionWithStableIds(session) : session;
     if (mapped == null) {
-      unmappable.put(FarmBackendKey.of(session), session);
+      unmappable.put(PoundBackendId.of(session), session);
     }
     return mapped;
   }
@@ -92,7 +92,7 @@ final class LegacyPoundSessionTranslator {
    * service's position in pound.cfg. Given one key, returns the replicated session under the other
    * key, or null if there is none.
    */
-  @Nullable HttpSession findSessionUnderAlternateServiceKey(HttpKey key) {
+  @Nullable HttpSession findSessionByAlternateKey(HttpKey key) {
     return (HttpSession) localRecords.other(key, table);
   }
 }

@@ -86,7 +86,7 @@ record PoundDryRunReporter(
    *
    * @param editedConfig the configuration in the edited pound.cfg; if null, nothing is reported
    */
-  static void reportSessionsLostOnPoundRestart(
+  static void reportSessionsThatARestartWouldLose(
       @Nullable PoundFarm editedConfig,
       List<SessionRecord> records,
       long nowMs,

@@ -131,7 +131,7 @@ public final class PoundEndpoint implements Endpoint {
         new ReadinessPoller(
             "the sessions of " + config.farm(),
             ReadinessPoller.INTERVAL,
-            this::scanForSessionsPoundWouldRefuse);
+            this::scanForUnrestorableSessions);
     schedulePeriodically(farm::refresh, REFRESH_MS);
     schedulePeriodically(sink::checkThatPoundctlCanRun, REFRESH_MS);
     schedulePeriodically(() -> config.clock().millis(), CLOCK_CHECK_INTERVAL_MS);
@@ -144,7 +144,7 @@ public final class PoundEndpoint implements Endpoint {
     maintenance.ifPresent(
         known -> schedulePeriodically(() -> pollDisabledBackends(known), MAINTENANCE_POLL_MS));
     maintenance.ifPresent(
-        known -> schedulePeriodically(() -> retryPoundctlOnStandby(known), POUNDCTL_RETRY_MS));
+        known -> schedulePeriodically(() -> recheckPoundctlAvailability(known), POUNDCTL_RETRY_MS));
     link.open();
   }
 
@@ -165,7 +165,7 @@ public final class PoundEndpoint implements Endpoint {
     }
   }
 
-  private void retryPoundctlOnStandby(MaintenanceLink backendStateLink) {
+  private void recheckPoundctlAvailability(MaintenanceLink backendStateLink) {
     try {
       if (!source.reporting()) {
         backendStateLink.askAgain();
@@ -338,7 +338,7 @@ public final class PoundEndpoint implements Endpoint {
             .currentReadiness(table)
             .worseOf(unmappableScan.currentReadiness(table))
             .worseOf(unmappableSessions.readiness());
-    return Optional.of(polled.worseOf(monitor.readinessBasedOnConnectionState()));
+    return Optional.of(polled.worseOf(monitor.connectionReadiness()));
   }
 
   /**
@@ -349,7 +349,7 @@ public final class PoundEndpoint implements Endpoint {
    * @return always READY, only because the {@link ReadinessPoller} that runs this method requires a
    *     value
    */
-  private Readiness scanForSessionsPoundWouldRefuse(TableView replicatedState) {
+  private Readiness scanForUnrestorableSessions(TableView replicatedState) {
     unmappableSessions.recountUnrestorableSessionsIfDue(replicatedState);
     return Readiness.READY;
   }

@@ -26,14 +26,14 @@ import java.util.concurrent.TimeUnit;
  */
 final class PoundSessionSender {
   private final Feed feed;
-  private final PresumedPoundSessions poundSessions;
+  private final PoundSessionCache poundSessions;
   private final PoundTimestampConverter time;
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(PoundConnection.MAX_SEND);
   private final List<HttpSession> chunk = new ArrayList<>();
   private int sent;
   private volatile int remaining = -1;
 
-  PoundSessionSender(Feed feed, PresumedPoundSessions poundSessions, PoundTimestampConverter time) {
+  PoundSessionSender(Feed feed, PoundSessionCache poundSessions, PoundTimestampConverter time) {
     this.time = time;
     this.feed = feed;
     this.poundSessions = poundSessions;
@@ -52,7 +52,7 @@ final class PoundSessionSender {
    * Marks the write as finished, so that {@link #unsentSessionCount} returns empty. Call only after
    * the written sessions have been verified, because the verification is part of the write.
    */
-  void markNoWriteInProgress() {
+  void markWriteFinished() {
     remaining = -1;
   }
 
@@ -97,7 +97,7 @@ final class PoundSessionSender {
       throw new IOException(progress + ": " + e.getMessage(), e);
     } finally {
       if (!done) {
-        poundSessions.undoMarkSent(chunk);
+        poundSessions.forgetUnconfirmedSessions(chunk);
       }
     }
     buffer.clear();

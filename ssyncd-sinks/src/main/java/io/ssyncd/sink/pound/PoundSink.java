@@ -42,8 +42,8 @@ import org.slf4j.LoggerFactory;
  * write; see {@link PoundWriteVerifier}.
  *
  * <p>A follower's background write compares only the changed sessions and usually needs no dump;
- * see {@link PresumedPoundSessions}. A newly elected leader does the same, and verifies its write
- * in the background; see {@link PromotionWriteVerifier}.
+ * see {@link PoundSessionCache}. A newly elected leader does the same, and verifies its write in
+ * the background; see {@link RestoredSessionVerifier}.
  *
  * <p>A session is sent only if the configuration that Pound loaded has its service and backend,
  * because an invalid service index crashes Pound. Pound has no command to delete sessions, so
@@ -81,10 +81,10 @@ public final class PoundSink implements SessionSink {
   private final Optional<PoundctlSessionLister> tool;
   private final Optional<MaintenanceLink> maintenance;
   private final DirtySessionKeys changed;
-  private final PoundSessionRewriteTracker lost;
-  private final PresumedPoundSessions poundSessions;
+  private final LostPoundSessionTracker lost;
+  private final PoundSessionCache poundSessions;
   private final PoundSessionSender writer;
-  private final PromotionWriteVerifier promotionReadBack;
+  private final RestoredSessionVerifier promotionReadBack;
   private volatile Consumer<List<Mutation>> changeListener = mutations -> {};
   private final ReentrantLock writeLock = new ReentrantLock();
   private final PoundSessionDumpScheduler catchUp;
@@ -120,11 +120,11 @@ public final class PoundSink implements SessionSink {
         tool.map(found -> new PoundctlSessionLister(feed, found, link.config().maxSessions()));
     this.scope = Scope.farm(link.config().farm());
     this.changed = new DirtySessionKeys(link.config().farm());
-    this.lost = new PoundSessionRewriteTracker(link, changed);
+    this.lost = new LostPoundSessionTracker(link, changed);
     this.poundSessions =
-        new PresumedPoundSessions(
+        new PoundSessionCache(
             link.mirror(), link.sessionsSentSinceLastDump(), link.timestampConverter());
-    this.promotionReadBack = new PromotionWriteVerifier(link, feed, this::applySessionDump);
+    this.promotionReadBack = new RestoredSessionVerifier(link, feed, this::applySessionDump);
     this.writer = new PoundSessionSender(feed, poundSessions, link.timestampConverter());
     this.catchUp = new PoundSessionDumpScheduler(link, writeLock);
     link.whenGone(lost::queueLostSessionForRewrite);
@@ -216,7 +216,7 @@ public final class PoundSink implements SessionSink {
   }
 
   private void endWriteAndReleaseLock() {
-    writer.markNoWriteInProgress();
+    writer.markWriteFinished();
     writeLock.unlock();
   }
 
@@ -246,7 +246,7 @@ public final class PoundSink implements SessionSink {
       long clockErrorMs = link.timestampConverter().clockOffsetMs();
       boolean afterClockStep = link.timestampConverter().needsSessionRewriteAfterClockStep();
       boolean incremental = (order.isStandbySync() || order.promotion()) && !link.isUnwritten();
-      lost.resetLostSessionCountBeforeWrite(order);
+      lost.resetLostSessionCount(order);
       Set<HttpKey> taken = changed.drain();
       boolean done = false;
       try {
@@ -317,7 +317,7 @@ public final class PoundSink implements SessionSink {
       tally.applied(plan.toWrite().size());
       new PoundDryRunReporter(records, farm, link.mirror(), dumpBeforeWrite)
           .reportPlannedActions(plan, extraSessionCount > 0, tally);
-      PoundDryRunReporter.reportSessionsLostOnPoundRestart(
+      PoundDryRunReporter.reportSessionsThatARestartWouldLose(
           link.farm().pending(), records, now, tally);
     }
     return plan;
@@ -338,7 +338,7 @@ public final class PoundSink implements SessionSink {
       tally.applied(wanted.size());
       Dump last = pound.lastDump();
       if (!wanted.isEmpty() || !pound.isTelling() || last == null || !isSessionDumpFresh(last)) {
-        promotionReadBack.requestDumpToVerifyWrittenSessions(pound, wanted);
+        promotionReadBack.verifyWrittenSessionsAsync(pound, wanted);
       }
     } else if (order.allowsConcurrentClientTraffic()) {
       tally.applied(wanted.size());
@@ -410,7 +410,7 @@ public final class PoundSink implements SessionSink {
       throw noSessionEventsError(
           "; ssyncd checks again in " + Math.max(1, pause.toSeconds()) + " s");
     }
-    Dump now = failIfPoundSendsNoSessionEvents(pound.dump(!order.dryRun()));
+    Dump now = requireWorkingSessionEvents(pound.dump(!order.dryRun()));
     if (order.isStandbySync() && !order.allowsConcurrentClientTraffic() && !sendingEvents) {
       throw new FencedException(
           feed
@@ -425,7 +425,7 @@ public final class PoundSink implements SessionSink {
     return System.nanoTime() - dump.atNanos() < MAX_DUMP_AGE.toNanos();
   }
 
-  private Dump failIfPoundSendsNoSessionEvents(Dump dump) throws IOException {
+  private Dump requireWorkingSessionEvents(Dump dump) throws IOException {
     if (dump.liveness() == Dump.Liveness.DEAF) {
       throw noSessionEventsError("");
     }
@@ -468,7 +468,7 @@ public final class PoundSink implements SessionSink {
       throws IOException, InterruptedException {
     Dump after;
     try {
-      after = failIfPoundSendsNoSessionEvents(pound.dumpSessionsAndCheckEventDelivery());
+      after = requireWorkingSessionEvents(pound.dumpSessionsAndCheckEventDelivery());
     } catch (InterruptedException e) {
       int all = sessions.size();
       String progress =
@@ -503,7 +503,7 @@ public final class PoundSink implements SessionSink {
    */
   @Override
   public Set<Scope> emptied() {
-    return isUnwritten() || lost.wouldLostSessionsDelayFailover() ? Set.of(scope) : Set.of();
+    return isUnwritten() || lost.hasLargeRewriteBacklog() ? Set.of(scope) : Set.of();
   }
 
   @Override

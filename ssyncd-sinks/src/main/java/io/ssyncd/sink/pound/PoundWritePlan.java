@@ -46,7 +46,7 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
    */
   static PoundWritePlan compute(
       Iterable<SessionRecord> records,
-      PresumedPoundSessions poundSessions,
+      PoundSessionCache poundSessions,
       @Nullable PoundFarm farm,
       FarmFile.Description description,
       long nowMs,

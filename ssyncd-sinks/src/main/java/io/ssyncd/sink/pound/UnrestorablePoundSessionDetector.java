@@ -124,9 +124,8 @@ final class UnrestorablePoundSessionDetector {
           && put.session() instanceof HttpSession session
           && session.key().scopeName().equals(scope.name())) {
         Reason reason = farm.refusal(session, nowMs);
-        if (reason != null
-            && (reason.isFaultOfHost() || indicatesMissingLocalServiceOrBackend(reason))) {
-          if (indicatesMissingLocalServiceOrBackend(reason) && usedNanos.size() < MAX_BACKENDS) {
+        if (reason != null && (reason.isFaultOfHost() || isCausedByLocalPoundConfig(reason))) {
+          if (isCausedByLocalPoundConfig(reason) && usedNanos.size() < MAX_BACKENDS) {
             usedNanos.put(new BackendIds(session), System.nanoTime());
           }
           scanDue.set(true);
@@ -139,7 +138,7 @@ final class UnrestorablePoundSessionDetector {
    * Returns whether the reason means that the local pound.cfg lacks the session's listener, service
    * or backend. A disabled backend counts as missing.
    */
-  private static boolean indicatesMissingLocalServiceOrBackend(Reason reason) {
+  private static boolean isCausedByLocalPoundConfig(Reason reason) {
     return reason == Reason.UNKNOWN_LISTENER
         || reason == Reason.UNKNOWN_SERVICE
         || reason == Reason.UNKNOWN_BACKEND
@@ -193,7 +192,7 @@ final class UnrestorablePoundSessionDetector {
         continue;
       }
       boolean counts = reason.isFaultOfHost();
-      if (indicatesMissingLocalServiceOrBackend(reason)) {
+      if (isCausedByLocalPoundConfig(reason)) {
         BackendIds backend = new BackendIds(session);
         counts =
             usedNanos.containsKey(backend) || (differs && !removedEverywhere.contains(backend));
@@ -221,11 +220,12 @@ final class UnrestorablePoundSessionDetector {
             .max(Map.Entry.comparingByValue())
             .map(each -> buildWarning(each.getKey(), each.getValue()))
             .orElse(null);
-    asFollower = readinessForRefusalReasons(refused.keySet().stream());
-    asLeader = readinessForRefusalReasons(refused.keySet().stream().filter(Reason::isFaultOfHost));
+    asFollower = notReadyIfSessionsWouldBeRefused(refused.keySet().stream());
+    asLeader =
+        notReadyIfSessionsWouldBeRefused(refused.keySet().stream().filter(Reason::isFaultOfHost));
   }
 
-  private static Readiness readinessForRefusalReasons(Stream<Reason> reasons) {
+  private static Readiness notReadyIfSessionsWouldBeRefused(Stream<Reason> reasons) {
     return reasons
         .findFirst()
         .map(

@@ -133,7 +133,7 @@ public final class ReadinessPoller implements AutoCloseable {
       long pauseNanos = 0;
       while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
         long before = ProcessorTime.nanos();
-        boolean first = storeCheckResult(runCheckTreatingErrorsAsNotReady(beginCheck()));
+        boolean first = storeCheckResult(runCheckSafely(beginCheck()));
         // To limit CPU use, pause longer after a check that used more CPU time. Ignore the CPU time
         // of the first check, because it includes class loading.
         long cost = first ? 0 : ProcessorTime.nanos() - before;
@@ -147,21 +147,20 @@ public final class ReadinessPoller implements AutoCloseable {
     }
   }
 
-  private Readiness runCheckTreatingErrorsAsNotReady(TableView replicatedState)
-      throws InterruptedException {
+  private Readiness runCheckSafely(TableView replicatedState) throws InterruptedException {
     try {
       return check.run(replicatedState);
     } catch (IOException | RuntimeException | LinkageError e) {
       // The exception's message could contain paths or client data, so only the log gets it.
       Readiness failed = Readiness.notReady("the check of " + subject + " failed; see the log");
-      if (!failed.equals(storedCheckResult())) {
+      if (!failed.equals(cachedReadiness())) {
         log.error("The readiness check of {} failed. This member is not ready.", subject, e);
       }
       return failed;
     }
   }
 
-  private synchronized @Nullable Readiness storedCheckResult() {
+  private synchronized @Nullable Readiness cachedReadiness() {
     return reported;
   }
 

@@ -39,9 +39,9 @@ final class LegacyModuleRecentWriter extends StockModuleRecentWriter {
   }
 
   @Override
-  void sendAddAddressCommands(RecentEntryToWrite planned) throws IOException {
+  void replayHits(RecentEntryToWrite planned) throws IOException {
     if (!preservesTimestamps(planned)) {
-      super.sendAddAddressCommands(planned);
+      super.replayHits(planned);
       return;
     }
     if (planned.existingRow() != null) {

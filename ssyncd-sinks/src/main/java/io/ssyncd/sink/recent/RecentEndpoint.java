@@ -81,7 +81,7 @@ public final class RecentEndpoint implements Endpoint {
 
   @Override
   public Map<String, Boolean> optionalHostFeatures() {
-    return check.presenceOfRoutingFeatures();
+    return check.forwardingAndNatStatus();
   }
 
   @Override
@@ -91,7 +91,7 @@ public final class RecentEndpoint implements Endpoint {
 
   @Override
   public List<NodeStatus.QueueStatus> queues() {
-    return List.of(sink.expiredRowRemovalQueueStatus());
+    return List.of(sink.removalQueueStatus());
   }
 
   @Override

@@ -82,7 +82,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
    * Called at the start of each write to the xt_recent tables. Stores the replicated state, and
    * starts the periodic removal of expired rows if a lifetime is configured for any table.
    */
-  synchronized void startRemovingExpiredRowsIfConfigured(TableView replicatedState) {
+  synchronized void startIfConfigured(TableView replicatedState) {
     cluster = replicatedState;
     boolean wanted =
         tables.config().policies().stream().anyMatch(policy -> policy.persistence().isPresent());

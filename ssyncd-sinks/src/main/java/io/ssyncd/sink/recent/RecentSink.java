@@ -47,7 +47,7 @@ import java.util.stream.Collectors;
  */
 public final class RecentSink implements SessionSink, AutoCloseable {
   private final KernelTables tables;
-  private final RecentWriteFormatDetector formatDetector;
+  private final XtRecentCommandFormatDetector formatDetector;
   private final ScopeWarnings warnings = new ScopeWarnings(Kind.RECENT);
   private final RecentTableWarningRechecker warningChecker;
   private final RecentRowExpiryScheduler removals;
@@ -66,7 +66,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   RecentSink(KernelTables tables, Runnable onClear) {
     this.onClear = onClear;
     this.tables = tables;
-    this.formatDetector = new RecentWriteFormatDetector(tables);
+    this.formatDetector = new XtRecentCommandFormatDetector(tables);
     this.warningChecker = new RecentTableWarningRechecker(tables);
     this.removals = new RecentRowExpiryScheduler(tables);
     this.emptied = new EmptiedRecentTableDetector(tables);
@@ -110,7 +110,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
       throws IOException, InterruptedException, FencedException {
     warnings.begin();
     warningChecker.setReplicatedState(order.table());
-    removals.startRemovingExpiredRowsIfConfigured(order.table());
+    removals.startIfConfigured(order.table());
     try {
       return writeTables(order);
     } finally {
@@ -176,7 +176,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   }
 
   /** Returns the number of written rows that are waiting to be removed on expiry. */
-  NodeStatus.QueueStatus expiredRowRemovalQueueStatus() {
+  NodeStatus.QueueStatus removalQueueStatus() {
     return removals.expiredRowRemovalQueueStatus();
   }
 
@@ -226,13 +226,12 @@ public final class RecentSink implements SessionSink, AutoCloseable {
       // match that row first.
       Set<String> farms =
           names.stream()
-              .flatMap(
-                  name -> NewestEntryPerClientIndex.tableNameWithoutFirewallMark(name).stream())
+              .flatMap(name -> LatestClientEntryIndex.tableNameWithoutFirewallMark(name).stream())
               .collect(Collectors.toSet());
       existingTables.stream()
           .filter(
               name ->
-                  NewestEntryPerClientIndex.tableNameWithoutFirewallMark(name)
+                  LatestClientEntryIndex.tableNameWithoutFirewallMark(name)
                       .filter(farms::contains)
                       .isPresent())
           .forEach(names::add);

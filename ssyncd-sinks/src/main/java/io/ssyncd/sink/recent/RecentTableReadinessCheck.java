@@ -55,14 +55,14 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
    * @param fitsInLeaderTable whether the previous test found the leader's table to be larger; this
    *     result is reported during the wait
    */
-  private record LeaderTableSizeProbe(
+  private record TableOverflowObservation(
       SessionRecord entry, long sinceNanos, boolean fitsInLeaderTable) {}
 
   private final KernelTables tables;
   private final IpForwardingAndNatCheck routing;
   private final LongSupplier nanoClock;
   private final AtomicBoolean cleared = new AtomicBoolean();
-  private final Map<Scope, LeaderTableSizeProbe> overflows = new HashMap<>();
+  private final Map<Scope, TableOverflowObservation> overflows = new HashMap<>();
   private Set<String> lastSeen = Set.of();
   private volatile Map<String, Boolean> optionalParts = Map.of();
 
@@ -86,7 +86,7 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
    * Returns whether IP forwarding and NAT rules are present, for comparison with the other members.
    * Empty unless this host has the xt_recent tables of a farm. May be called from any thread.
    */
-  Map<String, Boolean> presenceOfRoutingFeatures() {
+  Map<String, Boolean> forwardingAndNatStatus() {
     return optionalParts;
   }
 
@@ -96,7 +96,7 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
     boolean hasFarm =
         present.stream()
             .anyMatch(
-                name -> NewestEntryPerClientIndex.tableNameWithoutFirewallMark(name).isPresent());
+                name -> LatestClientEntryIndex.tableNameWithoutFirewallMark(name).isPresent());
     optionalParts = hasFarm ? routing.detectRoutingFeatures() : Map.of();
     if (cleared.getAndSet(false) || !present.isEmpty()) {
       lastSeen = present;
@@ -165,7 +165,7 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
     Scope scope = Scope.table(tableName);
     long now = nanoClock.getAsLong();
     long lagNanos = TimeUnit.MILLISECONDS.toNanos(Math.max(MIN_EVICTION_LAG_MS, capacity));
-    LeaderTableSizeProbe last = overflows.get(scope);
+    TableOverflowObservation last = overflows.get(scope);
     if (last != null && now - last.sinceNanos() < lagNanos) {
       return last.fitsInLeaderTable();
     }
@@ -182,7 +182,7 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
       overflows.remove(scope);
       return false;
     }
-    overflows.put(scope, new LeaderTableSizeProbe(newestExcess.get(), now, keptByLeader));
+    overflows.put(scope, new TableOverflowObservation(newestExcess.get(), now, keptByLeader));
     return keptByLeader;
   }
 

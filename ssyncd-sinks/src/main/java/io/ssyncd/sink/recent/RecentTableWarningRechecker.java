@@ -41,8 +41,7 @@ final class RecentTableWarningRechecker {
               || tableExists(table)
               || tables.isElsewhere(table);
       case TABLE_LIMIT -> countEntries(replicatedState, table) <= tables.module().room();
-      case XT_RECENT_MISSING ->
-          areAllEntriesStoredOutsideXtRecent(replicatedState) || canListXtRecentTables();
+      case XT_RECENT_MISSING -> isXtRecentUnneeded(replicatedState) || canListXtRecentTables();
       default -> replicatedState.count(Kind.RECENT) == 0;
     };
   }
@@ -69,7 +68,7 @@ final class RecentTableWarningRechecker {
    * Returns whether this host needs no xt_recent table, because it stores all replicated entries
    * elsewhere, such as in nftables maps.
    */
-  private boolean areAllEntriesStoredOutsideXtRecent(TableView replicatedState) {
+  private boolean isXtRecentUnneeded(TableView replicatedState) {
     return replicatedState.counts().keySet().stream()
         .filter(scope -> scope.kind() == Kind.RECENT)
         .allMatch(scope -> tables.isElsewhere(scope.name()));

@@ -123,10 +123,10 @@ final class RecentTableWriter {
   private RecentEntryWriter selectWriter(
       TableFiles.Commands commands, StockModuleRecentWriter stock) {
     JiffiesMoment moment = context.moment();
-    if (moment == null || context.writeFormat() == RecentWriteFormat.STOCK) {
+    if (moment == null || context.writeFormat() == XtRecentCommandFormat.STOCK) {
       return stock;
     }
-    return context.writeFormat() == RecentWriteFormat.RESTORE
+    return context.writeFormat() == XtRecentCommandFormat.RESTORE
         ? new PatchedModuleRecentWriter(commands, moment)
         : new LegacyModuleRecentWriter(commands, context.policy().hits(), moment);
   }
@@ -171,7 +171,7 @@ final class RecentTableWriter {
         truncatedCount += verified.writtenTimestampCount() < planned.entry().stamps() ? 1 : 0;
       }
     }
-    if (context.writeFormat() != RecentWriteFormat.STOCK && truncatedCount > 0) {
+    if (context.writeFormat() != XtRecentCommandFormat.STOCK && truncatedCount > 0) {
       tally.note(
           truncatedCount
               + " entries have more hits than the kernel table can store. Only their newest hits"
@@ -189,8 +189,8 @@ final class RecentTableWriter {
 
   private boolean preservesTimestamps(RecentEntryToWrite planned) {
     return context.moment() != null
-        && (context.writeFormat() == RecentWriteFormat.RESTORE
-            || (context.writeFormat() == RecentWriteFormat.LEGACY && !planned.address().v6()));
+        && (context.writeFormat() == XtRecentCommandFormat.RESTORE
+            || (context.writeFormat() == XtRecentCommandFormat.LEGACY && !planned.address().v6()));
   }
 
   private RecentTableWriteVerifier.@Nullable RowVerificationResult verifyRow(

@@ -4,7 +4,7 @@ import io.ssyncd.node.FencedException;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.warning.Redaction;
+import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
@@ -35,10 +35,10 @@ final class RecentWriteExecutor {
 
   private final KernelTables tables;
   private final WriteOrder order;
-  private final RecentWriteFormatDetector formatDetector;
+  private final XtRecentCommandFormatDetector formatDetector;
   private final RecentRowExpiryScheduler removals;
   private final ScopeWarnings warnings;
-  private final NewestEntryPerClientIndex farmClients;
+  private final LatestClientEntryIndex farmClients;
   private final XtRecentModule module;
 
   /**
@@ -50,7 +50,7 @@ final class RecentWriteExecutor {
   RecentWriteExecutor(
       KernelTables tables,
       WriteOrder order,
-      RecentWriteFormatDetector formatDetector,
+      XtRecentCommandFormatDetector formatDetector,
       RecentRowExpiryScheduler removals,
       ScopeWarnings warnings) {
     this.tables = tables;
@@ -58,7 +58,7 @@ final class RecentWriteExecutor {
     this.formatDetector = formatDetector;
     this.removals = removals;
     this.warnings = warnings;
-    this.farmClients = NewestEntryPerClientIndex.of(order.table());
+    this.farmClients = LatestClientEntryIndex.of(order.table());
     this.module = tables.module();
   }
 
@@ -134,7 +134,7 @@ final class RecentWriteExecutor {
     if (!authoritative && !order.dryRun()) {
       table.retain(rows.keySet());
     }
-    XtRecentLimitationNotes notes = new XtRecentLimitationNotes(module, table.name(), tally);
+    XtRecentLimitationReporter notes = new XtRecentLimitationReporter(module, table.name(), tally);
     JiffiesMoment moment = null;
     try {
       moment = entries.isEmpty() && rows.isEmpty() ? null : tables.clock().moment();
@@ -144,7 +144,7 @@ final class RecentWriteExecutor {
         warnings.warn(WarningCatalogue.JIFFIES_CLOCK.code(), "", String.valueOf(e.getMessage()));
       }
     }
-    RecentWriteFormat command =
+    XtRecentCommandFormat command =
         formatDetector.detectFormat(table, module, entries, rows, moment, order.dryRun());
     RecentWritePlan.PlanContext context =
         new RecentWritePlan.PlanContext(
@@ -156,7 +156,7 @@ final class RecentWriteExecutor {
             address -> table.known(address) != null,
             authoritative,
             address -> order.table().droppedAtMs(new RecentKey(table.name(), address.toBytes())),
-            address -> farmClients.clientLastSeenInOtherTableMs(table.name(), address.toBytes()),
+            address -> farmClients.lastSeenMsIfClientChangedTable(table.name(), address.toBytes()),
             moment,
             module.room(),
             tables.nowMs());
@@ -164,7 +164,7 @@ final class RecentWriteExecutor {
     notes
         .checkEntriesAgainstModuleLimits(entries)
         .ifPresent(text -> warnings.warn(WarningCatalogue.TABLE_LIMIT.code(), table.name(), text));
-    notes.addNotesOnWhatIsNotRestored(plan, context);
+    notes.addLimitationNotes(plan, context);
     addPlannedCountsToReport(plan, table.name(), context.capacity(), tally);
     if (order.dryRun()) {
       tally.applied(plan.entriesToWrite().size());
@@ -172,11 +172,10 @@ final class RecentWriteExecutor {
     } else {
       new RecentTableWriter(tables, table, plan, context, removals)
           .writeAndVerifyPlannedEntries(order.fence(), tally);
-      startReplicatingKernelDeletionsIfLeader(table);
-      notes.addNoteOnScheduledRowRemovals(
-          removals.countRowsAwaitingRemoval(table), context.policy());
+      enableDeletionReplicationIfLeader(table);
+      notes.addRowExpiryNote(removals.countRowsAwaitingRemoval(table), context.policy());
     }
-    return order.isStandbySync() ? tally.report() : logAndReturnReport(tally.report(), command);
+    return order.isStandbySync() ? tally.report() : logWriteReport(tally.report(), command);
   }
 
   /**
@@ -198,7 +197,7 @@ final class RecentWriteExecutor {
    * Until the end of the Raft term, a row that disappears from the kernel table is then also
    * deleted from the replicated state. Does nothing after a follower's write.
    */
-  private void startReplicatingKernelDeletionsIfLeader(KernelTable table) {
+  private void enableDeletionReplicationIfLeader(KernelTable table) {
     if (!order.isStandbySync() && !order.fence().equals(WriteOrder.Fence.NONE)) {
       table.truthFor(order.fence());
     }
@@ -208,7 +207,7 @@ final class RecentWriteExecutor {
       RecentWritePlan plan, String table, int capacity, ScopeReport.Tally tally) {
     tally
         .unchanged(plan.upToDateEntryCount())
-        .removed(plan.localOnlyRowsToEvictCount() + plan.obsoleteRowsToRemove().size())
+        .removed(plan.plannedEvictionCount() + plan.obsoleteRowsToRemove().size())
         .extra(plan.localOnlyRowsToKeep().size())
         .refused(
             Reason.EXPIRED,
@@ -217,13 +216,13 @@ final class RecentWriteExecutor {
                 + table)
         .refused(
             Reason.TABLE_FULL,
-            plan.skippedBecauseTableFullCount(),
+            plan.overflowEntryCount(),
             "the table is limited to "
                 + capacity
                 + " entries (ip_list_tot); ssyncd keeps the newest entries");
   }
 
-  private static ScopeReport logAndReturnReport(ScopeReport report, RecentWriteFormat writeFormat) {
+  private static ScopeReport logWriteReport(ScopeReport report, XtRecentCommandFormat writeFormat) {
     log.info(
         "Write to {} finished: {} written ({} command format), {} unchanged, {} removed, {}"
             + " refused, {} mismatched on read-back, {} only in the kernel.",
@@ -239,7 +238,7 @@ final class RecentWriteExecutor {
       log.info(
           "Some entries could not be written to {}. Example: {}",
           report.scope(),
-          Redaction.markAsPrivateText(report.examples().stream().findFirst().orElse("")));
+          ClientDataRedactor.markAsPrivateText(report.examples().stream().findFirst().orElse("")));
     }
     return report;
   }

@@ -116,19 +116,19 @@ final class RecentWritePlan {
    * Returns the number of entries that are skipped because they were just deleted from this
    * leader's kernel table. They stay in the replicated state until the deletion is committed.
    */
-  long skippedBecauseDeletedLocallyCount() {
+  long locallyDeletedEntryCount() {
     return deletedLocallyCount;
   }
 
   /** Returns the number of entries that do not fit into the table. */
-  long skippedBecauseTableFullCount() {
+  long overflowEntryCount() {
     return noSpaceCount;
   }
 
   /**
    * Returns the number of rows that are not in the replicated state and are evicted to make space.
    */
-  long localOnlyRowsToEvictCount() {
+  long plannedEvictionCount() {
     return removed;
   }
 
@@ -161,7 +161,7 @@ final class RecentWritePlan {
    * @param nowMs the current wall-clock time in milliseconds
    */
   record PlanContext(
-      RecentWriteFormat writeFormat,
+      XtRecentCommandFormat writeFormat,
       TablePolicy policy,
       Predicate<RecentEntry> newerInOtherTable,
       Predicate<RecentRow> own,
@@ -186,7 +186,7 @@ final class RecentWritePlan {
      * no packet to this host since the deletion. Always false on the leader, whose kernel table
      * takes precedence over the replicated state.
      */
-    boolean wasDeletedInClusterAfterLastLocalUse(RecentRow row) {
+    boolean isSupersededByReplicatedDeletion(RecentRow row) {
       OptionalLong dropped = droppedMs.apply(row.address());
       return moment != null
           && !authoritative
@@ -227,7 +227,7 @@ final class RecentWritePlan {
     }
     for (RecentRow row : unknown.values()) {
       if (context.untouched().test(row)
-          || context.wasDeletedInClusterAfterLastLocalUse(row)
+          || context.isSupersededByReplicatedDeletion(row)
           || context.hasClientMovedToAnotherBackend(row)) {
         // Remove this kernel row, which has no replicated entry. Either the entry was deleted and
         // the client has not returned, or the client has moved to another backend.
@@ -237,14 +237,14 @@ final class RecentWritePlan {
       }
       candidates.add(
           new TableSlotCandidate(
-              lastSeenMs(row, context), row.address(), row, null, RowStatus.EXTRA));
+              lastSeenMs(row, context), row.address(), row, null, RowComparisonResult.EXTRA));
     }
-    plan.keepNewestEntriesThatFitInTable(candidates, context);
+    plan.planWritesWithinTableCapacity(candidates, context);
     return plan;
   }
 
   /** The result of comparing a replicated entry with its kernel row. */
-  private enum RowStatus {
+  private enum RowComparisonResult {
     MISSING,
     /**
      * The kernel row must be rewritten, because its timestamp differs from the replicated entry's.
@@ -266,7 +266,7 @@ final class RecentWritePlan {
       RecentAddress address,
       @Nullable RecentRow row,
       @Nullable RecentEntry entry,
-      RowStatus status) {}
+      RowComparisonResult status) {}
 
   private void addSlotCandidateIfEligible(
       RecentEntry entry,
@@ -274,14 +274,14 @@ final class RecentWritePlan {
       @Nullable RecentRow row,
       PlanContext context,
       List<TableSlotCandidate> candidates) {
-    RowStatus status = compareEntryWithKernelRow(entry, row, context);
-    if (status == RowStatus.SKIPPED
+    RowComparisonResult status = compareEntryWithKernelRow(entry, row, context);
+    if (status == RowComparisonResult.SKIPPED
         && row != null
         && (context.isWrittenByThisMember(row) || context.hasClientMovedToAnotherBackend(row))) {
       stale.add(address);
       return;
     }
-    if (status == RowStatus.SKIPPED && row == null) {
+    if (status == RowComparisonResult.SKIPPED && row == null) {
       return;
     }
     long seen =
@@ -289,36 +289,36 @@ final class RecentWritePlan {
     candidates.add(new TableSlotCandidate(seen, address, row, entry, status));
   }
 
-  private RowStatus compareEntryWithKernelRow(
+  private RowComparisonResult compareEntryWithKernelRow(
       RecentEntry entry, @Nullable RecentRow row, PlanContext context) {
     if (row == null
         && context.authoritative()
         && context.known().test(RecentAddress.of(entry.key().address()))) {
       deletedLocallyCount++;
-      return RowStatus.SKIPPED;
+      return RowComparisonResult.SKIPPED;
     }
-    if (context.writeFormat() == RecentWriteFormat.STOCK) {
+    if (context.writeFormat() == XtRecentCommandFormat.STOCK) {
       if (context.newerInOtherTable().test(entry)) {
         movedClientCount++;
-        return RowStatus.SKIPPED;
+        return RowComparisonResult.SKIPPED;
       }
       if (isExpired(entry, context)) {
         if (row == null) {
           expired++;
         } else if (!context.isWrittenByThisMember(row)) {
-          return RowStatus.IN_PLACE;
+          return RowComparisonResult.IN_PLACE;
         } else {
           expiredRowCount++;
         }
-        return RowStatus.SKIPPED;
+        return RowComparisonResult.SKIPPED;
       }
     }
     if (row == null) {
-      return RowStatus.MISSING;
+      return RowComparisonResult.MISSING;
     }
     JiffiesMoment moment = context.moment();
     if (moment == null) {
-      return RowStatus.IN_PLACE;
+      return RowComparisonResult.IN_PLACE;
     }
     long slack = moment.tickMs() + 1;
     long newer = moment.toWallMs(row.lastSeen()) - entry.lastSeenMs();
@@ -327,9 +327,11 @@ final class RecentWritePlan {
     // because the conversion from wall-clock time to jiffies was inaccurate. Rewrite such a row.
     boolean tooYoung =
         newer > slack
-            && context.writeFormat() == RecentWriteFormat.RESTORE
+            && context.writeFormat() == XtRecentCommandFormat.RESTORE
             && context.untouched().test(row);
-    return newer < -slack || tooYoung ? RowStatus.TIMESTAMP_DIFFERS : RowStatus.IN_PLACE;
+    return newer < -slack || tooYoung
+        ? RowComparisonResult.TIMESTAMP_DIFFERS
+        : RowComparisonResult.IN_PLACE;
   }
 
   private static boolean isExpired(RecentEntry entry, PlanContext context) {
@@ -354,25 +356,25 @@ final class RecentWritePlan {
    * Drops the least recently seen replicated entries and kernel rows until the rest fit in the
    * xt_recent table. Then sorts the entries to write, oldest first.
    */
-  private void keepNewestEntriesThatFitInTable(
+  private void planWritesWithinTableCapacity(
       List<TableSlotCandidate> candidates, PlanContext context) {
     candidates.sort(Comparator.comparingLong(TableSlotCandidate::lastSeenMs));
     int excess = Math.max(0, candidates.size() - context.capacity());
     for (int i = 0; i < candidates.size(); i++) {
       TableSlotCandidate candidate = candidates.get(i);
       if (i < excess) {
-        skipOrEvictBecauseTableIsFull(candidate);
+        dropCandidateThatDoesNotFit(candidate);
       } else {
-        planActionForAdmittedCandidate(candidate, context);
+        planActionForRow(candidate, context);
       }
     }
     writes.sort(Comparator.comparingLong(planned -> planned.entry().lastSeenMs()));
   }
 
-  private void skipOrEvictBecauseTableIsFull(TableSlotCandidate candidate) {
-    if (candidate.status() == RowStatus.EXTRA) {
+  private void dropCandidateThatDoesNotFit(TableSlotCandidate candidate) {
+    if (candidate.status() == RowComparisonResult.EXTRA) {
       removed++;
-    } else if (candidate.status() != RowStatus.SKIPPED) {
+    } else if (candidate.status() != RowComparisonResult.SKIPPED) {
       noSpaceCount++;
     }
     if (candidate.row() != null) {
@@ -380,7 +382,7 @@ final class RecentWritePlan {
     }
   }
 
-  private void planActionForAdmittedCandidate(TableSlotCandidate candidate, PlanContext context) {
+  private void planActionForRow(TableSlotCandidate candidate, PlanContext context) {
     RecentEntry entry = candidate.entry();
     switch (candidate.status()) {
       case EXTRA -> extras.add(candidate.address());
@@ -389,7 +391,7 @@ final class RecentWritePlan {
         RecentRow row = candidate.row();
         if (entry != null
             && row != null
-            && context.writeFormat() == RecentWriteFormat.STOCK
+            && context.writeFormat() == XtRecentCommandFormat.STOCK
             && context.wasWrittenBeforeDaemonRestart(row)) {
           adopted.add(new RecentEntryToWrite(entry, candidate.address(), row));
         } else if (row != null && !context.wasWrittenBeforeDaemonRestart(row)) {

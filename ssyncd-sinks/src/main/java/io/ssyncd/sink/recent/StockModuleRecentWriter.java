@@ -41,7 +41,7 @@ class StockModuleRecentWriter implements RecentEntryWriter {
   public void flush(BiConsumer<RecentEntryToWrite, String> failed) throws IOException {
     for (RecentEntryToWrite planned : chunk) {
       try {
-        sendAddAddressCommands(planned);
+        replayHits(planned);
       } catch (ClosedChannelException e) {
         throw e;
       } catch (IOException e) {
@@ -55,7 +55,7 @@ class StockModuleRecentWriter implements RecentEntryWriter {
     return false;
   }
 
-  void sendAddAddressCommands(RecentEntryToWrite planned) throws IOException {
+  void replayHits(RecentEntryToWrite planned) throws IOException {
     for (int i = countHitsToAdd(planned, hits); i > 0; i--) {
       sendCommand('+', planned.address());
     }

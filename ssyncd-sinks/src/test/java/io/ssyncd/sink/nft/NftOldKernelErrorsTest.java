@@ -42,7 +42,7 @@ class NftOldKernelErrorsTest extends NftSinkFixture {
   }
 
   @Test
-  void writeSucceedsWhenKernelAddedOrExpiredElementsSinceLastRead() throws Exception {
+  void writeToleratesConcurrentChangesToTheMap() throws Exception {
     Element fromPacket = element(7, TIMEOUT_MS);
     kernel.liveElements(CLIENTS).put(fromPacket.key(), fromPacket);
     Element expired = element(600, 1_000);
@@ -56,7 +56,7 @@ class NftOldKernelErrorsTest extends NftSinkFixture {
   }
 
   @Test
-  void fillsMapToCapacityWithoutRetryingEveryExcessElement() throws Exception {
+  void stopsRetryingWhenMapIsFull() throws Exception {
     clients = shape(CLIENTS, "1", FieldType.IPV4_ADDR, 137);
     kernel.add(clients);
     NftElementWriter writer = writer(Map.of());

@@ -62,7 +62,7 @@ abstract class NftSinkFixture {
             fromRecent);
     SharedNftConnection shared = new SharedNftConnection(() -> kernel);
     return new NftSink(
-        config, shared, new NftMapContentLossDetector(shared), (map, key) -> isSeen.test(key));
+        config, shared, new RecreatedNftMapDetector(shared), (map, key) -> isSeen.test(key));
   }
 
   static MapShape shape(String name, String identity, FieldType key, int size) {

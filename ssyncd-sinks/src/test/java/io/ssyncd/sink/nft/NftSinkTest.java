@@ -257,7 +257,7 @@ class NftSinkTest extends NftSinkFixture {
   }
 
   @Test
-  void clearEmptiesMapDespiteIncompleteKernelListings() throws Exception {
+  void clearingMapAlsoDeletesElementsMissedByFirstScan() throws Exception {
     kernel.liveElements(CLIENTS).putAll(elementsCreatedByPacket("10.0.0.1", 0x200, 10_000));
     kernel.liveElements(CLIENTS).putAll(elementsCreatedByPacket("10.0.0.2", 0x200, 10_000));
     Bytes hidden = kernelElement("10.0.0.2").key();

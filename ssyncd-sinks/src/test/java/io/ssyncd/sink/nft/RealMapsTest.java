@@ -70,7 +70,7 @@ class RealMapsTest {
             Map.of("inet shop served", "inet shop backends"),
             Map.of());
     SharedNftConnection shared = new SharedNftConnection(this::open);
-    sink = new NftSink(config, shared, new NftMapContentLossDetector(shared), (map, key) -> false);
+    sink = new NftSink(config, shared, new RecreatedNftMapDetector(shared), (map, key) -> false);
   }
 
   @AfterEach

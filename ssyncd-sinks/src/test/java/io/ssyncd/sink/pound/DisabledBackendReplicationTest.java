@@ -82,7 +82,7 @@ class DisabledBackendReplicationTest extends PoundFixture {
   }
 
   @Test
-  void standbyDisablesServicesAndBackendsDisabledOnLeader() throws Exception {
+  void disabledServicesAndBackendsAreReplicatedToStandby() throws Exception {
     startPound();
     PoundEndpoint leader = endpoint(ACTIVE);
     assertThat(write(leader).complete()).isTrue();
@@ -111,7 +111,7 @@ class DisabledBackendReplicationTest extends PoundFixture {
   }
 
   @Test
-  void standbyEnablesServiceReenabledOnLeader() throws Exception {
+  void enablingServiceOnLeaderAlsoEnablesItOnStandby() throws Exception {
     startPound();
     PoundEndpoint standby =
         endpoint(ACTIVE.replace("<service index=\"0\">", "<service index=\"0\" DISABLED>"));
@@ -122,7 +122,7 @@ class DisabledBackendReplicationTest extends PoundFixture {
   }
 
   @Test
-  void leavesPoundUnchangedUntilLeaderSendsListOfDisabledServices() throws Exception {
+  void keepsServiceDisabledWhileLeaderStateIsUnknown() throws Exception {
     startPound();
     write(endpoint(ACTIVE.replace("<service index=\"0\">", "<service index=\"0\" DISABLED>")));
     assertThat(recordedPoundctlCommands()).isEmpty();

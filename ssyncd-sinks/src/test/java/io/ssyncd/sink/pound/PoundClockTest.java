@@ -78,7 +78,7 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
-  void sessionsExpiredByForwardClockStepStayReplicated() throws Exception {
+  void forwardClockJumpDoesNotDeleteReplicatedSessions() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithSteppableClock();
     pound.routeClientRequestToBackend(0, 0, key("a"));
@@ -219,7 +219,7 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
-  void rewritesSessionsOnlyIfClockStepExceedsQuarterOfShortestTtl() throws Exception {
+  void onlyLargeClockJumpCausesSessionsToBeRewritten() throws Exception {
     startPound();
     PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
     write(endpoint);

@@ -213,7 +213,7 @@ abstract class PoundContract {
   }
 
   @Test
-  void remembersPoundsRunningConfigurationAcrossDaemonRestart() throws Exception {
+  void cachedPoundConfigurationSurvivesDaemonRestart() throws Exception {
     Optional<Path> cacheDirectory = Optional.of(directory.resolve("kept"));
     PoundEndpoint before = open(cacheDirectory);
     awaitWithTimeout().until(() -> before.link().status().live());

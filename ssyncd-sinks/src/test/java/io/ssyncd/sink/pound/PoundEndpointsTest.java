@@ -56,7 +56,7 @@ class PoundEndpointsTest {
   }
 
   @Test
-  void treatsBasicAuthKeysAndKeysOfUnknownServicesAsSecret() throws Exception {
+  void sessionKeysAreSecretForBasicAuthAndUnknownServices() throws Exception {
     Farm.SimulatedBackend backend = Farm.SimulatedBackend.of("10.1.1.1", 80);
     Farm farm =
         new Farm(

@@ -56,7 +56,7 @@ class PoundLostWritesTest extends PoundFixture {
   }
 
   @Test
-  void nextWriteRetriesBackendChangeThatPoundDropped() throws Exception {
+  void retriesSessionUpdateThatPoundIgnored() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
     pound.put(session(0, 0, 0, "moved", 5));
     PoundEndpoint endpoint = endpoint();
@@ -72,7 +72,7 @@ class PoundLostWritesTest extends PoundFixture {
   }
 
   @Test
-  void reportsSessionsMissingFromReadBackAsMismatched() throws Exception {
+  void reportsLostSessionWritesAsMismatches() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
     pound.put(session(0, 0, 0, "there", 0));
     PoundEndpoint endpoint = endpoint();

@@ -160,7 +160,7 @@ class PoundMergeTest {
   }
 
   @Test
-  void leaderWithTrafficLosesNoSessionsWhileMergingFollowerSessions() throws Exception {
+  void busyLeaderMergesFollowerSessionsWithoutLoss() throws Exception {
     start(true, Adopt.NEWER);
     cluster.assignVipTo("a", "b");
     FutureTask<Void> traffic =
@@ -197,7 +197,7 @@ class PoundMergeTest {
   }
 
   @Test
-  void inSyncFollowerCanMoveSessionToAnotherBackend() throws Exception {
+  void backendChangeOnFollowerReachesTheLeader() throws Exception {
     start(true, Adopt.NEWER);
     addSession("a", "moved", 0);
     until("c has it", () -> backendsInPound("c").containsKey("moved"));

@@ -146,7 +146,7 @@ class PoundProcessTest extends PoundFixture {
   }
 
   @Test
-  void doesNotWriteToPoundStartedWhileConfigFileWasMissing() throws Exception {
+  void doesNotWriteToPoundWhoseConfigurationIsUnknown() throws Exception {
     SimulatedPoundProcess one =
         closeAfterTest(new SimulatedPoundProcess(directory, cfg, nowS.get()));
     PoundEndpoint endpoint = endpoint();

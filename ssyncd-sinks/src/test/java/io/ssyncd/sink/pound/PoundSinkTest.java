@@ -45,7 +45,7 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void standbyReadsSessionsBackOnlyIfItWroteAny() throws Exception {
+  void standbySkipsVerificationWhenNoSessionWasWritten() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
@@ -66,7 +66,7 @@ class PoundSinkTest extends PoundFixture {
    * the cost of a small write.
    */
   @Test
-  void standbySkipsSessionDumpAfterSmallIncrementalWrite() throws Exception {
+  void standbyDoesNotRereadAllSessionsAfterSmallWrite() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
@@ -169,7 +169,7 @@ class PoundSinkTest extends PoundFixture {
    * session dump from Pound.
    */
   @Test
-  void standbyKeepsNewerSessionsInPoundAfterInterruptedWrite() throws Exception {
+  void retryOfInterruptedWriteDoesNotOverwriteNewerSessions() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);
@@ -258,7 +258,7 @@ class PoundSinkTest extends PoundFixture {
   }
 
   @Test
-  void refusesInvalidSessionsWithReasonsWithoutCrashingPound() throws Exception {
+  void refusesInvalidSessionsAndReportsWhy() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();
     awaitLive(endpoint);

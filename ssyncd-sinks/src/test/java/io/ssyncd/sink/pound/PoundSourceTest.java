@@ -39,7 +39,7 @@ class PoundSourceTest extends PoundFixture {
    * part of Pound's name.
    */
   @Test
-  void connectsToPoundIfItsNameDirectiveHasTrailingSpace() throws Exception {
+  void connectsToPoundWhoseFarmNameEndsWithASpace() throws Exception {
     Farm farm = Farm.ofSpec(FARM + " ", SPEC);
     write(farm);
     PoundSimulator pound =
@@ -318,7 +318,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void keepsReplicatedSessionsWhenOnlyPoundsWorkerRestarts() throws Exception {
+  void replicatedSessionsSurvivePoundWorkerRestart() throws Exception {
     PoundSimulator pound = startPound();
     pound.generateTraffic(100, "k");
     PoundEndpoint endpoint = startIngest();

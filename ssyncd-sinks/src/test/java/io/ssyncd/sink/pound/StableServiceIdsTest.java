@@ -104,7 +104,7 @@ class StableServiceIdsTest extends PoundFixture {
   }
 
   @Test
-  void standbyWarnsAboutRenamedServiceBeforeWriting() throws Exception {
+  void standbyReadinessReportsRenamedPoundService() throws Exception {
     PoundSimulator one = pound(farmWithNamedServices());
     intake.readsLabels = true;
     one.addSession(0, 0, key("anna"), 1);
@@ -132,7 +132,7 @@ class StableServiceIdsTest extends PoundFixture {
 
   /** A session can be stored under both key formats during a rolling upgrade. */
   @Test
-  void newerCopyWinsIfSessionExistsInBothServiceIdFormats() throws Exception {
+  void writesNewerCopyOfSessionStoredUnderTwoServiceIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     intake.readsLabels = true;
     pound.addSession(0, 0, key("anna"), 1);

@@ -51,7 +51,7 @@ class StuckPoundTest extends PoundFixture {
    * another marker session in Pound.
    */
   @Test
-  void writesFailFastWhilePoundIsKnownToSendNoEvents() throws Exception {
+  void writesFailFastWhilePoundSendsNoEvents() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
     pound.ignoresDumpRequests = true;
     Duration hour = Duration.ofHours(1);

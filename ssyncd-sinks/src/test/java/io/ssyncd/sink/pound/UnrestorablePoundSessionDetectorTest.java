@@ -84,7 +84,7 @@ class UnrestorablePoundSessionDetectorTest extends PoundFixture {
    * Pound still runs the old configuration.
    */
   @Test
-  void sessionWithUnknownBackendMakesFollowerUnreadyButNotLeader() {
+  void unknownBackendAffectsReadinessOnlyOnFollowers() {
     assertThat(checkReadiness()).isEqualTo(Readiness.READY);
     apply(new Mutation.Put(session(0, 0, 2, "anna", 0)));
     assertThat(checkReadiness().reason()).contains("unknown-backend");

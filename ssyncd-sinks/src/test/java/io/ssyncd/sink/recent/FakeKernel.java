@@ -25,7 +25,7 @@ final class FakeKernel implements TableFiles {
 
   final List<String> commands = new ArrayList<>();
   private final SortedMap<String, Map<RecentAddress, Row>> tables = new TreeMap<>();
-  private final RecentWriteFormat supportedCommand;
+  private final XtRecentCommandFormat supportedCommand;
   private final long base =
       (1L << 32)
           + Math.round((System.nanoTime() / 1e9 - 300) * HZ)
@@ -53,7 +53,7 @@ final class FakeKernel implements TableFiles {
     final List<Long> stamps = new ArrayList<>();
   }
 
-  FakeKernel(RecentWriteFormat supportedCommand) {
+  FakeKernel(XtRecentCommandFormat supportedCommand) {
     this.supportedCommand = supportedCommand;
   }
 
@@ -201,10 +201,10 @@ final class FakeKernel implements TableFiles {
   }
 
   private int restore(Map<RecentAddress, Row> rows, String text) throws IOException {
-    if (supportedCommand == RecentWriteFormat.STOCK) {
+    if (supportedCommand == XtRecentCommandFormat.STOCK) {
       throw invalidArgumentError();
     }
-    if (supportedCommand == RecentWriteFormat.LEGACY) {
+    if (supportedCommand == XtRecentCommandFormat.LEGACY) {
       restoreLine(rows, text.substring(0, text.length() - 1), false);
       return text.length();
     }
@@ -226,7 +226,7 @@ final class FakeKernel implements TableFiles {
 
   private void restoreLine(Map<RecentAddress, Row> rows, String line, boolean replace)
       throws IOException {
-    if (line.contains(":") && supportedCommand == RecentWriteFormat.LEGACY) {
+    if (line.contains(":") && supportedCommand == XtRecentCommandFormat.LEGACY) {
       throw invalidArgumentError();
     }
     commands.add(line);

@@ -25,7 +25,7 @@ class FullTablesTest extends RecentSinkFixture {
   void writesAndVerifiesHundredThousandEntriesInBatches() throws Exception {
     int many = 100_000;
     Files.writeString(module.resolve("parameters/ip_list_tot"), many + "\n");
-    setUpKernel(RecentWriteFormat.RESTORE, List.of());
+    setUpKernel(XtRecentCommandFormat.RESTORE, List.of());
     kernel.capacity = many;
     AtomicInteger writes = new AtomicInteger();
     kernel.afterWrite = (table, text) -> writes.addAndGet(table.equals("T") ? 1 : 0);
@@ -44,9 +44,9 @@ class FullTablesTest extends RecentSinkFixture {
 
   @ParameterizedTest
   @EnumSource(
-      value = RecentWriteFormat.class,
+      value = XtRecentCommandFormat.class,
       names = {"STOCK", "RESTORE"})
-  void fillsUndersizedTableWithNewestEntriesInChronologicalOrder(RecentWriteFormat command)
+  void fillsUndersizedTableWithNewestEntriesInChronologicalOrder(XtRecentCommandFormat command)
       throws Exception {
     setUpKernel(command, List.of());
     for (int i = 0; i < 150; i++) {
@@ -73,9 +73,10 @@ class FullTablesTest extends RecentSinkFixture {
 
   @ParameterizedTest
   @EnumSource(
-      value = RecentWriteFormat.class,
+      value = XtRecentCommandFormat.class,
       names = {"STOCK", "RESTORE"})
-  void evictsOldRowsOneByOneInsteadOfFlushingFullTable(RecentWriteFormat command) throws Exception {
+  void evictsOldRowsOneByOneInsteadOfFlushingFullTable(XtRecentCommandFormat command)
+      throws Exception {
     setUpKernel(command, List.of());
     for (int i = 0; i < 100; i++) {
       kernel.simulatePacket("T", v4(1000 + i), 100L * FakeKernel.HZ - i);
@@ -98,7 +99,7 @@ class FullTablesTest extends RecentSinkFixture {
 
   @Test
   void writesEntryThatHasMoreTimestampsThanKernelCanStore() throws Exception {
-    setUpKernel(RecentWriteFormat.RESTORE, List.of());
+    setUpKernel(XtRecentCommandFormat.RESTORE, List.of());
     kernel.maxTimestampsPerRow = 4;
     replicateEntry("T", v4(1), LongStream.range(0, 10).map(i -> 10_000 - i * 1000).toArray());
 

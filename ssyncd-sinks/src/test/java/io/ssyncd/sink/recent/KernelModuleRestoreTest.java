@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 class KernelModuleRestoreTest extends RecentSinkFixture {
   @Test
   void restoreCommandPreservesIpTtlAndPacketTimestamps() throws Exception {
-    setUpKernel(RecentWriteFormat.RESTORE, List.of());
+    setUpKernel(XtRecentCommandFormat.RESTORE, List.of());
     replicateEntry("T", v4(1), 90_000, 60_000, 30_000);
     replicateEntry("T", v6(2), 86_400_000);
 
@@ -33,7 +33,7 @@ class KernelModuleRestoreTest extends RecentSinkFixture {
 
   @Test
   void writesRemainingLinesWhenKernelAcceptsOnlyPartOfAWrite() throws Exception {
-    setUpKernel(RecentWriteFormat.RESTORE, List.of());
+    setUpKernel(XtRecentCommandFormat.RESTORE, List.of());
     kernel.linesPerWrite = 7;
     for (int i = 0; i < 50; i++) {
       replicateEntry("T", v4(i), 1000 + i);
@@ -45,7 +45,7 @@ class KernelModuleRestoreTest extends RecentSinkFixture {
 
   @Test
   void reportsEntryThatKernelRejectsAndWritesTheOthers() throws Exception {
-    setUpKernel(RecentWriteFormat.RESTORE, List.of());
+    setUpKernel(XtRecentCommandFormat.RESTORE, List.of());
     for (int i = 0; i < 50; i++) {
       replicateEntry("T", v4(i), 1000 + i);
     }
@@ -61,7 +61,7 @@ class KernelModuleRestoreTest extends RecentSinkFixture {
 
   @Test
   void usesLegacyRestoreCommandIfKernelModuleRequiresIt() throws Exception {
-    setUpKernel(RecentWriteFormat.LEGACY, List.of());
+    setUpKernel(XtRecentCommandFormat.LEGACY, List.of());
     replicateEntry("T", v4(1), 3000, 1000);
     replicateEntry("T", v4(2), 3000, 2000);
     replicateEntry("T", v6(3), 3000);

@@ -66,7 +66,7 @@ class RecentMergeTest {
   }
 
   @Test
-  void followerForwardsOnlyRowsCreatedByClientPacketsToLeader() throws Exception {
+  void followerForwardsOnlyEntriesCreatedByTraffic() throws Exception {
     hosts.get("a").sendUdpPacketsToSelf(CLIENTS.get(0), 1);
     until("c has the first client", () -> hasKernelRow("c", CLIENTS.get(0)));
     cluster.electWithoutVip("b");

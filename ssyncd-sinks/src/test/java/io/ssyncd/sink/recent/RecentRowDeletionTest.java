@@ -20,9 +20,9 @@ import org.junit.jupiter.params.provider.EnumSource;
 class RecentRowDeletionTest extends RecentSinkFixture {
   @ParameterizedTest
   @EnumSource(
-      value = RecentWriteFormat.class,
+      value = XtRecentCommandFormat.class,
       names = {"STOCK", "RESTORE"})
-  void removesIdleKernelRowWhenClusterDeletesItsEntry(RecentWriteFormat command) throws Exception {
+  void removesIdleKernelRowAfterReplicatedDeletion(XtRecentCommandFormat command) throws Exception {
     setUpKernel(command, List.of());
     RecentEntry gone = replicateEntry("T", v4(1), 5000);
     RecentEntry seenHere = replicateEntry("T", v4(2), 5000);
@@ -49,9 +49,9 @@ class RecentRowDeletionTest extends RecentSinkFixture {
    */
   @ParameterizedTest
   @EnumSource(
-      value = RecentWriteFormat.class,
+      value = XtRecentCommandFormat.class,
       names = {"STOCK", "RESTORE"})
-  void correctsTimestampsThatDaemonWroteWithWrongClockOffset(RecentWriteFormat command)
+  void correctsTimestampsThatDaemonWroteWithWrongClockOffset(XtRecentCommandFormat command)
       throws Exception {
     setUpKernel(command, List.of());
     for (int i = 1; i <= 2; i++) {
@@ -65,7 +65,7 @@ class RecentRowDeletionTest extends RecentSinkFixture {
 
     ScopeReport report = writeTableT();
 
-    boolean keepsAges = command == RecentWriteFormat.RESTORE;
+    boolean keepsAges = command == XtRecentCommandFormat.RESTORE;
     assertThat(commands()).hasSize(keepsAges ? 1 : 0);
     assertThat(report.applied()).isEqualTo(keepsAges ? 1 : 0);
     assertThat(report.unchanged()).isEqualTo(keepsAges ? 1 : 2);

@@ -44,7 +44,7 @@ class RecentRowExpirySchedulerTest {
 
   private final InMemoryIntake cluster = new InMemoryIntake();
   private final Instant begin = Instant.now();
-  private final FakeKernel kernel = new FakeKernel(RecentWriteFormat.STOCK);
+  private final FakeKernel kernel = new FakeKernel(XtRecentCommandFormat.STOCK);
   @TempDir private Path module;
   private volatile long elapsedMs;
   private RecentSink sink;
@@ -125,10 +125,10 @@ class RecentRowExpirySchedulerTest {
     assertThat(report.applied()).isEqualTo(2);
     assertThat(report.notes())
         .anyMatch(note -> note.startsWith("2 entries") && note.contains(" 600 s after"));
-    assertThat(sink.expiredRowRemovalQueueStatus().depth()).isEqualTo(2);
+    assertThat(sink.removalQueueStatus().depth()).isEqualTo(2);
     assertThat(rowsAfterSweepAt(4999)).containsExactlyInAnyOrder(A, B);
     assertThat(rowsAfterSweepAt(5000)).containsExactly(B);
-    assertThat(sink.expiredRowRemovalQueueStatus().depth()).isEqualTo(1);
+    assertThat(sink.removalQueueStatus().depth()).isEqualTo(1);
     assertThat(rowsAfterSweepAt(9000)).isEmpty();
     assertThat(kernel.commands).contains("-10.0.0.1", "-10.0.0.2").doesNotContain("/");
   }
@@ -166,7 +166,7 @@ class RecentRowExpirySchedulerTest {
     elapsedMs = 5000;
     sink.rowExpiryScheduler().removeExpiredRows();
 
-    assertThat(sink.expiredRowRemovalQueueStatus().depth()).isZero();
+    assertThat(sink.removalQueueStatus().depth()).isZero();
     assertThat(sink.warnings()).isEmpty();
   }
 
@@ -179,7 +179,7 @@ class RecentRowExpirySchedulerTest {
 
     assertThat(rowsAfterSweepAt(5000)).containsExactly(A);
     assertThat(rowsAfterSweepAt(50_000)).containsExactly(A);
-    assertThat(sink.expiredRowRemovalQueueStatus().depth()).isZero();
+    assertThat(sink.removalQueueStatus().depth()).isZero();
   }
 
   @Test
@@ -203,7 +203,7 @@ class RecentRowExpirySchedulerTest {
   }
 
   @Test
-  void rowsStillExpireAfterLeadershipLossAbortsWrite() throws Exception {
+  void rowsFromAbortedWriteStillExpire() throws Exception {
     for (int i = 0; i < StockModuleRecentWriter.CHUNK_SIZE + 10; i++) {
       replicateEntry(v4(i), 5000);
     }

@@ -37,15 +37,15 @@ abstract class RecentSinkFixture {
     Files.createDirectory(module.resolve("parameters"));
     Files.writeString(module.resolve("parameters/ip_list_tot"), "100\n");
     Files.writeString(module.resolve("parameters/ip_pkt_list_tot"), "0\n");
-    setUpKernel(RecentWriteFormat.STOCK, List.of());
+    setUpKernel(XtRecentCommandFormat.STOCK, List.of());
   }
 
-  void setUpKernel(RecentWriteFormat supportedFormat, List<TablePolicy> policies)
+  void setUpKernel(XtRecentCommandFormat supportedFormat, List<TablePolicy> policies)
       throws IOException {
     kernel = new FakeKernel(supportedFormat);
     kernel.createTable("ssyncd");
     kernel.createTable("T");
-    if (supportedFormat == RecentWriteFormat.RESTORE) {
+    if (supportedFormat == XtRecentCommandFormat.RESTORE) {
       Files.writeString(module.resolve("version"), "ssyncd-restore-1\n");
     }
     RecentConfig config =

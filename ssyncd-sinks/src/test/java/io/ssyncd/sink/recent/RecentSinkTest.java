@@ -79,7 +79,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void writingOneTableKeepsWarningThatAnotherIsMissing() throws Exception {
+  void missingTableWarningSurvivesWriteToAnotherTable() throws Exception {
     replicateEntry("T", v4(1), 5000);
     replicateEntry("NoRule", v4(1), 5000);
     write();
@@ -97,8 +97,7 @@ class RecentSinkTest extends RecentSinkFixture {
   /** The warning must clear without another write, because a follower may not write for months. */
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
-  void missingTableWarningEndsWhenTableIsCreatedOrItsEntriesAreCleared(boolean cleared)
-      throws Exception {
+  void missingTableWarningClearsOnceItsCauseIsFixed(boolean cleared) throws Exception {
     replicateEntry("NoRule", v4(1), 5000);
     ScopeReport missing = write().get(0);
     assertThat(missing.complete()).isFalse();
@@ -131,7 +130,7 @@ class RecentSinkTest extends RecentSinkFixture {
   @Test
   void restoresHitCountByReplayingEachHit() throws Exception {
     setUpKernel(
-        RecentWriteFormat.STOCK,
+        XtRecentCommandFormat.STOCK,
         List.of(new TablePolicy("T*", Optional.empty(), TablePolicy.Hits.REPLAY)));
     replicateEntry("T", v4(1), 3000, 2000, 1000);
 
@@ -142,7 +141,7 @@ class RecentSinkTest extends RecentSinkFixture {
   @Test
   void refusesEntriesOlderThanConfiguredLifetime() throws Exception {
     setUpKernel(
-        RecentWriteFormat.STOCK,
+        XtRecentCommandFormat.STOCK,
         List.of(
             new TablePolicy("T", Optional.of(Duration.ofMinutes(1)), TablePolicy.Hits.PRESENCE)));
     replicateEntry("T", v4(1), 59_000);
@@ -251,7 +250,7 @@ class RecentSinkTest extends RecentSinkFixture {
 
   @Test
   void entryCountsAsWrittenEvenIfAPacketUpdatesItMeanwhile() throws Exception {
-    setUpKernel(RecentWriteFormat.RESTORE, List.of());
+    setUpKernel(XtRecentCommandFormat.RESTORE, List.of());
     replicateEntry("T", v4(1), 2000, 1000);
     kernel.afterWrite =
         (table, text) -> {
@@ -268,7 +267,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void countsEntryAsMismatchedIfKernelLacksItAfterWrite() throws Exception {
+  void countsLostWriteAsMismatch() throws Exception {
     replicateEntry("T", v4(1), 1000);
     kernel.afterWrite = (table, text) -> kernel.rows("T").clear();
 
@@ -292,7 +291,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void stopsWritingEntriesWhenFencedOffMidway() throws Exception {
+  void fencingAbortsAWriteInProgress() throws Exception {
     Files.writeString(module.resolve("parameters/ip_list_tot"), "5000\n");
     kernel.capacity = 5000;
     for (int i = 0; i < 2000; i++) {
@@ -327,7 +326,7 @@ class RecentSinkTest extends RecentSinkFixture {
   }
 
   @Test
-  void writesOnlyAddressesMissingFromKernelIfJiffiesAreUnreadable() throws Exception {
+  void writesOnlyMissingEntriesIfKernelClockIsUnreadable() throws Exception {
     RecentConfig config =
         RecentConfig.defaults().withModuleDir(module).withTimerList(module.resolve("none"));
     sink = new RecentSink(new KernelTables(config, kernel));

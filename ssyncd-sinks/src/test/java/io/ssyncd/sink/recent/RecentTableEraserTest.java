@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * same address.
  */
 class RecentTableEraserTest {
-  private final FakeKernel kernel = new FakeKernel(RecentWriteFormat.STOCK);
+  private final FakeKernel kernel = new FakeKernel(XtRecentCommandFormat.STOCK);
   private final RecentSink sink = new RecentSink(new KernelTables(RecentConfig.defaults(), kernel));
 
   @BeforeEach

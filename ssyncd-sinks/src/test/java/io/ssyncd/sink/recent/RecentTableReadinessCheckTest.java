@@ -63,7 +63,7 @@ class RecentTableReadinessCheckTest extends RecentSinkFixture {
   }
 
   @Test
-  void requiresTablesConfiguredByExactNameButNotByGlob() throws IOException {
+  void onlyExplicitlyNamedTablesMustExist() throws IOException {
     configureTableGlobs("T", "later*");
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
     configureTableGlobs("T", "U");
@@ -115,15 +115,15 @@ class RecentTableReadinessCheckTest extends RecentSinkFixture {
     Path setting = Files.createDirectories(sysctls.resolve("ipv4/conf/all")).resolve("forwarding");
     Files.writeString(setting, "0\n");
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
-    assertThat(check.presenceOfRoutingFeatures()).as("T is not the table of a farm").isEmpty();
+    assertThat(check.forwardingAndNatStatus()).as("T is not the table of a farm").isEmpty();
 
     kernel.createTable("_web_0x200_sessions");
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
-    assertThat(check.presenceOfRoutingFeatures()).containsEntry(part, false);
+    assertThat(check.forwardingAndNatStatus()).containsEntry(part, false);
 
     Files.writeString(setting, "1\n");
     assertThat(checkReadinessAfterOneSecond()).isEqualTo(Readiness.READY);
-    assertThat(check.presenceOfRoutingFeatures()).containsEntry(part, true);
+    assertThat(check.forwardingAndNatStatus()).containsEntry(part, true);
     check.close();
   }
 }

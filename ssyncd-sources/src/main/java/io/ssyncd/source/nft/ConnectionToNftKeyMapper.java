@@ -21,14 +21,14 @@ final class ConnectionToNftKeyMapper {
    */
   static Set<Bytes> possibleMapKeysForConnection(FieldTypes keyType, Flow flow) {
     Set<Bytes> keys = new LinkedHashSet<>();
-    addMapKeyBuiltFromConnection(keyType, flow, flow.sourcePort(), flow.destinationPort(), keys);
+    addKeyForConnection(keyType, flow, flow.sourcePort(), flow.destinationPort(), keys);
     if (keyType.fields().contains(FieldType.INET_SERVICE)) {
-      addMapKeyBuiltFromConnection(keyType, flow, flow.destinationPort(), flow.sourcePort(), keys);
+      addKeyForConnection(keyType, flow, flow.destinationPort(), flow.sourcePort(), keys);
     }
     return keys;
   }
 
-  private static void addMapKeyBuiltFromConnection(
+  private static void addKeyForConnection(
       FieldTypes keyType, Flow flow, int firstPortInKey, int secondPortInKey, Set<Bytes> to) {
     ByteBuffer key = ByteBuffer.allocate(keyType.bytes());
     boolean client = true;

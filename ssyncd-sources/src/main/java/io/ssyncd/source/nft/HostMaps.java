@@ -19,7 +19,7 @@ public final class HostMaps {
    * @throws IOException if this process lacks permission, or the kernel has no nftables support
    */
   public static NftMaps open() throws IOException {
-    return NETLINK_LOAD_ERROR.isEmpty() ? new NetlinkMaps() : new CommandLineNftMaps();
+    return NETLINK_LOAD_ERROR.isEmpty() ? new NetlinkNftMaps() : new CommandLineNftMaps();
   }
 
   /**

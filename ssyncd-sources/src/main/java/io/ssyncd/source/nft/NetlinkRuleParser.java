@@ -217,13 +217,13 @@ final class NetlinkRuleParser {
    * Returns the named and anonymous maps whose elements are needed to interpret the rules parsed so
    * far.
    */
-  Set<String> mapsWhoseElementsMustBeFetched() {
+  Set<String> namesOfMapsToFetch() {
     return elementReaders.keySet();
   }
 
   /**
    * Parses a netlink message that lists the elements of a map that the table's rules refer to.
-   * {@link #mapsWhoseElementsMustBeFetched} returns the names of those maps.
+   * {@link #namesOfMapsToFetch} returns the names of those maps.
    */
   void parseMapElementsMessage(String map, NetlinkMessages message) {
     NetlinkAttributes list = message.attributes();

@@ -62,9 +62,7 @@ final class NftElementCodec {
         case TIMEOUT -> timeoutMs = from.readNumber();
         case EXPIRES -> endMs = listedAtMs + from.readNumber();
         case EXPRESSION ->
-            limit |=
-                NftElementLimits.readTrafficLimitExpressionName(from.nestedAttributes())
-                    .isPresent();
+            limit |= NftElementLimits.nameIfLimitsTraffic(from.nestedAttributes()).isPresent();
         case EXPRESSIONS ->
             limit |=
                 NftElementLimits.findTrafficLimitExpression(from.nestedAttributes()).isPresent();

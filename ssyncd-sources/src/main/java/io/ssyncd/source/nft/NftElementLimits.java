@@ -25,7 +25,7 @@ final class NftElementLimits {
   static Optional<String> findTrafficLimitExpression(NetlinkAttributes expressionList) {
     Optional<String> limit = Optional.empty();
     while (expressionList.next()) {
-      limit = limit.or(() -> readTrafficLimitExpressionName(expressionList.nestedAttributes()));
+      limit = limit.or(() -> nameIfLimitsTraffic(expressionList.nestedAttributes()));
     }
     return limit;
   }
@@ -35,7 +35,7 @@ final class NftElementLimits {
    * {@code limit} and {@code quota} do. Returns empty if the expression only collects statistics,
    * as {@code counter} does.
    */
-  static Optional<String> readTrafficLimitExpressionName(NetlinkAttributes expression) {
+  static Optional<String> nameIfLimitsTraffic(NetlinkAttributes expression) {
     return Optional.of(expression.readString(NAME)).filter(name -> !HARMLESS.contains(name));
   }
 

@@ -1,6 +1,6 @@
 package io.ssyncd.source.nft;
 
-import io.ssyncd.node.warning.Redaction;
+import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.session.Bytes;
 import java.io.IOException;
 import java.time.Duration;
@@ -135,6 +135,6 @@ final class NftElementSyntax {
                     "nft printed an element that is not of type "
                         + types
                         + ": "
-                        + Redaction.markAsPrivateText(fields.toString())));
+                        + ClientDataRedactor.markAsPrivateText(fields.toString())));
   }
 }

@@ -72,7 +72,7 @@ final class NftExpirySweep {
         if (map == null) {
           boolean unused = reporter.delete(key);
         } else {
-          map.deleteFromClusterUnlessInLocalMap(key);
+          map.deleteRecordIfMissingLocally(key);
         }
       }
     }

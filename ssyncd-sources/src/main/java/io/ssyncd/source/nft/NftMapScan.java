@@ -47,7 +47,7 @@ final class NftMapScan {
     MapShape shape = map.mapShape();
     map.beginScan();
     kernelMaps.list(shape, this::onElement);
-    boolean same = tryLookUpElementsNotSeenInScan(kernelMaps, Long.MAX_VALUE);
+    boolean same = tryLookUpMissingElements(kernelMaps, Long.MAX_VALUE);
     if (same) {
       map.endScan();
     }
@@ -61,12 +61,12 @@ final class NftMapScan {
    * @return false if the map was removed or re-created
    */
   boolean tryLookUpExpiringElements(NftMaps kernelMaps) throws IOException {
-    map.beginLookupOfExpiringElements();
-    return tryLookUpElementsNotSeenInScan(
+    map.beginExpiryCheck();
+    return tryLookUpMissingElements(
         kernelMaps, map.nonDecreasingWallClockMs() + map.estimatedElementLifetimeMs() * 3 / 4);
   }
 
-  private boolean tryLookUpElementsNotSeenInScan(NftMaps kernelMaps, long expiringByMs)
+  private boolean tryLookUpMissingElements(NftMaps kernelMaps, long expiringByMs)
       throws IOException {
     MapShape shape = map.mapShape();
     List<Bytes> missing = map.keysNotSeenInThisScan(LOOKUP_BATCH_SIZE, expiringByMs);

@@ -119,14 +119,14 @@ final class NftMapTracker {
   /** Starts a scan of the whole map. */
   synchronized void beginScan() {
     permanentElements = 0;
-    beginLookupOfExpiringElements();
+    beginExpiryCheck();
   }
 
   /**
    * Starts an expiry check, which looks up the cached elements that expire soon instead of listing
    * the whole map. Marks all cached elements as not yet seen.
    */
-  synchronized void beginLookupOfExpiringElements() {
+  synchronized void beginExpiryCheck() {
     for (int i = 0; i < known.size(); i++) {
       known.clearFlag(i, SEEN);
     }
@@ -243,7 +243,7 @@ final class NftMapTracker {
     return unreportedMs > EXPIRY_TOLERANCE_MS
         && (!moved && !earlier
             || unreportedMs
-                > expiryReplicationThresholdMs(toNftEntryWithExpiry(element, expiryMs)));
+                > minExpiryExtensionToReplicateMs(toNftEntryWithExpiry(element, expiryMs)));
   }
 
   /**
@@ -260,8 +260,7 @@ final class NftMapTracker {
     SessionRecord replicated = reporter.table().get(record.key());
     if (replicated == null) {
       return !beforeFirstScan
-          || !(wasDeletedInClusterAfterLastLocalUse(record)
-              || wasMapClearedOrPurgedAfterLastUse(record))
+          || !(isSupersededByReplicatedDeletion(record) || predatesLastClearOrPurge(record))
           || skipReplicationOfOutdatedElement(index);
     }
     long replicatedEndMs = expiryMsOf(replicated, local);
@@ -272,7 +271,7 @@ final class NftMapTracker {
     known.setLastReplicatedExpiryMs(index, replicatedEndMs);
     return !record.sameTarget(replicated)
         || later < -EXPIRY_TOLERANCE_MS
-        || later > expiryReplicationThresholdMs(local);
+        || later > minExpiryExtensionToReplicateMs(local);
   }
 
   /**
@@ -303,7 +302,7 @@ final class NftMapTracker {
     }
     SessionRecord replicated = reporter.table().get(record.key());
     return replicated == null
-        ? wasDeletedInClusterAfterLastLocalUse(record) || wasMapClearedOrPurgedAfterLastUse(record)
+        ? isSupersededByReplicatedDeletion(record) || predatesLastClearOrPurge(record)
         : expiryMs + EXPIRY_TOLERANCE_MS < expiryMsOf(replicated, local);
   }
 
@@ -327,7 +326,7 @@ final class NftMapTracker {
    * Returns whether the local element was last used before the cluster deleted its record, for
    * example under another leader.
    */
-  private boolean wasDeletedInClusterAfterLastLocalUse(OpaqueRecord local) {
+  private boolean isSupersededByReplicatedDeletion(OpaqueRecord local) {
     OptionalLong dropped = reporter.table().droppedAtMs(local.key());
     return dropped.isPresent() && local.usedMs() + EXPIRY_TOLERANCE_MS < dropped.getAsLong();
   }
@@ -336,7 +335,7 @@ final class NftMapTracker {
    * Returns whether an operator has cleared the map, or purged any of its records, since the
    * element was last used. This includes commands that ran while this daemon was down.
    */
-  private boolean wasMapClearedOrPurgedAfterLastUse(OpaqueRecord local) {
+  private boolean predatesLastClearOrPurge(OpaqueRecord local) {
     OptionalLong watermark = reporter.table().clearedOrPurgedAtMs(local.key().scope());
     return watermark.isPresent() && local.usedMs() + EXPIRY_TOLERANCE_MS < watermark.getAsLong();
   }
@@ -346,7 +345,7 @@ final class NftMapTracker {
    * expiry time is replicated. This threshold limits the Raft log traffic that an active client
    * causes.
    */
-  private long expiryReplicationThresholdMs(NftEntry localEntry) {
+  private long minExpiryExtensionToReplicateMs(NftEntry localEntry) {
     return Math.max(EXPIRY_TOLERANCE_MS, localEntry.lifeMs() * refreshPercent / 100);
   }
 
@@ -411,7 +410,7 @@ final class NftMapTracker {
   }
 
   /** Deletes an expired record from the cluster, unless the local map still has its element. */
-  synchronized void deleteFromClusterUnlessInLocalMap(OpaqueKey key) {
+  synchronized void deleteRecordIfMissingLocally(OpaqueKey key) {
     boolean isHere =
         NftEntry.keyType(key).equals(Optional.of(shape.key()))
             && known.find(shape.key().swapMarks(NftEntry.registers(key))) >= 0;

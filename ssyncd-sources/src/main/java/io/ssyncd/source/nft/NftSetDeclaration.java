@@ -62,7 +62,7 @@ record NftSetDeclaration(
         case 9 -> size = (int) from.nestedAttributes().readNumber(1);
         case 11 -> timeoutMs = from.readNumber();
         case 16 -> handle = from.readNumber();
-        case 17 -> limit = NftElementLimits.readTrafficLimitExpressionName(from.nestedAttributes());
+        case 17 -> limit = NftElementLimits.nameIfLimitsTraffic(from.nestedAttributes());
         case 18 -> limit = NftElementLimits.findTrafficLimitExpression(from.nestedAttributes());
         default -> {
           // Ignore all remaining attributes of the set declaration, because they do not affect the

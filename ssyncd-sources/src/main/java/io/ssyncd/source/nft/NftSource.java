@@ -12,8 +12,8 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.polled.PollSchedule;
-import io.ssyncd.source.polled.PollerToStandbyIntakeAdapter;
 import io.ssyncd.source.polled.SourceHealth;
+import io.ssyncd.source.polled.StandbyIntakeAdapter;
 import io.ssyncd.source.polled.WriteBack;
 import java.time.Duration;
 import java.util.List;
@@ -52,7 +52,7 @@ public final class NftSource implements SessionSource {
   private final Predicate<MapShape> wasRecreated;
   private final WriteBack writeBack = new WriteBack();
   private final AtomicLong newFlows = new AtomicLong();
-  private final NftStandbyChangeFilter standbyElements;
+  private final NftClientActivityFilter standbyElements;
   private volatile @Nullable NftPoller poller;
   private volatile boolean standby;
 
@@ -92,7 +92,7 @@ public final class NftSource implements SessionSource {
       MapsOpener opener,
       Predicate<MapShape> wasRecreated,
       Function<SessionKey, @Nullable SessionRecord> written) {
-    this.standbyElements = new NftStandbyChangeFilter(written);
+    this.standbyElements = new NftClientActivityFilter(written);
     this.wasRecreated = wasRecreated;
     this.config = config;
     this.opener = opener;
@@ -126,12 +126,10 @@ public final class NftSource implements SessionSource {
   public synchronized void startReportingLocalChangesAsFollower(
       StandbyIntake intake, long sinceMs) {
     Intake packets =
-        new PollerToStandbyIntakeAdapter(
+        new StandbyIntakeAdapter(
             intake,
             sinceMs,
-            element ->
-                standbyElements.wasCreatedOrRefreshedByClientPacket(
-                    element, intake.replicatedState()));
+            element -> standbyElements.wasUsedByClient(element, intake.replicatedState()));
     SourceHealth own = new SourceHealth(SLOW_SCAN_INTERVAL);
     startPoller(
         new NftPoller(config, opener, wasRecreated, packets, own, new WriteBack(), clock, newFlows),

@@ -83,7 +83,7 @@ public final class DumpEnd {
     return endReason;
   }
 
-  How howDumpEnded() {
+  How endReason() {
     return endReason;
   }
 }

@@ -87,6 +87,6 @@ public record ImportReport(
 
   /** Returns messages for the operator about uncertain or suspicious results. */
   public List<String> notes() {
-    return ImportReportNoteBuilder.buildNotes(this);
+    return ImportReportNotes.buildNotes(this);
   }
 }

@@ -222,7 +222,7 @@ public final class ImportRun {
   private boolean shouldContinueImporting() {
     return !stopRequested
         && switch (until.end()) {
-          case DUMP -> dump.howDumpEnded() == DumpEnd.How.NOT_YET;
+          case DUMP -> dump.endReason() == DumpEnd.How.NOT_YET;
           case TIME -> System.nanoTime() - startNanos < until.time().toNanos();
           case NEVER -> true;
         };
@@ -295,7 +295,7 @@ public final class ImportRun {
 
   private void onFrame(PairFrame frame) {
     long now = System.nanoTime();
-    boolean live = dump.howDumpEnded() != DumpEnd.How.NOT_YET;
+    boolean live = dump.endReason() != DumpEnd.How.NOT_YET;
     dump.onFrame(frame, now);
     if (frame instanceof PairFrame.Refused refused && refusals++ < MAX_LOGGED_REFUSALS) {
       log.warn(
@@ -312,12 +312,12 @@ public final class ImportRun {
 
   private void runPeriodicTasks(Progress progress) throws IOException, ImportOverException {
     long now = System.nanoTime();
-    boolean before = dump.howDumpEnded() != DumpEnd.How.NOT_YET;
+    boolean before = dump.endReason() != DumpEnd.How.NOT_YET;
     boolean ended = dump.endDumpIfQuietPeriodElapsed(now) != DumpEnd.How.NOT_YET;
     if (into.isOver()) {
       throw new ImportOverException();
     }
-    importer.applyDeletionsWhoseDelayElapsed();
+    importer.applyDueDeletions();
     if (ended && (!before || now - lastFlushNanos > FLUSH_INTERVAL.toNanos())) {
       lastFlushNanos = now;
       importer.onDumpComplete();
@@ -356,12 +356,12 @@ public final class ImportRun {
         importer.connectionCount(),
         lastError,
         Duration.ofNanos(System.nanoTime() - startNanos).toSeconds(),
-        dump.howDumpEnded(),
+        dump.endReason(),
         importer.counts(),
         importer.importedKeys().keyCountsPerFarmOrTable(),
-        dump.howDumpEnded() == DumpEnd.How.NOT_YET
+        dump.endReason() == DumpEnd.How.NOT_YET
             ? 0
-            : importer.importedKeys().countKeysNotResentSince(importer.connectionCount()),
+            : importer.importedKeys().countKeysLastSeenBeforeConnection(importer.connectionCount()),
         importer.receivedClearFrameCount(),
         importer.timestampConversionReport(),
         into.refused());

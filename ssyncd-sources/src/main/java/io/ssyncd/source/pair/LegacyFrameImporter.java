@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Turns the legacy master's frames into mutations of the replicated state. The newer version of a
  * record wins. Clear frames are ignored, because the master sends one whenever its connection to
- * Pound opens or closes. Deletions are delayed (see {@link DeferredLegacyMasterDeletions}), and are
+ * Pound opens or closes. Deletions are delayed (see {@link LegacyDeletionDelayQueue}), and are
  * discarded if the cluster has a newer record.
  *
  * <p>Used by one thread, which blocks while the ingest queue is full.
@@ -37,12 +37,12 @@ final class LegacyFrameImporter {
   private final ImportOptions options;
   private final HostClock clock;
   private final LegacyJiffiesConverter jiffies;
-  private final LegacyKeyToStableIdMapper keyMapper;
+  private final LegacySessionKeyConverter keyMapper;
   private final PoundSessionImporter sessions;
-  private final RecentEntryImporter entries;
-  private final DeferredLegacyMasterDeletions pendingDeletions =
-      new DeferredLegacyMasterDeletions(MAX_PENDING_DELETIONS);
-  private final ImportedRecordKeyTracker importedKeys = new ImportedRecordKeyTracker(MAX_TRACKED);
+  private final XtRecentEntryImporter entries;
+  private final LegacyDeletionDelayQueue pendingDeletions =
+      new LegacyDeletionDelayQueue(MAX_PENDING_DELETIONS);
+  private final ImportedKeyTracker importedKeys = new ImportedKeyTracker(MAX_TRACKED);
   private int connection;
   private long clears;
 
@@ -59,9 +59,9 @@ final class LegacyFrameImporter {
     this.options = options;
     this.clock = clock;
     this.jiffies = new LegacyJiffiesConverter(options.jiffiesPerSecond());
-    this.keyMapper = new LegacyKeyToStableIdMapper(intake, options.places());
+    this.keyMapper = new LegacySessionKeyConverter(intake, options.places());
     this.sessions = new PoundSessionImporter(keyMapper, options, clock);
-    this.entries = new RecentEntryImporter(intake.table(), clock, jiffies);
+    this.entries = new XtRecentEntryImporter(intake.table(), clock, jiffies);
   }
 
   void onConnected() {
@@ -130,9 +130,9 @@ final class LegacyFrameImporter {
       throws ImportOverException {
     HttpKey key = frame.session().key();
     cancelDeletion(key);
-    HttpSession session = sessions.sessionToReplicateOrNull(frame, isLiveUpdate);
+    HttpSession session = sessions.convertToSessionOrNull(frame, isLiveUpdate);
     if (session == null) {
-      markUnchangedRecordAsImported(key);
+      countAsImportedIfKnown(key);
       return;
     }
     submitMutationBlocking(PoundSessionImporter.toPutMutation(session));
@@ -159,7 +159,7 @@ final class LegacyFrameImporter {
       submitMutationBlocking(new Mutation.Put(entry));
       countRecordAsAddedOrUpdated(key);
     } else {
-      markUnchangedRecordAsImported(key);
+      countAsImportedIfKnown(key);
     }
   }
 
@@ -181,7 +181,7 @@ final class LegacyFrameImporter {
    * Counts a record as imported although the legacy master's frame changed nothing in the cluster.
    * The record counts only if the cluster holds it or this import has already counted it.
    */
-  private void markUnchangedRecordAsImported(SessionKey key) {
+  private void countAsImportedIfKnown(SessionKey key) {
     if (importedKeys.contains(key) || keyMapper.findReplicatedRecord(key) != null) {
       boolean unused = importedKeys.add(key, connection);
     }
@@ -198,9 +198,7 @@ final class LegacyFrameImporter {
       deleteReplicatedRecord(key);
     } else {
       pendingDeletions.add(
-          key,
-          clock.steadyMillis() + options.deleteHold().toMillis(),
-          lastUseKnownToLegacyMasterMs(key));
+          key, clock.steadyMillis() + options.deleteHold().toMillis(), lastUseOnMasterMs(key));
     }
   }
 
@@ -208,11 +206,11 @@ final class LegacyFrameImporter {
    * Returns when the record was last used, as far as the legacy master knew when it deleted the
    * record.
    */
-  private long lastUseKnownToLegacyMasterMs(SessionKey key) {
+  private long lastUseOnMasterMs(SessionKey key) {
     OptionalLong masterTime =
         key instanceof HttpKey http
-            ? sessions.lastAccessKnownToLegacyMasterMs(http)
-            : entries.lastPacketKnownToLegacyMasterMs((RecentKey) key);
+            ? sessions.lastAccessOnMasterMs(http)
+            : entries.lastPacketOnMasterMs((RecentKey) key);
     SessionRecord replicated = keyMapper.findReplicatedRecord(key);
     return masterTime.orElseGet(
         () -> replicated == null ? clock.millis() : earliestPossibleLastUseMs(replicated));
@@ -222,11 +220,10 @@ final class LegacyFrameImporter {
    * Returns whether the cluster's copy of the record has a later last-use time than the copy that
    * the legacy master deleted.
    */
-  private boolean isReplicatedCopyNewerThanDeletedCopy(SessionKey key) {
+  private boolean wasRecordUsedMoreRecentlyInCluster(SessionKey key) {
     SessionRecord replicated = keyMapper.findReplicatedRecord(key);
     return replicated != null
-        && earliestPossibleLastUseMs(replicated)
-            > pendingDeletions.lastUseKnownToLegacyMasterMs(key);
+        && earliestPossibleLastUseMs(replicated) > pendingDeletions.lastUseOnMasterMs(key);
   }
 
   private static long earliestPossibleLastUseMs(SessionRecord record) {
@@ -234,7 +231,7 @@ final class LegacyFrameImporter {
     // earliest possible time.
     return record instanceof HttpSession session
         ? session.lastAccessMs()
-        : ((RecentEntry) record).lastSeenMs() - RecentEntryImporter.TOLERANCE_MS;
+        : ((RecentEntry) record).lastSeenMs() - XtRecentEntryImporter.TOLERANCE_MS;
   }
 
   private void deleteReplicatedRecord(SessionKey key) throws ImportOverException {
@@ -244,23 +241,23 @@ final class LegacyFrameImporter {
     if (key instanceof RecentKey recent) {
       entries.forgetJiffiesTimestampsFor(recent);
     } else {
-      sessions.forgetLastAccessOnLegacyMaster((HttpKey) key);
+      sessions.forgetLastAccessTime((HttpKey) key);
     }
   }
 
   /**
    * Applies the pending deletions whose delay has elapsed. Must be called several times a second.
    */
-  void applyDeletionsWhoseDelayElapsed() throws ImportOverException {
+  void applyDueDeletions() throws ImportOverException {
     for (SessionKey key : pendingDeletions.keysDueForDeletion(clock.steadyMillis())) {
-      PoundServiceOrRecentTableId part = PoundServiceOrRecentTableId.of(key);
+      ImportedRecordGroup part = ImportedRecordGroup.of(key);
       int waiting = pendingDeletions.countInServiceOrTable(part);
       if (waiting == 0) {
         continue;
       }
       if (waiting > 1 && importedKeys.count(part) <= waiting) {
         countersFor(key).kept += pendingDeletions.discardAllInServiceOrTable(part);
-      } else if (isReplicatedCopyNewerThanDeletedCopy(key)) {
+      } else if (wasRecordUsedMoreRecentlyInCluster(key)) {
         pendingDeletions.removeProcessedDeletion(key);
         countersFor(key).kept++;
       } else {
@@ -309,7 +306,7 @@ final class LegacyFrameImporter {
     return clears;
   }
 
-  ImportedRecordKeyTracker importedKeys() {
+  ImportedKeyTracker importedKeys() {
     return importedKeys;
   }
 

@@ -54,19 +54,19 @@ final class LegacyJiffiesConverter {
   private static final int[] RATES = {100, 250, 300, 1000};
 
   private final int rate;
-  private JiffiesOriginEstimate overallEstimate = new JiffiesOriginEstimate();
+  private JiffiesZeroTimeEstimate overallEstimate = new JiffiesZeroTimeEstimate();
 
   /**
    * The estimate of when the master's jiffies counter was zero, based only on timestamps from the
    * current connection.
    */
-  private JiffiesOriginEstimate connectionEstimate = new JiffiesOriginEstimate();
+  private JiffiesZeroTimeEstimate connectionEstimate = new JiffiesZeroTimeEstimate();
 
   /**
    * The estimate of when the master's jiffies counter was zero, based only on live updates and not
    * on dumps.
    */
-  private JiffiesOriginEstimate liveEstimate = new JiffiesOriginEstimate();
+  private JiffiesZeroTimeEstimate liveEstimate = new JiffiesZeroTimeEstimate();
 
   /** Whether a live update has arrived on the current connection. */
   private boolean liveUpdateOnConnection;
@@ -82,7 +82,7 @@ final class LegacyJiffiesConverter {
    * received timestamp gives an upper bound for that time, and {@link #zeroMs} holds the lowest
    * bound. {@link #newest} holds the highest jiffies value received.
    */
-  private static final class JiffiesOriginEstimate {
+  private static final class JiffiesZeroTimeEstimate {
     long zeroMs = Long.MAX_VALUE;
     long newest = Long.MIN_VALUE;
 
@@ -162,7 +162,7 @@ final class LegacyJiffiesConverter {
   }
 
   void onConnected() {
-    connectionEstimate = new JiffiesOriginEstimate();
+    connectionEstimate = new JiffiesZeroTimeEstimate();
     liveUpdateOnConnection = false;
   }
 
@@ -176,9 +176,9 @@ final class LegacyJiffiesConverter {
         || connectionEstimate.newest >= overallEstimate.newest) {
       return false;
     }
-    overallEstimate = new JiffiesOriginEstimate();
+    overallEstimate = new JiffiesZeroTimeEstimate();
     overallEstimate.addSample(connectionEstimate.zeroMs, connectionEstimate.newest);
-    liveEstimate = new JiffiesOriginEstimate();
+    liveEstimate = new JiffiesZeroTimeEstimate();
     liveUpdateOnConnection = false;
     firstLiveMs = -1;
     lastLive = 0;

@@ -100,7 +100,7 @@ public final class PairEncoder {
    * @param jiffies 1 to {@value #MAX_STAMPS} timestamps in kernel ticks, oldest first
    */
   public static void entry(RecentKey key, int ttl, long[] jiffies, ByteBuffer to) {
-    int from = beginRecentFrame(LegacyFrameFormat.RECENT_UPDATE, key, to);
+    int from = beginXtRecentFrame(LegacyFrameFormat.RECENT_UPDATE, key, to);
     to.put((byte) jiffies.length).put((byte) ttl).put((byte) jiffies.length);
     for (long stamp : jiffies) {
       writeU64(stamp, to);
@@ -111,7 +111,7 @@ public final class PairEncoder {
 
   /** Appends a frame that deletes an xt_recent entry. */
   public static void entryGone(RecentKey key, ByteBuffer to) {
-    int from = beginRecentFrame(LegacyFrameFormat.RECENT_DELETE, key, to);
+    int from = beginXtRecentFrame(LegacyFrameFormat.RECENT_DELETE, key, to);
     writeTableName(key.table(), to);
     fillInFrameLengthField(from, to);
   }
@@ -144,7 +144,7 @@ public final class PairEncoder {
     return from;
   }
 
-  private static int beginRecentFrame(int action, RecentKey key, ByteBuffer to) {
+  private static int beginXtRecentFrame(int action, RecentKey key, ByteBuffer to) {
     int from = writeHeader(LegacyFrameFormat.TYPE_RECENT, to);
     to.put((byte) action).put((byte) LegacyFrameFormat.FAMILY_IPV4);
     key.address().writeTo(to);

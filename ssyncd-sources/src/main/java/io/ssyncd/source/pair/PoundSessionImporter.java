@@ -16,7 +16,7 @@ final class PoundSessionImporter {
   /** The legacy master sends only the low byte of each listener, service and backend ID. */
   private static final int ID_VALUES = 256;
 
-  private final LegacyKeyToStableIdMapper keyMapper;
+  private final LegacySessionKeyConverter keyMapper;
   private final ImportOptions options;
   private final HostClock clock;
   private final Map<String, Optional<FarmConfig>> farms = new HashMap<>();
@@ -27,7 +27,7 @@ final class PoundSessionImporter {
   private final Map<HttpKey, Long> masterLastAccessMs = new HashMap<>();
 
   PoundSessionImporter(
-      LegacyKeyToStableIdMapper keyMapper, ImportOptions options, HostClock clock) {
+      LegacySessionKeyConverter keyMapper, ImportOptions options, HostClock clock) {
     this.keyMapper = keyMapper;
     this.options = options;
     this.clock = clock;
@@ -37,14 +37,14 @@ final class PoundSessionImporter {
    * Returns the session to replicate, or null if the frame is skipped. This method counts skipped
    * frames, and the caller counts added and updated sessions.
    */
-  @Nullable HttpSession sessionToReplicateOrNull(PairFrame.Session frame, boolean isLiveUpdate) {
+  @Nullable HttpSession convertToSessionOrNull(PairFrame.Session frame, boolean isLiveUpdate) {
     HttpSession session = frame.session();
     long now = clock.millis();
     if (isLiveUpdate) {
       lagMs = Math.min(lagMs, now - session.lastAccessMs());
     }
     FarmConfig config = farmConfig(session.key().farm());
-    if (config != null && mayHaveIdsTruncatedToOneByte(session, config)) {
+    if (config != null && hasAmbiguousIds(session, config)) {
       counters.countRefusal("ambiguous-id");
       return null;
     }
@@ -59,11 +59,11 @@ final class PoundSessionImporter {
     }
     HttpSession labelled = keyMapper.toReplicatedSession(session);
     return keyMapper.findReplicatedRecord(session.key()) instanceof HttpSession known
-        ? updateToReplicateOrNull(labelled, known, ttlMs)
+        ? selectSessionToReplicate(labelled, known, ttlMs)
         : labelled;
   }
 
-  private @Nullable HttpSession updateToReplicateOrNull(
+  private @Nullable HttpSession selectSessionToReplicate(
       HttpSession importedSession, HttpSession replicatedSession, long ttlMs) {
     long newer = importedSession.lastAccessMs() - replicatedSession.lastAccessMs();
     if (importedSession.equals(replicatedSession)) {
@@ -88,12 +88,12 @@ final class PoundSessionImporter {
    * Returns the session's last access according to the legacy master, or empty if the session is
    * not tracked.
    */
-  OptionalLong lastAccessKnownToLegacyMasterMs(HttpKey key) {
+  OptionalLong lastAccessOnMasterMs(HttpKey key) {
     Long lastAccessMs = masterLastAccessMs.get(key);
     return lastAccessMs == null ? OptionalLong.empty() : OptionalLong.of(lastAccessMs);
   }
 
-  void forgetLastAccessOnLegacyMaster(HttpKey key) {
+  void forgetLastAccessTime(HttpKey key) {
     masterLastAccessMs.remove(key);
   }
 
@@ -117,7 +117,7 @@ final class PoundSessionImporter {
    * sends only the low byte of each ID. An ID is therefore ambiguous if the farm has more than 256
    * listeners, the listener more than 256 services, or the service more than 256 backends.
    */
-  private static boolean mayHaveIdsTruncatedToOneByte(HttpSession session, FarmConfig config) {
+  private static boolean hasAmbiguousIds(HttpSession session, FarmConfig config) {
     if (config.listeners().size() > ID_VALUES) {
       return true;
     }

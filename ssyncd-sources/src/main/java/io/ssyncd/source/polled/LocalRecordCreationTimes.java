@@ -39,23 +39,23 @@ public final class LocalRecordCreationTimes {
   private static final int MAX_ENTRIES = 16_384;
   private static final long LONG_AGO = Long.MIN_VALUE;
 
-  private record CreatedRecord(long createdMs, long updatedMs) {}
+  private record RecordTimestamps(long createdMs, long updatedMs) {}
 
   /**
    * The creation and update time of each remembered record. The least recently updated record comes
    * first.
    */
-  private final Map<SessionKey, CreatedRecord> entries = new LinkedHashMap<>();
+  private final Map<SessionKey, RecordTimestamps> entries = new LinkedHashMap<>();
 
   /**
    * Remembers that this host created a record for a client at {@code atMs}. Repeated calls within
    * {@link #EXPIRY} keep the first creation time.
    */
   public synchronized void onRecordCreatedLocally(SessionKey key, long atMs) {
-    CreatedRecord before = entries.get(key);
+    RecordTimestamps before = entries.get(key);
     boolean isNew = before == null || atMs - before.updatedMs() >= EXPIRY.toMillis();
-    storeAndEvictOldestIfFull(
-        key, new CreatedRecord(isNew ? atMs : Objects.requireNonNull(before).createdMs(), atMs));
+    putWithEviction(
+        key, new RecordTimestamps(isNew ? atMs : Objects.requireNonNull(before).createdMs(), atMs));
   }
 
   /**
@@ -64,7 +64,7 @@ public final class LocalRecordCreationTimes {
    * of after {@link #SETTLE_TIME}.
    */
   public synchronized void onRecordDeletedBeforeExpiry(SessionKey key, long atMs) {
-    storeAndEvictOldestIfFull(key, new CreatedRecord(LONG_AGO, atMs));
+    putWithEviction(key, new RecordTimestamps(LONG_AGO, atMs));
   }
 
   /** Forgets a record that has reached its TTL. */
@@ -76,12 +76,12 @@ public final class LocalRecordCreationTimes {
    * Returns whether this host created the record less than {@link #SETTLE_TIME} before its use at
    * {@code usedMs}. Returns false if the creation time is not remembered.
    */
-  public synchronized boolean wasCreatedShortlyBefore(SessionKey key, long usedMs) {
-    CreatedRecord entry = entries.get(key);
+  public synchronized boolean wasRecordNewAt(SessionKey key, long usedMs) {
+    RecordTimestamps entry = entries.get(key);
     return entry != null && usedMs < entry.createdMs() + SETTLE_TIME.toMillis();
   }
 
-  private void storeAndEvictOldestIfFull(SessionKey key, CreatedRecord entry) {
+  private void putWithEviction(SessionKey key, RecordTimestamps entry) {
     entries.remove(key);
     entries.put(key, entry);
     if (entries.size() > MAX_ENTRIES) {

@@ -55,7 +55,7 @@ public final class Reporter {
    * for replication.
    */
   public boolean isStandby() {
-    return intake instanceof PollerToStandbyIntakeAdapter;
+    return intake instanceof StandbyIntakeAdapter;
   }
 
   /**

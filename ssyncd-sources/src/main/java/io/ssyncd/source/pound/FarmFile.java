@@ -33,7 +33,7 @@ public final class FarmFile {
   private final Optional<Path> path;
   private final LoadedPoundConfigTracker runningConfigs;
   private volatile ConfigFileReadResult lastRead = new ConfigFileReadResult(null, null);
-  private volatile @Nullable ConnectedPoundAndConfig connected;
+  private volatile @Nullable PoundProcessAndConfig connected;
 
   /** The last valid configuration, and the current problem with the file, if any. */
   private record ConfigFileReadResult(@Nullable PoundFarm farm, @Nullable Warning problem) {}
@@ -42,7 +42,7 @@ public final class FarmFile {
    * The connected Pound process and the configuration it loaded. The configuration is null if
    * unknown.
    */
-  private record ConnectedPoundAndConfig(Peer peer, @Nullable PoundFarm farm) {}
+  private record PoundProcessAndConfig(Peer peer, @Nullable PoundFarm farm) {}
 
   /**
    * The configuration of a running Pound, or the reason why it is unknown.
@@ -94,7 +94,7 @@ public final class FarmFile {
     } else {
       runningConfigs.onPoundConfigMissingOrInvalid();
     }
-    ConnectedPoundAndConfig last = connected;
+    PoundProcessAndConfig last = connected;
     if (last != null && last.farm() == null) {
       onConnected(last.peer());
     }
@@ -123,7 +123,7 @@ public final class FarmFile {
   /** Switches to the configuration that the newly connected Pound process loaded. */
   synchronized void onConnected(Peer peer) {
     PoundFarm read = runningConfigs.configLoadedBy(peer);
-    connected = new ConnectedPoundAndConfig(peer, read);
+    connected = new PoundProcessAndConfig(peer, read);
   }
 
   /** Returns the last valid configuration read from disk, or null if there is none. */
@@ -137,7 +137,7 @@ public final class FarmFile {
    * has connected.
    */
   public @Nullable PoundFarm running() {
-    ConnectedPoundAndConfig now = connected;
+    PoundProcessAndConfig now = connected;
     return now == null ? null : now.farm();
   }
 
@@ -157,13 +157,11 @@ public final class FarmFile {
   public @Nullable PoundFarm pending() {
     PoundFarm running = running();
     PoundFarm file = lastRead.farm();
-    return running == null || file == null || running.hasSameListenersServicesAndBackends(file)
-        ? null
-        : file;
+    return running == null || file == null || running.hasSameStructure(file) ? null : file;
   }
 
   /** Returns the farm's name exactly as Pound uses it; see {@link FarmConfig#name}. */
-  String farmNameAsPoundSpellsIt() {
+  String farmNameInPoundConfig() {
     FarmConfig config = config();
     return config == null ? farm : config.name();
   }
@@ -207,7 +205,7 @@ public final class FarmFile {
    * loaded. No sessions can be written to such a Pound.
    */
   public Optional<Warning> unprepared() {
-    ConnectedPoundAndConfig now = connected;
+    PoundProcessAndConfig now = connected;
     if (path.isEmpty() || now == null || now.farm() != null) {
       return Optional.empty();
     }
@@ -217,10 +215,10 @@ public final class FarmFile {
     }
     return Optional.of(
         WarningCatalogue.CONFIGURATION_NEWER_THAN_PROCESS.createWarning(
-            configChangedSincePoundStartedMessage(path.get(), now.peer())));
+            formatConfigChangedError(path.get(), now.peer())));
   }
 
-  private static String configChangedSincePoundStartedMessage(Path file, Peer peer) {
+  private static String formatConfigChangedError(Path file, Peer peer) {
     return file
         + " was changed after Pound (pid "
         + peer.process().pid()
@@ -249,9 +247,7 @@ public final class FarmFile {
       return new Description(null, Reason.NO_CONFIGURATION, text);
     }
     return new Description(
-        null,
-        Reason.CONFIGURATION_NEWER_THAN_PROCESS,
-        configChangedSincePoundStartedMessage(path.get(), peer));
+        null, Reason.CONFIGURATION_NEWER_THAN_PROCESS, formatConfigChangedError(path.get(), peer));
   }
 
   /**
@@ -260,7 +256,7 @@ public final class FarmFile {
    * @param peer the Pound process that listens on the session socket
    */
   public synchronized @Nullable PoundFarm readBy(Peer peer) {
-    ConnectedPoundAndConfig last = connected;
+    PoundProcessAndConfig last = connected;
     return last != null && last.peer().process().equals(peer.process())
         ? last.farm()
         : runningConfigs.configLoadedBy(peer);

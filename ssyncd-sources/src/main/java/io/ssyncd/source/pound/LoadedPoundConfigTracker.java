@@ -71,7 +71,7 @@ final class LoadedPoundConfigTracker {
         before != null
             && newestIsCurrent
             && !currentConfig.configFilesLastChangedAt().isAfter(before.lastSeen())
-            && before.farm().hasSameListenersServicesAndBackends(currentConfig);
+            && before.farm().hasSameStructure(currentConfig);
     if (untouched) {
       versions.removeFirst();
       versions.addFirst(new ConfigVersion(currentConfig, before.effectiveSince(), at));
@@ -137,7 +137,7 @@ final class LoadedPoundConfigTracker {
   private PoundFarm preferOriginalConfigOverCachedCopy(PoundFarm cachedConfig) {
     return versions.stream()
         .map(ConfigVersion::farm)
-        .filter(cachedConfig::hasSameListenersServicesAndBackends)
+        .filter(cachedConfig::hasSameStructure)
         .findFirst()
         .orElse(cachedConfig);
   }

@@ -3,7 +3,7 @@ package io.ssyncd.source.pound;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Bytes;
-import io.ssyncd.source.pound.PoundctlStatusParser.ComponentPosition;
+import io.ssyncd.source.pound.PoundctlStatusParser.PoundComponentIndexes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -125,9 +125,8 @@ public final class MaintenanceLink {
       return;
     }
     try {
-      PoundctlEnableDisableOverrides now =
-          PoundctlEnableDisableOverrides.fromDisabledFlags(
-              farm, poundctl.readDisabledFlagPerComponent());
+      PoundctlOverrides now =
+          PoundctlOverrides.fromDisabledFlags(farm, poundctl.readDisabledFlags());
       if (link.currentConnection()
           // Use poundctl's output only if the connection to Pound is unchanged. Otherwise the
           // output may come from a restarted Pound.
@@ -135,7 +134,7 @@ public final class MaintenanceLink {
         learn(now.encode());
         applied = new AppliedPoundctlOverrides(link.lastConnectedPoundProcess(), now.encode());
       }
-      failure = now.containsAllPoundctlChanges() ? null : tooManyPoundctlOverridesWarning();
+      failure = now.isComplete() ? null : tooManyPoundctlOverridesWarning();
     } catch (IOException e) {
       setWarningAndLogIfChanged("cannot read which services and backends are disabled in Pound", e);
     }
@@ -160,10 +159,9 @@ public final class MaintenanceLink {
     }
     List<String> changed = new ArrayList<>();
     try {
-      for (Map.Entry<ComponentPosition, Boolean> each :
-          findComponentsToEnableOrDisable(farm, encodedOverrides).entrySet()) {
-        poundctl.run(
-            PoundctlEnableDisableOverrides.poundctlArguments(each.getKey(), each.getValue()));
+      for (Map.Entry<PoundComponentIndexes, Boolean> each :
+          computeEnabledStateChanges(farm, encodedOverrides).entrySet()) {
+        poundctl.run(PoundctlOverrides.poundctlArguments(each.getKey(), each.getValue()));
         changed.add((each.getValue() ? "disabled " : "enabled ") + farm.displayName(each.getKey()));
       }
       applied = now;
@@ -187,7 +185,7 @@ public final class MaintenanceLink {
       return List.of();
     }
     try {
-      return findComponentsToEnableOrDisable(farm, encodedOverrides).entrySet().stream()
+      return computeEnabledStateChanges(farm, encodedOverrides).entrySet().stream()
           .map(each -> (each.getValue() ? "disable " : "enable ") + farm.displayName(each.getKey()))
           .toList();
     } catch (IOException e) {
@@ -196,10 +194,10 @@ public final class MaintenanceLink {
     }
   }
 
-  private Map<ComponentPosition, Boolean> findComponentsToEnableOrDisable(
+  private Map<PoundComponentIndexes, Boolean> computeEnabledStateChanges(
       PoundFarm farm, Bytes encodedOverrides) throws IOException, InterruptedException {
-    return PoundctlEnableDisableOverrides.decode(encodedOverrides)
-        .computeEnableAndDisableChanges(farm, poundctl.readDisabledFlagPerComponent());
+    return PoundctlOverrides.decode(encodedOverrides)
+        .computeRequiredStateChanges(farm, poundctl.readDisabledFlags());
   }
 
   /**
@@ -210,7 +208,7 @@ public final class MaintenanceLink {
   public void askAgain() throws InterruptedException {
     if (failure != null) {
       try {
-        var unused = poundctl.readDisabledFlagPerComponent();
+        var unused = poundctl.readDisabledFlags();
         failure = null;
       } catch (IOException e) {
         log.debug("Farm {}: poundctl is still failing.", link.config().farm(), e);
@@ -223,7 +221,7 @@ public final class MaintenanceLink {
         "Farm "
             + link.config().farm()
             + ": more than "
-            + PoundctlEnableDisableOverrides.MAX_CHANGES
+            + PoundctlOverrides.MAX_CHANGES
             + " services and backends were disabled or enabled with poundctl. Changes beyond that"
             + " limit are lost at a failover.");
   }

@@ -3,7 +3,7 @@ package io.ssyncd.source.pound;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.table.packed.PackedMap;
-import io.ssyncd.table.packed.PackedView;
+import io.ssyncd.table.packed.PackedMapView;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -86,14 +86,14 @@ public final class Mirror {
    */
   public int size(Dump since) {
     int count = 0;
-    PackedView.Cursor each = snapshotSessions().cursor();
+    PackedMapView.Cursor each = snapshotSessions().cursor();
     while (each.next()) {
       count += readDumpSequenceNumber(each) >= since.generation() ? 1 : 0;
     }
     return count;
   }
 
-  private synchronized PackedView snapshotSessions() {
+  private synchronized PackedMapView snapshotSessions() {
     return sessions.copyOnWriteView();
   }
 
@@ -101,21 +101,21 @@ public final class Mirror {
    * Reads the dump sequence number from the last eight bytes of an encoded session. ssyncd numbers
    * its dump requests, and tags each session that Pound reports with the latest number.
    */
-  private static long readDumpSequenceNumber(PackedView.Cursor at) {
+  private static long readDumpSequenceNumber(PackedMapView.Cursor at) {
     return ByteBuffer.wrap(at.bytes()).getLong(at.offset() + at.length() - Long.BYTES);
   }
 
   /** Returns a copy of all sessions. */
   public List<HttpSession> sessions() {
     List<HttpSession> all = new ArrayList<>();
-    PackedView.Cursor each = snapshotSessions().cursor();
+    PackedMapView.Cursor each = snapshotSessions().cursor();
     while (each.next()) {
       all.add(decodeSession(each).session());
     }
     return all;
   }
 
-  private Mirrored decodeSession(PackedView.Cursor cursor) {
+  private Mirrored decodeSession(PackedMapView.Cursor cursor) {
     return decodeSession(cursor.bytes(), cursor.offset(), cursor.length());
   }
 
@@ -148,10 +148,10 @@ public final class Mirror {
 
   /** Returns the keys of a point-in-time view of all sessions. The keys are decoded lazily. */
   Iterable<HttpKey> keys() {
-    PackedView all = snapshotSessions();
+    PackedMapView all = snapshotSessions();
     return () ->
         new Iterator<>() {
-          private final PackedView.Cursor each = all.cursor();
+          private final PackedMapView.Cursor each = all.cursor();
           private boolean more = each.next();
 
           @Override
@@ -224,16 +224,16 @@ public final class Mirror {
 
   /** Removes the matching sessions one by one, so that other threads can add more meanwhile. */
   void removeIf(Predicate<HttpSession> filter) {
-    PackedView.Cursor each = snapshotSessions().cursor();
+    PackedMapView.Cursor each = snapshotSessions().cursor();
     while (each.next()) {
       HttpSession session = decodeSession(each).session();
       if (filter.test(session)) {
-        removeIfStoredSessionEquals(session);
+        removeSessionIfUnchanged(session);
       }
     }
   }
 
-  private synchronized void removeIfStoredSessionEquals(HttpSession session) {
+  private synchronized void removeSessionIfUnchanged(HttpSession session) {
     if (session.equals(get(session.key()))) {
       Mirrored unused = remove(session.key());
     }
@@ -248,12 +248,12 @@ public final class Mirror {
   List<Mirrored> removeIfNotReportedSinceDump(
       long dumpSequenceNumber, Predicate<HttpSession> test) {
     List<Mirrored> absent = new ArrayList<>();
-    PackedView.Cursor each = snapshotSessions().cursor();
+    PackedMapView.Cursor each = snapshotSessions().cursor();
     while (each.next()) {
       if (readDumpSequenceNumber(each) < dumpSequenceNumber) {
         HttpSession candidate = decodeSession(each).session();
         if (test.test(candidate)) {
-          removeSessionIfNotReportedSinceDump(dumpSequenceNumber, candidate.key(), absent);
+          removeSessionIfStale(dumpSequenceNumber, candidate.key(), absent);
         }
       }
     }
@@ -265,7 +265,7 @@ public final class Mirror {
    * under the lock, because the socket reader thread may have updated the session since the caller
    * checked it.
    */
-  private synchronized void removeSessionIfNotReportedSinceDump(
+  private synchronized void removeSessionIfStale(
       long dumpSequenceNumber, HttpKey key, List<Mirrored> removedSessions) {
     Mirrored now = find(key);
     if (now != null && now.dumpSequenceNumberWhenReported() < dumpSequenceNumber) {

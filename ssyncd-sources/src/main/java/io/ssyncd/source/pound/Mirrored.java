@@ -68,8 +68,8 @@ public final class Mirrored {
     long service = from.getInt() & U32;
     HttpKey key = new HttpKey(farm, listener, service, readBytes(from));
     this.session = readBackendAndLastAccess(key, from);
-    this.reported = readOptionalSessionVersion(from);
-    this.notAdopted = readOptionalSessionVersion(from);
+    this.reported = readNullableSession(from);
+    this.notAdopted = readNullableSession(from);
     this.generation = from.getLong();
     this.previous = null;
   }
@@ -97,11 +97,11 @@ public final class Mirrored {
   }
 
   /** Returns the version of the session that was last submitted to the cluster, or null. */
-  @Nullable HttpSession lastVersionSubmittedToCluster() {
+  @Nullable HttpSession lastSubmittedVersion() {
     return reported;
   }
 
-  void setLastVersionSubmittedToCluster(@Nullable HttpSession submittedVersion) {
+  void setLastSubmittedVersion(@Nullable HttpSession submittedVersion) {
     reported = submittedVersion;
     mirror.updateStoredSessionIfPresent(session.key(), now -> now.reported = submittedVersion);
   }
@@ -159,7 +159,7 @@ public final class Mirrored {
     return new HttpSession(key, backend, address, from.getLong());
   }
 
-  private @Nullable HttpSession readOptionalSessionVersion(ByteBuffer from) {
+  private @Nullable HttpSession readNullableSession(ByteBuffer from) {
     return switch (from.get()) {
       case 0 -> null;
       case 1 -> session;

@@ -13,7 +13,7 @@ import java.util.List;
 final class OutdatedSessionKeyUpdater {
   /** Callback that moves one replicated session from its outdated key to its current key. */
   @FunctionalInterface
-  interface SessionMoveCallback {
+  interface SessionRekeyCallback {
     /**
      * Replaces {@code sessionWithOldKey} with {@code sessionWithNewKey} in the replicated state.
      *
@@ -33,10 +33,10 @@ final class OutdatedSessionKeyUpdater {
   private OutdatedSessionKeyUpdater() {}
 
   static void migrateToCurrentStableServiceIds(
-      PoundFarm farm, TableView table, List<SessionRecord> records, SessionMoveCallback mover) {
+      PoundFarm farm, TableView table, List<SessionRecord> records, SessionRekeyCallback mover) {
     for (SessionRecord record : records) {
       HttpSession session = (HttpSession) record;
-      if (farm.canKeepSessionKeyUnchanged(session.key())) {
+      if (farm.isSessionKeyUpToDate(session.key())) {
         continue;
       }
       HttpSession placed = farm.place(session).session();

@@ -64,7 +64,7 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
                         socketPath + ": the Pound process (pid " + pid + ") has exited"));
     long configured =
         process
-            .estimateWhenPoundReadConfigMs()
+            .estimateConfigLoadTimeMs()
             .orElseThrow(
                 () ->
                     new LinkException(

@@ -66,8 +66,8 @@ public record PeerProcess(long pid, long startTicks) {
    * @return wall-clock milliseconds, accurate to a few hundredths of a second; empty if the process
    *     has exited
    */
-  Optional<Long> estimateWhenPoundReadConfigMs() {
-    List<ProcStatEntry> line = listPoundAncestorsAndSelf();
+  Optional<Long> estimateConfigLoadTimeMs() {
+    List<ProcStatEntry> line = listPoundProcessLineage();
     if (line.isEmpty()) {
       return Optional.empty();
     }
@@ -105,7 +105,7 @@ public record PeerProcess(long pid, long startTicks) {
    * @return empty if this process has exited
    */
   Optional<PeerProcess> findPoundParentProcess() {
-    return listPoundAncestorsAndSelf().stream()
+    return listPoundProcessLineage().stream()
         .findFirst()
         .map(stat -> new PeerProcess(stat.pid(), stat.startTicks()));
   }
@@ -115,7 +115,7 @@ public record PeerProcess(long pid, long startTicks) {
    * The first element is normally Pound's monitor (parent) process. Returns an empty list if this
    * process has exited.
    */
-  private List<ProcStatEntry> listPoundAncestorsAndSelf() {
+  private List<ProcStatEntry> listPoundProcessLineage() {
     Deque<ProcStatEntry> line = new ArrayDeque<>();
     ProcStatEntry.readForPid(pid)
         .filter(stat -> stat.startTicks() == startTicks)

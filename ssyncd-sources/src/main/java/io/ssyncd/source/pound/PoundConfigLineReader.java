@@ -271,18 +271,18 @@ final class PoundConfigLineReader {
     newest = laterOf(newest, modified);
     changed = laterOf(changed, modified);
     changed = laterOf(changed, readCtime(path));
-    updateConfigChangeTimeFromSymlinks(path.toAbsolutePath(), 0);
+    trackSymlinkChangeTimes(path.toAbsolutePath(), 0);
   }
 
   /**
    * Advances the configuration's change time to the newest ctime of any symbolic link in the path.
    * Repointing a link can change the configuration without modifying any file.
    */
-  private void updateConfigChangeTimeFromSymlinks(Path path, int linksFollowed) throws IOException {
+  private void trackSymlinkChangeTimes(Path path, int linksFollowed) throws IOException {
     for (Path part = path; part != null; part = part.getParent()) {
       if (Files.isSymbolicLink(part) && linksFollowed < MAX_LINKS) {
         changed = laterOf(changed, readCtime(part, LinkOption.NOFOLLOW_LINKS));
-        updateConfigChangeTimeFromSymlinks(
+        trackSymlinkChangeTimes(
             part.resolveSibling(Files.readSymbolicLink(part)), linksFollowed + 1);
       }
     }

@@ -46,10 +46,10 @@ public final class PoundConnection {
   private final PoundFrameHandler frames;
   private final FrameDecoder decoder;
   private final PoundFrameSender sender;
-  private final ConnectionDumpSocket wire = new ConnectionDumpSocket();
+  private final DumpSocketAdapter wire = new DumpSocketAdapter();
   private final ReentrantLock dumpRequestLock = new ReentrantLock();
   private volatile boolean stopRequested;
-  private volatile @Nullable DumpEndDetector dump;
+  private volatile @Nullable SessionDumpEndDetector dump;
   private volatile @Nullable Dump lastDump;
 
   /**
@@ -75,7 +75,7 @@ public final class PoundConnection {
     this.peer = peer;
     this.farm = farm;
     this.frames = frames;
-    this.decoder = new FrameDecoder(config.farm(), farm.farmNameAsPoundSpellsIt());
+    this.decoder = new FrameDecoder(config.farm(), farm.farmNameInPoundConfig());
     this.sender = new PoundFrameSender(config, socket);
   }
 
@@ -118,8 +118,8 @@ public final class PoundConnection {
    * Pound until it has closed the connection, because Pound would read the data as the rest of that
    * frame.
    */
-  boolean didSendTimeOutMidFrame() {
-    return sender.didSendTimeOutMidFrame();
+  boolean hasPartiallySentFrame() {
+    return sender.hasPartiallySentFrame();
   }
 
   /**
@@ -148,8 +148,8 @@ public final class PoundConnection {
    * @throws MalformedFrameException if Pound sends invalid data
    */
   void readLoop(ByteBuffer buffer, DumpHandler onDump) throws IOException {
-    while (!stopRequested && !sender.didSendTimeOutMidFrame()) {
-      DumpEndDetector activeDump = dump;
+    while (!stopRequested && !sender.hasPartiallySentFrame()) {
+      SessionDumpEndDetector activeDump = dump;
       int ready =
           socket
               .queueInspectorForReaderThread()
@@ -172,13 +172,13 @@ public final class PoundConnection {
       }
       if (sender.hasPoundStoppedReading()
           && socket.queueInspectorForReaderThread().sendQueueBytes().orElse(0) == 0) {
-        sender.markPoundAsReadingAgain();
+        sender.clearStalledFlag();
       }
     }
   }
 
   private boolean completeDumpIfEndDetected(
-      DumpEndDetector activeDump, int bytesRead, DumpHandler onDump) throws IOException {
+      SessionDumpEndDetector activeDump, int bytesRead, DumpHandler onDump) throws IOException {
     Dump done = activeDump.pollForCompletedDump(bytesRead, System.nanoTime(), wire);
     if (done == null) {
       return true;
@@ -196,7 +196,7 @@ public final class PoundConnection {
     boolean onDumpComplete(Dump dump);
   }
 
-  private final class ConnectionDumpSocket implements DumpEndDetector.DumpSocket {
+  private final class DumpSocketAdapter implements SessionDumpEndDetector.DumpSocket {
     private int lastUnsent = Integer.MAX_VALUE;
 
     @Override
@@ -241,8 +241,8 @@ public final class PoundConnection {
    * Returns whether the last frame sent is a ping that Pound has not read. May be called from any
    * thread.
    */
-  boolean isLastPingUnreadByPound() {
-    return sender.isLastPingUnreadByPound();
+  boolean hasUnreadPing() {
+    return sender.hasUnreadPing();
   }
 
   /** Makes the read loop exit within about 100 ms. */
@@ -253,7 +253,7 @@ public final class PoundConnection {
   /** Stops all sending and fails any dump in progress. Called after the read loop has exited. */
   void onReadLoopExit(String reason) {
     sender.close();
-    DumpEndDetector activeDump = dump;
+    SessionDumpEndDetector activeDump = dump;
     if (activeDump != null) {
       activeDump.dumpCompletionFuture().completeExceptionally(new IOException(reason));
     }
@@ -314,7 +314,7 @@ public final class PoundConnection {
       // Pound has read all frames, but may still be processing them. Send a marker, a frame that
       // Pound ignores, because Pound reads it only after processing the earlier frames. Pause
       // first, so that Pound does not read the marker and the earlier frames in one recv call.
-      TimeUnit.NANOSECONDS.sleep(DumpEndDetector.MARKER_DELAY_NANOS);
+      TimeUnit.NANOSECONDS.sleep(SessionDumpEndDetector.MARKER_DELAY_NANOS);
       sender.sendControlFrames(to -> FrameEncoder.marker(config.farm(), to));
       sender.waitUntilPoundHasReadAllData();
     }
@@ -327,7 +327,7 @@ public final class PoundConnection {
    * @throws IOException in the same cases as {@link #dump}
    */
   public @Nullable Dump settled() throws IOException, InterruptedException {
-    DumpEndDetector activeDump = dump;
+    SessionDumpEndDetector activeDump = dump;
     return activeDump == null ? lastDump : awaitDump(activeDump.dumpCompletionFuture());
   }
 
@@ -337,14 +337,14 @@ public final class PoundConnection {
 
   private CompletableFuture<Dump> sendDumpRequest(boolean checkPoundSendsEvents)
       throws IOException {
-    long generation = frames.beginDumpAndReturnSequenceNumber();
+    long generation = frames.beginDump();
     FarmConfig runningConfig = farm.describing(peer).config();
     Optional<HttpSession> canary =
         checkPoundSendsEvents && runningConfig != null
             ? CanarySession.createForDump(runningConfig, config.farm(), generation)
             : Optional.empty();
-    DumpEndDetector next =
-        new DumpEndDetector(
+    SessionDumpEndDetector next =
+        new SessionDumpEndDetector(
             generation,
             canary.map(HttpSession::key).orElse(null),
             config.dumpQuiet().toNanos(),

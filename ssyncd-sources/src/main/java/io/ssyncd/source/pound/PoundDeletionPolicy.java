@@ -73,7 +73,7 @@ final class PoundDeletionPolicy {
   void cancelPendingDeletionsIfServiceEmptied(HttpKey key) {
     Mirror.ServiceId service = Mirror.ServiceId.of(key);
     if (pendingDeletions.unsubmittedDeletionCount(service) > 0
-        && hasServiceLostAllSessionsAtOnce(key, service)) {
+        && looksLikeServiceWideDeletion(key, service)) {
       pendingDeletions.discardUnsubmittedDeletions(service);
     }
   }
@@ -87,7 +87,7 @@ final class PoundDeletionPolicy {
    *   <li>Pound has deleted a session of every enabled backend of the service.
    * </ul>
    */
-  private boolean hasServiceLostAllSessionsAtOnce(HttpKey key, Mirror.ServiceId service) {
+  private boolean looksLikeServiceWideDeletion(HttpKey key, Mirror.ServiceId service) {
     if (link.mirror().size(service) > 0) {
       return false;
     }

@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PoundFarm {
   private final FarmConfig config;
-  private final FarmStableIds stickyServiceLabels;
-  private final FarmStableIds allServiceLabels;
+  private final PoundStableIdMapper stickyServiceLabels;
+  private final PoundStableIdMapper allServiceLabels;
   private final List<PoundServiceIdentity> names;
   private final List<Backend> globalBackends;
   private final String sessionRelevantText;
@@ -50,8 +50,8 @@ public final class PoundFarm {
       String sessionRelevantText,
       Instant lastChanged) {
     this.config = config;
-    this.stickyServiceLabels = FarmStableIds.forServicesWithStickySessions(config, names);
-    this.allServiceLabels = new FarmStableIds(config, names);
+    this.stickyServiceLabels = PoundStableIdMapper.forServicesWithStickySessions(config, names);
+    this.allServiceLabels = new PoundStableIdMapper(config, names);
     this.names = List.copyOf(names);
     this.globalBackends = List.copyOf(globalBackends);
     this.sessionRelevantText = sessionRelevantText;
@@ -129,7 +129,7 @@ public final class PoundFarm {
    * Returns whether both configurations have the same listeners, services, backends and session
    * settings.
    */
-  boolean hasSameListenersServicesAndBackends(PoundFarm other) {
+  boolean hasSameStructure(PoundFarm other) {
     return config.listeners().equals(other.config.listeners())
         && names.equals(other.names)
         && globalBackends.equals(other.globalBackends);
@@ -163,7 +163,7 @@ public final class PoundFarm {
    * Returns the service at the given positions, even if it has no sticky sessions, or null if there
    * is none.
    */
-  FarmStableIds.@Nullable ServiceWithStableIds serviceAt(int listener, int service) {
+  PoundStableIdMapper.@Nullable ServiceWithStableIds serviceAt(int listener, int service) {
     return allServiceLabels.findServiceByPosition(listener, service);
   }
 
@@ -171,7 +171,7 @@ public final class PoundFarm {
    * Returns whether pound.cfg marks the service or backend as disabled. Always false for a
    * listener.
    */
-  boolean isDisabled(PoundctlStatusParser.ComponentPosition component) {
+  boolean isDisabled(PoundctlStatusParser.PoundComponentIndexes component) {
     return component.backend() >= 0
         ? config
             .listeners()
@@ -191,7 +191,7 @@ public final class PoundFarm {
   }
 
   /** Returns a human-readable name for a listener, service or backend. */
-  String displayName(PoundctlStatusParser.ComponentPosition component) {
+  String displayName(PoundctlStatusParser.PoundComponentIndexes component) {
     String port = "port " + (listenerStableId(component.listener()) - HttpKey.FIRST_LABEL);
     if (component.service() < 0) {
       return port;
@@ -213,7 +213,7 @@ public final class PoundFarm {
    * @param reported the session as Pound reported it
    */
   public Optional<HttpSession> labelled(HttpSession reported) {
-    FarmStableIds.ServiceWithStableIds service =
+    PoundStableIdMapper.ServiceWithStableIds service =
         stickyServiceLabels.findServiceByPosition(
             reported.key().listener(), reported.key().service());
     // The following check also excludes sessions on an Emergency backend from replication. Pound
@@ -296,7 +296,8 @@ public final class PoundFarm {
       Optional<Reason> reason = config.findServiceOrBackendMismatch(session);
       return new Place(reason.isPresent() ? null : session, reason.orElse(null));
     }
-    FarmStableIds.ServiceWithStableIds service = stickyServiceLabels.findServiceByStableId(key);
+    PoundStableIdMapper.ServiceWithStableIds service =
+        stickyServiceLabels.findServiceByStableId(key);
     if (service == null) {
       return new Place(null, determineWhyServiceIsMissing(session));
     }
@@ -339,11 +340,12 @@ public final class PoundFarm {
    * its service's current stable ID, or a stable ID that matches no service. Returns false if the
    * key identifies its service by a position in pound.cfg, or by an outdated stable ID.
    */
-  boolean canKeepSessionKeyUnchanged(HttpKey key) {
+  boolean isSessionKeyUpToDate(HttpKey key) {
     if (!key.isLabelled()) {
       return false;
     }
-    FarmStableIds.ServiceWithStableIds service = stickyServiceLabels.findServiceByStableId(key);
+    PoundStableIdMapper.ServiceWithStableIds service =
+        stickyServiceLabels.findServiceByStableId(key);
     return service == null || service.label == key.service();
   }
 
@@ -355,7 +357,8 @@ public final class PoundFarm {
     if (!key.isLabelled()) {
       return config.service(key) == null ? null : key;
     }
-    FarmStableIds.ServiceWithStableIds service = stickyServiceLabels.findServiceByStableId(key);
+    PoundStableIdMapper.ServiceWithStableIds service =
+        stickyServiceLabels.findServiceByStableId(key);
     return service == null ? null : service.toPositionalKey(key);
   }
 

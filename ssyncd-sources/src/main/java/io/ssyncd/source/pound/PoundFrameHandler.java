@@ -10,12 +10,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Applies the frames received from Pound to ssyncd's in-memory copy of Pound's sessions ({@link
  * Mirror}), and notifies the {@link PoundLinkListener}. Only the socket reader thread may use this
- * class, except for the counters and {@link #beginDumpAndReturnSequenceNumber}.
+ * class, except for the counters and {@link #beginDump}.
  */
 final class PoundFrameHandler {
   private final Mirror mirror;
   private final SessionsWrittenSinceDump sent;
-  private final StandbySyncVerificationSchedule readBack = new StandbySyncVerificationSchedule();
+  private final VerificationDumpSchedule readBack = new VerificationDumpSchedule();
   private final FarmFile farm;
   private final HostClock clock;
   private final PoundTimestampConverter time;
@@ -60,7 +60,7 @@ final class PoundFrameHandler {
    * Returns the sequence number for a dump that is about to be requested. Sessions that Pound
    * reports from now on are tagged with this number.
    */
-  long beginDumpAndReturnSequenceNumber() {
+  long beginDump() {
     readBack.onDumpRequested(System.nanoTime());
     return generation.incrementAndGet();
   }
@@ -95,7 +95,7 @@ final class PoundFrameHandler {
    * Returns the number of session events that were ignored because they may belong to a global
    * service, which pound.cfg declares outside any listener.
    */
-  long globalServiceEventCount() {
+  long ignoredGlobalServiceEventCount() {
     return global.get();
   }
 
@@ -104,7 +104,7 @@ final class PoundFrameHandler {
    *
    * @param activeDump the dump in progress, or null
    */
-  void onFrame(Frame frame, @Nullable DumpEndDetector activeDump) {
+  void onFrame(Frame frame, @Nullable SessionDumpEndDetector activeDump) {
     events.incrementAndGet();
     if (frame instanceof Frame.Add add) {
       onSession(
@@ -121,7 +121,9 @@ final class PoundFrameHandler {
   }
 
   private void onSession(
-      HttpSession session, @Nullable DumpEndDetector activeDump, SessionReportOrigin origin) {
+      HttpSession session,
+      @Nullable SessionDumpEndDetector activeDump,
+      SessionReportOrigin origin) {
     if (CanarySession.isCanarySessionKey(session.key())) {
       if (activeDump != null) {
         activeDump.onCanarySessionReported(session.key());
@@ -150,7 +152,8 @@ final class PoundFrameHandler {
     }
   }
 
-  private void onSessionDeleteFrame(Frame.Delete frame, @Nullable DumpEndDetector activeDump) {
+  private void onSessionDeleteFrame(
+      Frame.Delete frame, @Nullable SessionDumpEndDetector activeDump) {
     HttpKey key = frame.key();
     if (activeDump != null) {
       activeDump.onSessionFrame();
@@ -162,16 +165,17 @@ final class PoundFrameHandler {
     if (!CanarySession.isCanarySessionKey(key)) {
       Mirrored reported = mirror.remove(key);
       listener.onSessionDeleted(key, reported);
-      notifyDumpScheduleOfDeletion(reported == null ? null : reported.session(), sent.remove(key));
+      updateDumpScheduleAfterDeletion(
+          reported == null ? null : reported.session(), sent.remove(key));
       notifySessionDeleted(key);
     }
   }
 
   /**
    * Passes a session deletion to the schedule of a standby's session dumps ({@link
-   * StandbySyncVerificationSchedule}). The deletion of an unexpired session makes a dump due,
-   * because ssyncd may have missed further deletions. The deletion of an expired session shows when
-   * Pound runs its periodic expiry sweep.
+   * VerificationDumpSchedule}). The deletion of an unexpired session makes a dump due, because
+   * ssyncd may have missed further deletions. The deletion of an expired session shows when Pound
+   * runs its periodic expiry sweep.
    *
    * <p>If both arguments are null, the session counts as expired, because ssyncd discards its
    * copies of expired sessions.
@@ -179,7 +183,7 @@ final class PoundFrameHandler {
    * @param reportedByPound the session as Pound last reported it, or null
    * @param writtenToPound the session as ssyncd last wrote it to Pound, or null
    */
-  private void notifyDumpScheduleOfDeletion(
+  private void updateDumpScheduleAfterDeletion(
       @Nullable HttpSession reportedByPound, @Nullable HttpSession writtenToPound) {
     if (isUnexpired(reportedByPound) || isUnexpired(writtenToPound)) {
       readBack.onSessionDeletedBeforeExpiry();

@@ -61,7 +61,7 @@ final class PoundFrameSender {
   }
 
   /** Clears the stalled state. Called when Pound has read all sent data. */
-  void markPoundAsReadingAgain() {
+  void clearStalledFlag() {
     stalled = false;
   }
 
@@ -69,7 +69,7 @@ final class PoundFrameSender {
    * Returns whether a send timed out in the middle of a frame. Nothing more may be sent, because
    * Pound would read it as the rest of that frame.
    */
-  boolean didSendTimeOutMidFrame() {
+  boolean hasPartiallySentFrame() {
     return frameTruncated;
   }
 
@@ -229,7 +229,7 @@ final class PoundFrameSender {
   }
 
   /** Returns whether the last frame sent is a ping that Pound has not read. */
-  boolean isLastPingUnreadByPound() {
+  boolean hasUnreadPing() {
     if (!sendLock.tryLock()) {
       return false;
     }

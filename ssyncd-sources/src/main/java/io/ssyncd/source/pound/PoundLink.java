@@ -45,7 +45,7 @@ public final class PoundLink implements AutoCloseable {
   private final Condition wake = backoffLock.newCondition();
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(PoundConnection.READ_BYTES);
   private final PoundLinkHealth health;
-  private final EventDeliveryCheckScheduler eventStreamCheck;
+  private final SilentPoundRecheckScheduler eventStreamCheck;
   private volatile PoundLinkListener listener = PoundLinkListener.NONE;
   private volatile Path path;
   private volatile boolean closing;
@@ -65,7 +65,7 @@ public final class PoundLink implements AutoCloseable {
     this.path = config.socket();
     this.userCheck = new TrustedPoundUsers(config.user(), farm);
     this.health = new PoundLinkHealth(config);
-    this.eventStreamCheck = new EventDeliveryCheckScheduler(config.deafCheck());
+    this.eventStreamCheck = new SilentPoundRecheckScheduler(config.deafCheck());
     this.mirror = new Mirror(config.farm(), config.maxSessions());
     this.time = new PoundTimestampConverter(config.clock(), farm);
     this.sent =
@@ -148,8 +148,8 @@ public final class PoundLink implements AutoCloseable {
    * Returns the number of events that were ignored because they may belong to a service outside any
    * listener.
    */
-  long globalServiceEventCount() {
-    return frames.globalServiceEventCount();
+  long ignoredGlobalServiceEventCount() {
+    return frames.ignoredGlobalServiceEventCount();
   }
 
   /** Records that the replicated sessions have been written to the given Pound process. */
@@ -277,7 +277,7 @@ public final class PoundLink implements AutoCloseable {
         // Read pound.cfg again before each connection attempt, because the file determines the
         // socket's path and expected owner.
         farm.refresh();
-        path = config.socket(farm.farmNameAsPoundSpellsIt());
+        path = config.socket(farm.farmNameInPoundConfig());
         completedDump = readFromPoundUntilDisconnected(PoundSocket.connect(path));
       } catch (LinkException e) {
         health.onConnectionFailure(e.warning());
@@ -326,8 +326,8 @@ public final class PoundLink implements AutoCloseable {
         health.onConnectionFailure(end);
       }
       now.onReadLoopExit(end.text());
-      new PoundGracefulClose(path, now.peer(), config, buffer)
-          .close(socket, now.didSendTimeOutMidFrame());
+      new GracefulPoundDisconnect(path, now.peer(), config, buffer)
+          .close(socket, now.hasPartiallySentFrame());
     }
     return frames && now.lastDump() != null;
   }

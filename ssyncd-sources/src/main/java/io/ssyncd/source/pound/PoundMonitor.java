@@ -114,7 +114,7 @@ public final class PoundMonitor {
    * Returns "connecting" if there is no connection to Pound, and "ready" otherwise. Unlike {@link
    * #checkReadiness}, this method checks nothing else. It never blocks, and any thread may call it.
    */
-  public Readiness readinessBasedOnConnectionState() {
+  public Readiness connectionReadiness() {
     return link.currentConnection() == null ? CONNECTING : Readiness.READY;
   }
 
@@ -134,7 +134,7 @@ public final class PoundMonitor {
    * within the timeout.
    */
   private boolean isPingOverdue(PoundConnection connection, long now) {
-    if (connection.isLastPingUnreadByPound()) {
+    if (connection.hasUnreadPing()) {
       return now - pingNanos > pingTimeout.toNanos();
     }
     boolean visible = connection.peer().process().pid() != 0;

@@ -57,7 +57,7 @@ final class PoundPendingDeletions {
    * Returns how many session deletions were ignored because the maximum number of deletions was
    * already pending.
    */
-  long capacityOverflowCount() {
+  long droppedDeletionCount() {
     return overflows;
   }
 

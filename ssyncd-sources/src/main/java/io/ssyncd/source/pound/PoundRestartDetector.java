@@ -34,7 +34,7 @@ final class PoundRestartDetector {
    * #chooseExpectedPoundProcess}. A different process means that Pound was restarted. This method
    * then remembers the new process, and the caller must report the restart.
    */
-  boolean verifyPoundHasNotRestarted(PeerProcess process) {
+  boolean checkIsExpectedProcess(PeerProcess process) {
     if (process.equals(bound)) {
       return true;
     }

@@ -82,7 +82,7 @@ public final class PoundSource implements SessionSource {
       publisher.resetPublishing(to);
       binding.chooseExpectedPoundProcess(now == null ? null : now.peer().process(), link.written());
     }
-    runOnWorker(this::publishLocalSessionsNewerThanReplicated);
+    runOnWorker(this::publishNewerLocalSessions);
   }
 
   @Override
@@ -119,7 +119,7 @@ public final class PoundSource implements SessionSource {
     PoundFarm farm = link.farm().running();
     if (farm != null
         && replicated instanceof HttpSession replicatedSession
-        && created.wasCreatedShortlyBefore(local.key(), local.usedMs())
+        && created.wasRecordNewAt(local.key(), local.usedMs())
         && farm.refusal(replicatedSession, local.usedMs()) == null) {
       return new HttpSession(
           replicatedSession.key(),
@@ -155,7 +155,7 @@ public final class PoundSource implements SessionSource {
     synchronized (lock) {
       publisher.onIngestQueueCapacityAvailable();
     }
-    runOnWorker(this::publishLocalSessionsNewerThanReplicated);
+    runOnWorker(this::publishNewerLocalSessions);
   }
 
   private void runOnWorker(Runnable task) {
@@ -174,7 +174,7 @@ public final class PoundSource implements SessionSource {
    * Returns false for a restarted Pound, which lacks the replicated sessions. The first call after
    * a restart also requests that those sessions be restored to the new process.
    */
-  private boolean checkMayPublishSessionsFrom(PeerProcess poundProcess) {
+  private boolean verifyCanPublishSessionsFrom(PeerProcess poundProcess) {
     Intake to;
     synchronized (lock) {
       to = publisher.currentIngestQueue();
@@ -182,7 +182,7 @@ public final class PoundSource implements SessionSource {
           || publisher.publishingState() == SessionChangePublisher.PublisherState.REPLACED) {
         return false;
       }
-      if (binding.verifyPoundHasNotRestarted(poundProcess)) {
+      if (binding.checkIsExpectedProcess(poundProcess)) {
         return true;
       }
       publisher.onPoundRestarted();
@@ -201,14 +201,14 @@ public final class PoundSource implements SessionSource {
    * state. Does nothing if no session dump from Pound has completed, or if Pound sends no session
    * events. The next completed dump then triggers this comparison.
    */
-  private void publishLocalSessionsNewerThanReplicated() {
+  private void publishNewerLocalSessions() {
     PoundConnection now = link.currentConnection();
-    if (now == null || !checkMayPublishSessionsFrom(now.peer().process())) {
+    if (now == null || !verifyCanPublishSessionsFrom(now.peer().process())) {
       return;
     }
     Dump dump = now.lastDump();
     if (dump != null && dump.liveness() != Dump.Liveness.DEAF) {
-      publishSessionsThatAreNewerInLocalPound(selectKeyScheme(), dump.generation());
+      publishNewerLocalSessions(selectKeyScheme(), dump.generation());
     }
   }
 
@@ -273,8 +273,7 @@ public final class PoundSource implements SessionSource {
    *     reported before that dump are skipped, because Pound may have deleted them. If they still
    *     exist, they are replicated when Pound next reports them.
    */
-  private void publishSessionsThatAreNewerInLocalPound(
-      PoundKeyScheme keyScheme, long minDumpSequenceNumber) {
+  private void publishNewerLocalSessions(PoundKeyScheme keyScheme, long minDumpSequenceNumber) {
     Long run;
     Intake to;
     synchronized (lock) {
@@ -312,7 +311,7 @@ public final class PoundSource implements SessionSource {
           // Pound's latest dump lacked this session, so Pound may have deleted it. Do not publish
           // it now. Forget which version was last submitted for replication, so that Pound's next
           // event for the session is always published.
-          session.setLastVersionSubmittedToCluster(null);
+          session.setLastSubmittedVersion(null);
         } else {
           publisher.publishIfNewerThanReplicated(
               session, known, leftover && session.session().equals(found));
@@ -321,7 +320,7 @@ public final class PoundSource implements SessionSource {
     }
     synchronized (lock) {
       if (publisher.isPublishingRunActive(run)) {
-        publisher.onAllLocalSessionsCompared();
+        publisher.onSessionComparisonFinished();
       }
     }
   }
@@ -399,7 +398,7 @@ public final class PoundSource implements SessionSource {
               && !publisher.keyScheme().equals(now);
     }
     if (changed) {
-      publishLocalSessionsNewerThanReplicated();
+      publishNewerLocalSessions();
     }
   }
 
@@ -496,7 +495,7 @@ public final class PoundSource implements SessionSource {
    */
   public long untold() {
     synchronized (lock) {
-      return publisher.unknownServiceOrBackendEventCount() + link.globalServiceEventCount();
+      return publisher.unknownServiceOrBackendEventCount() + link.ignoredGlobalServiceEventCount();
     }
   }
 
@@ -511,14 +510,14 @@ public final class PoundSource implements SessionSource {
   private final class PoundEventListener implements PoundLinkListener {
     @Override
     public void onConnected(PeerProcess process) {
-      boolean unused = checkMayPublishSessionsFrom(process);
+      boolean unused = verifyCanPublishSessionsFrom(process);
       runOnWorker(PoundSource.this::refreshSessionKeySchemeOnStandby);
     }
 
     @Override
     public void onSessionReportedByPound(Mirrored session, boolean dumping) {
       synchronized (lock) {
-        if (!publisher.publishOrDeferReportedSession(session, dumping) && standby != null) {
+        if (!publisher.onSessionAddedOrUpdated(session, dumping) && standby != null) {
           standby.onSessionReportedByPound(session, dumping);
         }
       }
@@ -536,9 +535,9 @@ public final class PoundSource implements SessionSource {
 
     @Override
     public void onDumpComplete(Dump dump, List<Mirrored> absent) {
-      publishLocalSessionsNewerThanReplicated();
+      publishNewerLocalSessions();
       synchronized (lock) {
-        publisher.treatSessionsMissingFromDumpAsDeleted(absent);
+        publisher.onSessionsMissingFromDump(absent);
       }
     }
   }

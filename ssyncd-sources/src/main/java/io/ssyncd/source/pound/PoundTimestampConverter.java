@@ -103,7 +103,7 @@ public final class PoundTimestampConverter {
    * hour older, so this method subtracts one hour. Small steps are ignored; see {@link
    * #needsSessionRewriteAfterClockStep}.
    */
-  public HttpSession subtractClockJumpFromLastAccess(HttpSession session) {
+  public HttpSession adjustForClockJump(HttpSession session) {
     return shiftLastAccess(session, -significantForwardClockJumpMs());
   }
 

@@ -89,7 +89,7 @@ public final class Poundctl {
    * Returns whether each of Pound's listeners, services and backends is disabled. Throws in the
    * same cases as {@link #list}.
    */
-  Map<PoundctlStatusParser.ComponentPosition, Boolean> readDisabledFlagPerComponent()
+  Map<PoundctlStatusParser.PoundComponentIndexes, Boolean> readDisabledFlags()
       throws IOException, InterruptedException {
     return run(
         List.of("-X", "-C"), from -> PoundctlStatusParser.parseDisabledFlags(from, maxOutputBytes));

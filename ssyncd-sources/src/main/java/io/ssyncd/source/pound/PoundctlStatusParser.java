@@ -42,7 +42,7 @@ final class PoundctlStatusParser {
    * @param service -1 for a listener
    * @param backend -1 for a listener or a service
    */
-  record ComponentPosition(int listener, int service, int backend) {}
+  record PoundComponentIndexes(int listener, int service, int backend) {}
 
   private PoundctlStatusParser() {}
 
@@ -50,9 +50,9 @@ final class PoundctlStatusParser {
    * Returns a map from each listener, service and backend to whether it is disabled, in output
    * order.
    */
-  static Map<ComponentPosition, Boolean> parseDisabledFlags(InputStream from, long maxBytes)
+  static Map<PoundComponentIndexes, Boolean> parseDisabledFlags(InputStream from, long maxBytes)
       throws IOException {
-    Map<ComponentPosition, Boolean> parts = new LinkedHashMap<>();
+    Map<PoundComponentIndexes, Boolean> parts = new LinkedHashMap<>();
     InputStream in = new BufferedInputStream(from);
     long bytesRead = 0;
     int listener = -1;
@@ -66,17 +66,17 @@ final class PoundctlStatusParser {
       Matcher at = LISTENER.matcher(line);
       if (at.matches()) {
         listener = Integer.parseInt(at.group(1));
-        parts.put(new ComponentPosition(listener, -1, -1), at.group(2).equals("DISABLED"));
+        parts.put(new PoundComponentIndexes(listener, -1, -1), at.group(2).equals("DISABLED"));
       } else if (line.equals("</listener>")) {
         listener = -1;
       } else if (listener >= 0 && (at = SERVICE.matcher(line)).matches()) {
         service = Integer.parseInt(at.group(1));
         boolean disabled = "DISABLED".equals(at.group(2)) || at.group(3) != null;
-        parts.put(new ComponentPosition(listener, service, -1), disabled);
+        parts.put(new PoundComponentIndexes(listener, service, -1), disabled);
       } else if (listener >= 0 && (at = BACKEND.matcher(line)).matches()) {
         int backend = Integer.parseInt(at.group(1));
         parts.put(
-            new ComponentPosition(listener, service, backend), at.group(2).equals("DISABLED"));
+            new PoundComponentIndexes(listener, service, backend), at.group(2).equals("DISABLED"));
       }
       complete = line.equals("</pound>");
     }

@@ -172,27 +172,26 @@ final class SessionChangePublisher {
     boolean newer =
         replicatedVersion == null || now.lastAccessMs() > replicatedVersion.lastAccessMs();
     if (!newer) {
-      session.setLastVersionSubmittedToCluster(replicatedVersion);
+      session.setLastSubmittedVersion(replicatedVersion);
     } else if (!link.farm().isExpired(now, config.clock())) {
-      publishOrSkipPreexistingSession(session, replicatedVersion);
+      publishUnlessExcluded(session, replicatedVersion);
     }
   }
 
-  private void publishOrSkipPreexistingSession(
-      Mirrored session, @Nullable HttpSession replicatedVersion) {
+  private void publishUnlessExcluded(Mirrored session, @Nullable HttpSession replicatedVersion) {
     if (skippingExistingSessions) {
       session.setVersionExcludedFromReplication(session.session());
       notAdopted++;
     }
     if (session.session().equals(session.versionExcludedFromReplication())) {
-      session.setLastVersionSubmittedToCluster(replicatedVersion);
+      session.setLastSubmittedVersion(replicatedVersion);
     } else {
       publishSession(session);
     }
   }
 
   /** Called after all of Pound's sessions have been compared with the replicated state. */
-  void onAllLocalSessionsCompared() {
+  void onSessionComparisonFinished() {
     if (skippingExistingSessions && notAdopted > 0) {
       log.warn(
           "Farm {}: Pound already had {} sessions when this member became leader. Because"
@@ -229,7 +228,7 @@ final class SessionChangePublisher {
    *     the replicated state. A deferred session is not published if this member loses leadership
    *     first.
    */
-  boolean publishOrDeferReportedSession(Mirrored session, boolean duringSessionDump) {
+  boolean onSessionAddedOrUpdated(Mirrored session, boolean duringSessionDump) {
     delayedDeletes.cancelDeletionIfPending(session.session().key());
     if (state != PublisherState.REPORTING) {
       return state == PublisherState.OVERFLOWED;
@@ -237,7 +236,7 @@ final class SessionChangePublisher {
     // Pound is sending a dump, and no version of this session is known to have been replicated. Do
     // not publish the session yet, because the cluster may hold a newer version. After the dump,
     // all of Pound's sessions are compared with the replicated state.
-    if (duringSessionDump && session.lastVersionSubmittedToCluster() == null) {
+    if (duringSessionDump && session.lastSubmittedVersion() == null) {
       return false;
     }
     if (shouldPublish(session, duringSessionDump)) {
@@ -249,7 +248,7 @@ final class SessionChangePublisher {
   }
 
   private boolean shouldPublish(Mirrored session, boolean duringSessionDump) {
-    HttpSession before = session.lastVersionSubmittedToCluster();
+    HttpSession before = session.lastSubmittedVersion();
     HttpSession now = session.session();
     if (before == null) {
       return true;
@@ -277,7 +276,7 @@ final class SessionChangePublisher {
   }
 
   /** Handles sessions that a dump showed to be no longer in Pound. */
-  void treatSessionsMissingFromDumpAsDeleted(Collection<Mirrored> sessions) {
+  void onSessionsMissingFromDump(Collection<Mirrored> sessions) {
     List<Mirrored> early =
         sessions.stream()
             .filter(session -> publishOrDelayDeletion(session.session().key(), session))
@@ -346,10 +345,9 @@ final class SessionChangePublisher {
       HttpSession sessionWithNewKey,
       boolean alreadyReplicated) {
     Mirrored mirrored = link.mirror().find(sessionInLocalPound.key());
-    HttpSession lastReplicated = mirrored == null ? null : mirrored.lastVersionSubmittedToCluster();
+    HttpSession lastReplicated = mirrored == null ? null : mirrored.lastSubmittedVersion();
     HttpSession newest =
-        lastReplicated != null
-                && doesReplicatedSessionSupersedeLocal(lastReplicated, sessionInLocalPound)
+        lastReplicated != null && isLocalSessionOutdated(lastReplicated, sessionInLocalPound)
             ? keyScheme.toReplicatedSession(lastReplicated).orElse(sessionWithNewKey)
             : sessionWithNewKey;
     boolean done =
@@ -358,8 +356,7 @@ final class SessionChangePublisher {
         && offerToIngestQueue(new Mutation.Delete(sessionWithOldKey.key()));
   }
 
-  private static boolean doesReplicatedSessionSupersedeLocal(
-      HttpSession lastReplicated, HttpSession local) {
+  private static boolean isLocalSessionOutdated(HttpSession lastReplicated, HttpSession local) {
     long ahead = lastReplicated.lastAccessMs() - local.lastAccessMs();
     return ahead > 0 || ahead == 0 && lastReplicated.backend() != local.backend();
   }
@@ -374,7 +371,7 @@ final class SessionChangePublisher {
       // Skip and count the session, because its service or backend is not in pound.cfg.
       unknownServiceCount++;
     } else if (offerToIngestQueue(new Mutation.Put(replicatedForm))) {
-      session.setLastVersionSubmittedToCluster(now);
+      session.setLastSubmittedVersion(now);
     }
   }
 
@@ -419,7 +416,7 @@ final class SessionChangePublisher {
         expired,
         delayedDeletes.size(),
         config.maxSessions(),
-        delayedDeletes.capacityOverflowCount(),
+        delayedDeletes.droppedDeletionCount(),
         delayedDeletes.cancelledDeletionCount(),
         delayedDeletes.discardedDeletionCount());
   }

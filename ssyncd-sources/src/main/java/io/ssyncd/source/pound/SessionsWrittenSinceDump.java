@@ -44,7 +44,7 @@ public final class SessionsWrittenSinceDump {
   }
 
   /** Adds sessions that are about to be sent. Must be called on the thread that writes to Pound. */
-  public void addSessionsBeforeSending(List<HttpSession> sessionsToSend) {
+  public void addAll(List<HttpSession> sessionsToSend) {
     for (HttpSession session : sessionsToSend) {
       Mirrored unused = sessions.put(session, 0);
     }

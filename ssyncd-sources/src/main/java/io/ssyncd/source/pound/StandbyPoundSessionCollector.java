@@ -66,10 +66,10 @@ final class StandbyPoundSessionCollector {
     // Submit every update of a session that a client recently created on this standby. Throttling
     // those updates could leave the replicated last-access time behind the time in this standby's
     // Pound.
-    if (created.wasCreatedShortlyBefore(replicatedForm.key(), session.lastAccessMs())
+    if (created.wasRecordNewAt(replicatedForm.key(), session.lastAccessMs())
         || hasChangedEnoughToPublish(mirrored)) {
       intake.offer(replicatedForm);
-      mirrored.setLastVersionSubmittedToCluster(session);
+      mirrored.setLastSubmittedVersion(session);
     }
   }
 
@@ -100,7 +100,7 @@ final class StandbyPoundSessionCollector {
 
   private boolean hasChangedEnoughToPublish(Mirrored mirrored) {
     HttpSession now = mirrored.session();
-    HttpSession before = mirrored.lastVersionSubmittedToCluster();
+    HttpSession before = mirrored.lastSubmittedVersion();
     long interval = link.config().thinning().intervalMs(link.farm().ttlMs(now.key()));
     return before == null
         || before.backend() != now.backend()

@@ -20,7 +20,7 @@ public final class Kin {
    * daemon, and would log a warning if a child process sent one.
    */
   public ProcessBuilder mark(ProcessBuilder builder) {
-    tracker.addDescendantMarkerToEnvironment(builder.environment());
+    tracker.prepareChildEnvironment(builder.environment());
     return builder;
   }
 

@@ -64,7 +64,7 @@ final class CachedRecentRow {
    * Remembers a newer version of the replicated entry from which ssyncd wrote this row. Only the
    * cache changes; nothing is written to the kernel.
    */
-  void updateCachedReplicatedEntry(RecentEntry entry) {
+  void rememberReplicatedEntry(RecentEntry entry) {
     written = entry;
   }
 
@@ -85,13 +85,13 @@ final class CachedRecentRow {
    * timestamp, or if a client packet has since refreshed the row.
    */
   @Nullable RecentEntry originalEntryIfTimestampWasReset(JiffiesWidth width) {
-    return hasWriteTimestamp && hasNoPacketsSinceRestore(width) ? written : null;
+    return hasWriteTimestamp && isIdleSinceRestore(width) ? written : null;
   }
 
   /** Returns when the client was last seen, in wall-clock milliseconds. */
   long lastSeenMs(JiffiesMoment moment) {
     RecentEntry base = written;
-    return base != null && hasNoPacketsSinceRestore(moment.width())
+    return base != null && isIdleSinceRestore(moment.width())
         ? base.lastSeenMs()
         : moment.toWallMs(row.lastSeen());
   }
@@ -100,8 +100,8 @@ final class CachedRecentRow {
    * Returns whether ssyncd wrote this row and, according to the cached copy, no client packet has
    * refreshed it since.
    */
-  boolean hasNoPacketsSinceRestore(JiffiesWidth width) {
-    return hasNoPacketsSinceRestore(row, width);
+  boolean isIdleSinceRestore(JiffiesWidth width) {
+    return isIdleSinceRestore(row, width);
   }
 
   /**
@@ -109,7 +109,7 @@ final class CachedRecentRow {
    *
    * @param currentKernelRow the row as just read from the kernel
    */
-  boolean hasNoPacketsSinceRestore(RecentRow currentKernelRow, JiffiesWidth width) {
+  boolean isIdleSinceRestore(RecentRow currentKernelRow, JiffiesWidth width) {
     return written != null && width.since(currentKernelRow.lastSeen(), writtenUntil) <= 0;
   }
 

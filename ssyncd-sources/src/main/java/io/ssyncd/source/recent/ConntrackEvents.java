@@ -167,8 +167,7 @@ final class ConntrackEvents {
       }
     }
 
-    private synchronized boolean registerProcessAndCheckNotStopping(
-        ConntrackProcess startedProcess) {
+    private synchronized boolean tryRegisterProcess(ConntrackProcess startedProcess) {
       current = startedProcess;
       return !stopRequested;
     }
@@ -221,23 +220,22 @@ final class ConntrackEvents {
       }
       try {
         String errorText =
-            registerProcessAndCheckNotStopping(started)
-                ? readEventsAndReturnExitReason(started.process(), startNanos)
+            tryRegisterProcess(started)
+                ? readEventsUntilProcessExits(started.process(), startNanos)
                 : "";
-        return errorText.isEmpty() ? describeExitWithoutOutput(started.process()) : errorText;
+        return errorText.isEmpty() ? describeSilentExit(started.process()) : errorText;
       } finally {
         started.terminate();
       }
     }
 
-    private static String describeExitWithoutOutput(Process conntrackProcess)
-        throws InterruptedException {
+    private static String describeSilentExit(Process conntrackProcess) throws InterruptedException {
       return conntrackProcess.waitFor(EXIT_TIMEOUT_MS, TimeUnit.MILLISECONDS)
           ? "the program exited with code " + conntrackProcess.exitValue() + " and printed nothing"
           : "the program closed its output";
     }
 
-    private String readEventsAndReturnExitReason(Process conntrackProcess, long startNanos)
+    private String readEventsUntilProcessExits(Process conntrackProcess, long startNanos)
         throws InterruptedException {
       byte[] bytes = new byte[READ_BYTES];
       int last = 0;

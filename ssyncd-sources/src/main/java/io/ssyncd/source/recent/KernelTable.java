@@ -201,7 +201,7 @@ public final class KernelTable {
   public void standsFor(RecentEntry entry) {
     CachedRecentRow known = rows.get(RecentAddress.of(entry.key().address()));
     if (known != null) {
-      known.updateCachedReplicatedEntry(entry);
+      known.rememberReplicatedEntry(entry);
     }
   }
 
@@ -247,7 +247,7 @@ public final class KernelTable {
    */
   public boolean isOwn(RecentRow row, JiffiesWidth width) {
     CachedRecentRow known = rows.get(row.address());
-    return known != null && known.hasNoPacketsSinceRestore(row, width);
+    return known != null && known.isIdleSinceRestore(row, width);
   }
 
   /**
@@ -256,6 +256,6 @@ public final class KernelTable {
    */
   public boolean isUntouched(RecentRow row, JiffiesWidth width) {
     CachedRecentRow known = rows.get(row.address());
-    return known != null && known.hasNoPacketsSinceRestore(row, width) && known.row.equals(row);
+    return known != null && known.isIdleSinceRestore(row, width) && known.row.equals(row);
   }
 }

@@ -118,7 +118,7 @@ final class RecentPoller implements Runnable {
    * Returns the scan cost and interval of the table that is most expensive to scan. May be called
    * from any thread.
    */
-  PollSchedule.Pace scanStatsOfMostExpensiveTable() {
+  PollSchedule.Pace slowestTableScanStats() {
     return latestScanStats;
   }
 
@@ -211,7 +211,7 @@ final class RecentPoller implements Runnable {
       expiry.deleteExpiredEntriesIfDue(scannedTables, System.nanoTime());
     }
     reporter.confirm();
-    writeBackWanted |= tableTracker.hasNewTableAppearedSinceLastCall();
+    writeBackWanted |= tableTracker.getAndClearNewTableFlag();
     if (writeBackWanted && writeBack.request(System.nanoTime())) {
       writeBackWanted = false;
       reporter.replaced();
@@ -325,7 +325,7 @@ final class RecentPoller implements Runnable {
     try {
       boolean changed;
       if (reporter.isStandby()) {
-        changed = changes.publishRowsChangedByTrafficOnStandby();
+        changed = changes.publishStandbyRowChanges();
         scannedTables.add(table.name());
       } else if (compareWithReplicatedState) {
         changed =

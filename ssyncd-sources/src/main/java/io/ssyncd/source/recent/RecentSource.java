@@ -7,8 +7,8 @@ import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.session.Feed;
 import io.ssyncd.source.polled.PollSchedule;
-import io.ssyncd.source.polled.PollerToStandbyIntakeAdapter;
 import io.ssyncd.source.polled.SourceHealth;
+import io.ssyncd.source.polled.StandbyIntakeAdapter;
 import io.ssyncd.source.polled.WriteBack;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -73,7 +73,7 @@ public final class RecentSource implements SessionSource {
   @Override
   public synchronized void startReportingLocalChangesAsFollower(
       StandbyIntake intake, long sinceMs) {
-    Intake packets = new PollerToStandbyIntakeAdapter(intake, sinceMs, record -> true);
+    Intake packets = new StandbyIntakeAdapter(intake, sinceMs, record -> true);
     startPoller(
         new RecentPoller(tables, packets, new SourceHealth(), new WriteBack(), conntrackCheck),
         PollingMode.STANDBY);
@@ -158,7 +158,7 @@ public final class RecentSource implements SessionSource {
             newFlows.restartCount()));
     RecentPoller current = poller;
     PollSchedule.Pace pace =
-        current == null ? PollSchedule.Pace.NONE : current.scanStatsOfMostExpensiveTable();
+        current == null ? PollSchedule.Pace.NONE : current.slowestTableScanStats();
     all.add(
         Figure.counter(
             "recent_looks",

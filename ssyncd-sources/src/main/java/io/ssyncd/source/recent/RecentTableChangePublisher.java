@@ -93,7 +93,7 @@ final class RecentTableChangePublisher {
         continue;
       }
       RecentEntry entry = toEntry(known, row);
-      if (isFirstScan && replicatedRecord == null && wasDeletedByClusterAfterLastPacket(entry)) {
+      if (isFirstScan && replicatedRecord == null && wasDeletedSinceLastSeen(entry)) {
         cacheRow(row);
         continue;
       }
@@ -117,14 +117,14 @@ final class RecentTableChangePublisher {
    * Returns whether the entry was deleted from the replicated state after the client's last packet.
    * If so, the row in this host's kernel is stale, and replicating it would undo the deletion.
    */
-  private boolean wasDeletedByClusterAfterLastPacket(RecentEntry entry)
+  private boolean wasDeletedSinceLastSeen(RecentEntry entry)
       throws IOException, InterruptedException {
     long droppedMs =
         Math.max(
             reporter.table().droppedAtMs(entry.key()).orElse(Long.MIN_VALUE),
             reporter.table().clearedOrPurgedAtMs(entry.key().scope()).orElse(Long.MIN_VALUE));
     return droppedMs != Long.MIN_VALUE
-        && entry.lastSeenMs() + cachedJiffiesClockReading().tickMs() + 1 < droppedMs;
+        && entry.lastSeenMs() + cachedClockReading().tickMs() + 1 < droppedMs;
   }
 
   private boolean reconcileRowsMissingFromFirstScan(List<CachedRecentRow> missingRows) {
@@ -133,7 +133,7 @@ final class RecentTableChangePublisher {
       // restarted may never have been committed. Resetting missedScans achieves this: a row's
       // deletion is submitted when that counter reaches MISSED_SCANS_BEFORE_DELETE.
       missingRows.forEach(gone -> gone.missedScans = 0);
-      return publishDeletionsOfRowsMissingFromKernel(missingRows);
+      return publishRowDeletions(missingRows);
     }
     missingRows.forEach(gone -> table.rows.remove(gone.row.address()));
     return false;
@@ -148,7 +148,7 @@ final class RecentTableChangePublisher {
   boolean publishChangesSinceLastScan() throws IOException, InterruptedException {
     List<CachedRecentRow> absent =
         scan.wereAllRowsParsed() ? scan.cachedRowsMissingFromScan() : List.of();
-    boolean changed = publishDeletionsOfRowsMissingFromKernel(absent);
+    boolean changed = publishRowDeletions(absent);
     for (RecentRow row : scan.changedRows()) {
       CachedRecentRow known = table.rows.get(row.address());
       if (known != null && known.row.equals(row)) {
@@ -171,7 +171,7 @@ final class RecentTableChangePublisher {
    * @return whether any row was submitted
    * @throws IOException if timestamps cannot be converted
    */
-  boolean publishRowsChangedByTrafficOnStandby() throws IOException, InterruptedException {
+  boolean publishStandbyRowChanges() throws IOException, InterruptedException {
     if (scan.wereAllRowsParsed() && !table.isTruth()) {
       scan.cachedRowsMissingFromScan().forEach(gone -> table.rows.remove(gone.row.address()));
     }
@@ -201,7 +201,7 @@ final class RecentTableChangePublisher {
    * or an iptables rule removed them or the full table evicted them. The rows stay cached until the
    * deletion is committed, so that ssyncd does not write them back to the kernel in the meantime.
    */
-  private boolean publishDeletionsOfRowsMissingFromKernel(List<CachedRecentRow> missingRows) {
+  private boolean publishRowDeletions(List<CachedRecentRow> missingRows) {
     boolean changed = false;
     for (CachedRecentRow gone : missingRows) {
       RecentKey key = new RecentKey(table.name(), gone.row.address().toBytes());
@@ -220,8 +220,8 @@ final class RecentTableChangePublisher {
   private RecentEntry toEntry(@Nullable CachedRecentRow cachedRow, RecentRow row)
       throws IOException, InterruptedException {
     return cachedRow == null
-        ? CachedRecentRow.toWallClockEntry(table.name(), row, cachedJiffiesClockReading())
-        : cachedRow.toEntry(table.name(), row, cachedJiffiesClockReading());
+        ? CachedRecentRow.toWallClockEntry(table.name(), row, cachedClockReading())
+        : cachedRow.toEntry(table.name(), row, cachedClockReading());
   }
 
   private CachedRecentRow cacheRow(RecentRow row) {
@@ -242,10 +242,10 @@ final class RecentTableChangePublisher {
    */
   private boolean isNewer(RecentEntry local, RecentEntry replicated)
       throws IOException, InterruptedException {
-    return local.lastSeenMs() > replicated.lastSeenMs() + cachedJiffiesClockReading().tickMs() + 1;
+    return local.lastSeenMs() > replicated.lastSeenMs() + cachedClockReading().tickMs() + 1;
   }
 
-  private JiffiesMoment cachedJiffiesClockReading() throws IOException, InterruptedException {
+  private JiffiesMoment cachedClockReading() throws IOException, InterruptedException {
     JiffiesMoment known = moment;
     if (known == null) {
       known = clock.moment();

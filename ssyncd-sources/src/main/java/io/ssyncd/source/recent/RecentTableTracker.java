@@ -79,7 +79,7 @@ final class RecentTableTracker {
    * Returns whether a new xt_recent table has appeared since the previous call, so that the
    * replicated entries must be written to it. Resets the flag.
    */
-  boolean hasNewTableAppearedSinceLastCall() {
+  boolean getAndClearNewTableFlag() {
     boolean appeared = restoreNeeded;
     restoreNeeded = false;
     return appeared;
@@ -93,7 +93,7 @@ final class RecentTableTracker {
       return names;
     } catch (IOException e) {
       health.connected(false);
-      if (isXtRecentUnneededOnThisHost()) {
+      if (areAllTablesMigrated()) {
         health.clear(WarningCatalogue.XT_RECENT_MISSING.code());
         return List.of();
       }
@@ -111,7 +111,7 @@ final class RecentTableTracker {
    * replicated table in another form, such as an nftables map. Returns false if no table is
    * replicated.
    */
-  private boolean isXtRecentUnneededOnThisHost() {
+  private boolean areAllTablesMigrated() {
     List<String> held =
         reporter.table().counts().keySet().stream()
             .filter(scope -> scope.kind() == Kind.RECENT)

@@ -42,7 +42,7 @@ class ConnectionToNftKeyMapperTest {
   }
 
   @Test
-  void derivesNoMapKeyFromConnectionIfKeyTypeIsIncompatible() {
+  void returnsNoKeysForIncompatibleKeyType() {
     assertThat(keys(IPV6_ADDR)).isEmpty();
     assertThat(keys(IPV4_ADDR, ETHER_ADDR)).isEmpty();
     assertThat(keys(INET_SERVICE)).isEmpty();

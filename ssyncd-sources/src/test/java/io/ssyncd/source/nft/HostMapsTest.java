@@ -62,7 +62,7 @@ class HostMapsTest {
       namespace.run("nft", "add table ip shop; add set ip shop clients { type ipv4_addr; }");
       List<String> enter = List.of("ip", "netns", "exec", namespace.name());
       assertThat(runProbe(enter, "-Dsome=thing").assertSuccess().stdout())
-          .isEqualTo("NetlinkMaps 1\nnetlink\n");
+          .isEqualTo("NetlinkNftMaps 1\nnetlink\n");
       assertThat(runProbe(enter, "-Djffi.extract.dir=/proc/sys").assertSuccess().stdout())
           .startsWith("CommandLineNftMaps 1\n")
           .doesNotContain("netlink");

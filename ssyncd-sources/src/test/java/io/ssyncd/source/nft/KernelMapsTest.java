@@ -58,7 +58,7 @@ class KernelMapsTest {
 
   @ParameterizedTest
   @EnumSource
-  void nftProgramReadsBackWrittenElementsOfEveryType(NftAccessMethod accessMethod)
+  void writtenElementsOfEveryTypeAreReadableWithNftCommand(NftAccessMethod accessMethod)
       throws Exception {
     List<String> types =
         List.of(

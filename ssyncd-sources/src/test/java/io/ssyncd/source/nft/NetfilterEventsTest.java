@@ -45,7 +45,7 @@ class NetfilterEventsTest {
       };
 
   @Test
-  void reportsNewConnectionsAndRuleChangesButNotMapWritesByTheDaemon() throws Exception {
+  void reportsOnlyNewConnectionsAndRuleChanges() throws Exception {
     try (NetworkNamespace namespace = NetworkNamespace.create();
         NftMaps maps = namespace.callInNamespace(HostMaps::open);
         NetfilterEvents unused = namespace.callInNamespace(() -> new NetfilterEvents(listener))) {

@@ -9,7 +9,7 @@ enum NftAccessMethod {
   NETLINK {
     @Override
     NftMaps open(NetworkNamespace namespace) throws IOException, InterruptedException {
-      return namespace.callInNamespace(NetlinkMaps::new);
+      return namespace.callInNamespace(NetlinkNftMaps::new);
     }
   },
   PROGRAM {

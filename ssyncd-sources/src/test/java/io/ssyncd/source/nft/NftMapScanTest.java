@@ -14,13 +14,13 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class NftMapScanTest {
-  private static final String MAP = MemoryMaps.MAP;
-  private static final long LIFE = MemoryMaps.TIMEOUT_MS;
+  private static final String MAP = InMemoryNftMaps.MAP;
+  private static final long LIFE = InMemoryNftMaps.TIMEOUT_MS;
   private static final Bytes OLD = Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 1);
   private static final Bytes GONE = Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 2);
   private static final Bytes FRESH = Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 3);
 
-  private final MemoryMaps kernel = new MemoryMaps();
+  private final InMemoryNftMaps kernel = new InMemoryNftMaps();
   private final InMemoryIntake intake = new InMemoryIntake();
   private NftMapTracker map;
 

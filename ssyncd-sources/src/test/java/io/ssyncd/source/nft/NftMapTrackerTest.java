@@ -21,7 +21,7 @@ class NftMapTrackerTest {
   private static final Bytes CLIENT = Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 1);
   private static final Bytes ONE = mark(1);
   private static final Bytes TWO = mark(2);
-  private static final long LIFE = MemoryMaps.TIMEOUT_MS;
+  private static final long LIFE = InMemoryNftMaps.TIMEOUT_MS;
 
   private final InMemoryIntake intake = new InMemoryIntake();
   private final Reporter reporter = new Reporter(intake, new SourceHealth());
@@ -34,9 +34,9 @@ class NftMapTrackerTest {
 
   @BeforeEach
   void createTracker() {
-    MemoryMaps maps = new MemoryMaps();
-    maps.createMap(MemoryMaps.MAP, 0);
-    shape = maps.shape(MemoryMaps.MAP);
+    InMemoryNftMaps maps = new InMemoryNftMaps();
+    maps.createMap(InMemoryNftMaps.MAP, 0);
+    shape = maps.shape(InMemoryNftMaps.MAP);
     map = new NftMapTracker(shape, reporter, clock, 10);
   }
 
@@ -121,7 +121,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void replicatesShortenedExpiryOnlyAfterSeeingItTwice() {
+  void replicatesShortenedExpiryOnlyAfterSecondPollConfirmsIt() {
     poll(ONE, LIFE);
 
     assertThat(poll(ONE, 20_000)).isEmpty();
@@ -179,7 +179,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void doesNotReplicateElementThatClusterPurgedWhileDaemonWasDown() {
+  void doesNotResurrectPurgedElementAtStartup() {
     intake.recordClearOrPurgeTime(key().scope(), steadyMs);
 
     assertThat(poll(ONE, LIFE - 10_000)).isEmpty();
@@ -200,7 +200,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void doesNotResurrectPurgedElementMissedByFirstPoll() {
+  void doesNotResurrectPurgedElementAfterIncompletePoll() {
     intake.recordClearOrPurgeTime(key().scope(), steadyMs);
     pollWithoutTheElement();
     assertThat(poll(ONE, LIFE - 30_000)).isEmpty();
@@ -250,7 +250,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void replicatesElementAgainWhenItIsReaddedAfterDeletion() {
+  void replicatesElementThatReappearsAfterDeletion() {
     steadyMs = System.currentTimeMillis() - 10_000;
     poll(ONE, LIFE - 30_000);
     pollWithoutTheElement();
@@ -261,7 +261,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void replicatesReaddedElementWhenItsDeletionIsStillUncommitted() {
+  void replicatesElementThatReappearsBeforeItsDeletionCommits() {
     poll(ONE, LIFE);
     intake.setQueueFull(true);
     pollWithoutTheElement();
@@ -289,7 +289,7 @@ class NftMapTrackerTest {
   }
 
   @Test
-  void keepsElementMissingFromListingIfLookupByKeyFindsIt() {
+  void doesNotDeleteExistingElementThatScanMissed() {
     poll(ONE, LIFE);
     intake.clearAcceptedMutations();
     map.beginScan();

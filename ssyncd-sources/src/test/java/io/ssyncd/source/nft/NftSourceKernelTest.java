@@ -140,7 +140,7 @@ class NftSourceKernelTest {
    * deletes elements in the middle of a listing, so that it does not depend on timing.
    */
   @Test
-  void keepsLiveElementsThatKernelSkipsWhileListingAShrinkingMap() throws Exception {
+  void keepsElementsOmittedFromIncompleteKernelListing() throws Exception {
     MapShape shape = maps.find(MAP).orElseThrow();
     List<Bytes> staying = clients(0, 10_000);
     List<Bytes> leaving = clients(10_000, 20_000);
@@ -247,7 +247,7 @@ class NftSourceKernelTest {
 
   /** The poll interval is one hour, so only a connection event can reveal the new client. */
   @Test
-  void connectionEventReportsNewClientWithoutAPoll() throws Exception {
+  void detectsNewClientFromConntrackEventWithoutPolling() throws Exception {
     namespace.addLoopbackAddress("10.0.0.1");
     namespace.addLoopbackAddress("10.0.0.2");
     source = new NftSource(config(Duration.ofHours(1)));
@@ -266,7 +266,7 @@ class NftSourceKernelTest {
   }
 
   @Test
-  void replicatedExpiryMatchesKernelOnceClientStopsSending() throws Exception {
+  void replicatesTheKernelExpiryTimeOfAnIdleClient() throws Exception {
     namespace.addLoopbackAddress("10.0.0.1");
     start();
     namespace.sendUdpPacketsToSelf("10.0.0.1", 1);

@@ -22,10 +22,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class NftSourceTest {
-  private static final String MAP = MemoryMaps.MAP;
+  private static final String MAP = InMemoryNftMaps.MAP;
   private static final Bytes ONE = Bytes.of((byte) 0, (byte) 1, (byte) 0, (byte) 0);
 
-  private final MemoryMaps kernel = new MemoryMaps();
+  private final InMemoryNftMaps kernel = new InMemoryNftMaps();
   private final InMemoryIntake intake = new InMemoryIntake();
   private final NftConfig config =
       new NftConfig(
@@ -56,7 +56,7 @@ class NftSourceTest {
   }
 
   private void addClient(int number) {
-    long endMs = System.currentTimeMillis() + MemoryMaps.TIMEOUT_MS;
+    long endMs = System.currentTimeMillis() + InMemoryNftMaps.TIMEOUT_MS;
     kernel.put(MAP, new Element(client(number), ONE, 0, endMs));
   }
 
@@ -119,7 +119,7 @@ class NftSourceTest {
   }
 
   @Test
-  void recreatedMapTriggersRestoreAndDeletesNoRecords() {
+  void recreatingAKernelMapTriggersRestoreOfItsElements() {
     startWith(9);
     kernel.createMap(MAP, 0);
 
@@ -258,7 +258,7 @@ class NftSourceTest {
    * kernel.
    */
   @Test
-  void deletesExpiredElementFromClusterUnlessKernelStillHasIt() {
+  void deletesExpiredRecordUnlessItIsStillInKernel() {
     long overMs = System.currentTimeMillis() - NftExpirySweep.GRACE_MS - 1_000;
     for (int i = 0; i < 2; i++) {
       Element element = new Element(client(i), ONE, 0, overMs);

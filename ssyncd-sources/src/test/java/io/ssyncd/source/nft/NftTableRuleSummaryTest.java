@@ -14,7 +14,7 @@ class NftTableRuleSummaryTest {
   void ignoresUnreachableChainsAndDormantTables() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
     try (NetworkNamespace host = NetworkNamespace.create();
-        NftMaps netlink = host.callInNamespace(NetlinkMaps::new);
+        NftMaps netlink = host.callInNamespace(NetlinkNftMaps::new);
         NftMaps program = new CommandLineNftMaps(List.of("ip", "netns", "exec", host.name()))) {
       host.run(
           "nft",

@@ -30,7 +30,7 @@ class UserNamespaceTest {
 
     public static void main(String... args) throws Exception {
       try (NetlinkSocket events = new NetlinkSocket();
-          NftMaps maps = new NetlinkMaps()) {
+          NftMaps maps = new NetlinkNftMaps()) {
         events.joinMulticastGroup(NFNLGRP_NFTABLES, 4 * 1024 * 1024);
         String rules =
             "add table ip shop; add map ip shop clients { type ipv4_addr : mark; timeout 2m; }";

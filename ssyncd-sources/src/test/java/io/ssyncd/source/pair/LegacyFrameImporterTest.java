@@ -74,7 +74,7 @@ class LegacyFrameImporterTest {
 
   private void advanceTime(Duration time) throws ImportOverException {
     now.addAndGet(time.toMillis());
-    importer.applyDeletionsWhoseDelayElapsed();
+    importer.applyDueDeletions();
   }
 
   /** Translates positional IDs to labels (stable IDs) for service 0 only. */
@@ -105,7 +105,7 @@ class LegacyFrameImporterTest {
    * those sessions were not throttled.
    */
   @Test
-  void importsSessionsWithStableIdsOnceAllMembersSupportThem() throws Exception {
+  void usesStableServiceIdsOnceAllMembersSupportThem() throws Exception {
     config = farm(2, 1);
     receiveSession(0, "before", T0);
     cluster.enableStableServiceAndBackendIds();
@@ -146,7 +146,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  void deletionIsDelayedAndCancelledIfTheSessionReturns() throws Exception {
+  void receivingSessionAgainCancelsItsPendingDeletion() throws Exception {
     receiveSession(0, "a", T0);
     receiveSession(0, "b", T0);
     receiveSession(0, "c", T0);
@@ -208,7 +208,7 @@ class LegacyFrameImporterTest {
     receiveSession(0, "a", T0);
     assertThat(importer.importedKeys().keyCountsPerFarmOrTable())
         .containsEntry(Scope.farm("f1"), 2);
-    assertThat(importer.importedKeys().countKeysNotResentSince(2)).isEqualTo(1);
+    assertThat(importer.importedKeys().countKeysLastSeenBeforeConnection(2)).isEqualTo(1);
     assertThat(http().added()).isEqualTo(2);
     assertThat(http().unchanged()).isEqualTo(1);
   }
@@ -340,11 +340,11 @@ class LegacyFrameImporterTest {
 
   @Test
   void ordersPacketTimestampsOfAnEntryOldestFirst() {
-    assertThat(RecentEntryImporter.orderTimestampsOldestFirst(new long[] {7, 5, 6}, 1))
+    assertThat(XtRecentEntryImporter.orderTimestampsOldestFirst(new long[] {7, 5, 6}, 1))
         .containsExactly(5, 6, 7);
-    assertThat(RecentEntryImporter.orderTimestampsOldestFirst(new long[] {5, 6, 7}, 3))
+    assertThat(XtRecentEntryImporter.orderTimestampsOldestFirst(new long[] {5, 6, 7}, 3))
         .containsExactly(5, 6, 7);
-    assertThat(RecentEntryImporter.orderTimestampsOldestFirst(new long[] {7, 5, 6}, 0))
+    assertThat(XtRecentEntryImporter.orderTimestampsOldestFirst(new long[] {7, 5, 6}, 0))
         .containsExactly(5, 6, 7);
   }
 
@@ -365,7 +365,7 @@ class LegacyFrameImporterTest {
    * centuries old.
    */
   @Test
-  void rejectsEntryWithImpossibleTimestampAndImportsOtherEntriesCorrectly() throws Exception {
+  void impossibleTimestampDoesNotAffectOtherEntries() throws Exception {
     long counter = (1L << 32) + 1_000_000;
     importer.onFrame(new PairFrame.Entry(client(1), 64, 1, counter), false);
     importer.onFrame(new PairFrame.Entry(client(2), 64, 1, Long.MAX_VALUE / 2000), false);

@@ -56,7 +56,7 @@ class PairDecoderTest {
   }
 
   @Test
-  void legacyMasterSimulatorAndEncoderProduceTheCapturedBytes() {
+  void encodedFramesMatchCapturedLegacyTraffic() {
     byte[] captured = Arrays.copyOfRange(ProtocolCaptures.readCapture("51"), 22, 66);
     assertThat(
             LegacyMasterSimulator.sessionFrame(2, "f1", 0, 0, 1, "alpha", "10.0.0.1", 0x6b010930L))

@@ -14,7 +14,7 @@ class LocalRecordCreationTimesTest {
 
   private boolean recordCreationAndCheckIfRecent(long atMs) {
     created.onRecordCreatedLocally(KEY, atMs);
-    return created.wasCreatedShortlyBefore(KEY, atMs);
+    return created.wasRecordNewAt(KEY, atMs);
   }
 
   @Test

@@ -204,7 +204,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void farmNameErrorExplainsThatTrailingCommentIsPartOfName() throws Exception {
+  void explainsErrorCausedByCommentAfterFarmName() throws Exception {
     Path file = file("f1.cfg", "Name f1 # shop\n");
 
     assertThatThrownBy(() -> FarmConfig.read(file, "f1"))

@@ -52,7 +52,7 @@ class FrameEncoderTest {
   }
 
   @Test
-  void writeFramesSurviveEncodingAndDecoding() throws Exception {
+  void randomSessionsSurviveEncodingAndDecoding() throws Exception {
     Random random = Seed.random();
     for (int round = 0; round < 5_000; round++) {
       byte[] key = new byte[1 + random.nextInt(FrameEncoder.MAX_KEY_BYTES)];
@@ -106,7 +106,7 @@ class FrameEncoderTest {
   }
 
   @Test
-  void clampsLastAccessTimeToAtLeastOneSecondAfterUnixEpoch() throws Exception {
+  void encodedLastAccessTimeIsAlwaysPositive() throws Exception {
     for (long lastAccessMs : new long[] {Long.MIN_VALUE, -1, 0, 999, 1000, 1999}) {
       HttpSession session =
           new HttpSession(

@@ -17,7 +17,7 @@ class PeerProcessTest {
     assertThat(other).isNotEqualTo(first);
     child.destroyForcibly().waitFor();
     assertThat(PeerProcess.findRunning(child.pid())).isEmpty();
-    assertThat(other.estimateWhenPoundReadConfigMs()).isEmpty();
+    assertThat(other.estimateConfigLoadTimeMs()).isEmpty();
   }
 
   @Test
@@ -25,10 +25,7 @@ class PeerProcessTest {
     ProcessHandle self = ProcessHandle.current();
     Instant start = self.info().startInstant().orElseThrow();
     long configured =
-        PeerProcess.findRunning(self.pid())
-            .orElseThrow()
-            .estimateWhenPoundReadConfigMs()
-            .orElseThrow();
+        PeerProcess.findRunning(self.pid()).orElseThrow().estimateConfigLoadTimeMs().orElseThrow();
     // Allow about one second, because the JDK truncates the boot time to whole seconds.
     assertThat(configured).isBetween(start.toEpochMilli() - 1100, start.toEpochMilli() + 1100);
   }
@@ -54,7 +51,7 @@ class PeerProcessTest {
       org.awaitility.Awaitility.await()
           .until(
               () ->
-                  System.currentTimeMillis() - parent.estimateWhenPoundReadConfigMs().orElseThrow()
+                  System.currentTimeMillis() - parent.estimateConfigLoadTimeMs().orElseThrow()
                       > 100);
       monitor.getOutputStream().write('\n');
       monitor.getOutputStream().flush();

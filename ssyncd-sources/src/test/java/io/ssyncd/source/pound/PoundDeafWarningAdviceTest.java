@@ -42,7 +42,7 @@ class PoundDeafWarningAdviceTest {
    * operator's own process group.
    */
   @Test
-  void warningOmitsPidAndKillAdviceForPoundInAnotherPidNamespace() {
+  void doesNotSuggestKillingPoundIfItsPidIsUnknown() {
     Warning warning = PoundLinkHealth.noEventsWarning(SOCKET, new PeerProcess(0, 1));
 
     assertThat(warning.fields()).isEmpty();

@@ -11,38 +11,38 @@ class PoundRestartDetectorTest {
   private final PoundRestartDetector binding = new PoundRestartDetector();
 
   @Test
-  void reportsRestartIfPoundProcessChangesAfterSessionsWereRestored() {
+  void reportsRestartIfPoundProcessChanges() {
     binding.chooseExpectedPoundProcess(FIRST, FIRST);
-    assertThat(binding.verifyPoundHasNotRestarted(FIRST)).isTrue();
-    assertThat(binding.verifyPoundHasNotRestarted(SECOND)).isFalse();
+    assertThat(binding.checkIsExpectedProcess(FIRST)).isTrue();
+    assertThat(binding.checkIsExpectedProcess(SECOND)).isFalse();
     binding.chooseExpectedPoundProcess(SECOND, SECOND);
-    assertThat(binding.verifyPoundHasNotRestarted(SECOND)).isTrue();
+    assertThat(binding.checkIsExpectedProcess(SECOND)).isTrue();
   }
 
   @Test
   void reportsRestartIfPoundStartedAfterSessionsWereRestored() {
     binding.chooseExpectedPoundProcess(SECOND, FIRST);
-    assertThat(binding.verifyPoundHasNotRestarted(SECOND)).isFalse();
+    assertThat(binding.checkIsExpectedProcess(SECOND)).isFalse();
   }
 
   @Test
   void reportsNoRestartIfPoundProcessIsUnchanged() {
     binding.chooseExpectedPoundProcess(FIRST, null);
-    assertThat(binding.verifyPoundHasNotRestarted(FIRST)).isTrue();
+    assertThat(binding.checkIsExpectedProcess(FIRST)).isTrue();
   }
 
   @Test
   void assumesRestartIfNoEarlierPoundProcessIsKnown() {
     binding.chooseExpectedPoundProcess(null, null);
-    assertThat(binding.verifyPoundHasNotRestarted(FIRST)).isFalse();
+    assertThat(binding.checkIsExpectedProcess(FIRST)).isFalse();
   }
 
   @Test
   void reportsRestartOnlyOnceEvenIfSessionRestoreFails() {
     binding.chooseExpectedPoundProcess(FIRST, FIRST);
-    assertThat(binding.verifyPoundHasNotRestarted(SECOND)).isFalse();
+    assertThat(binding.checkIsExpectedProcess(SECOND)).isFalse();
     // the write to the second process failed, and the node continues anyway
     binding.chooseExpectedPoundProcess(SECOND, FIRST);
-    assertThat(binding.verifyPoundHasNotRestarted(SECOND)).isTrue();
+    assertThat(binding.checkIsExpectedProcess(SECOND)).isTrue();
   }
 }

@@ -181,7 +181,7 @@ class PoundctlTest {
    * the pipe after invalid output.
    */
   @Test
-  void errorBlamesInvalidOutputRatherThanSigpipeExitCode() throws Exception {
+  void reportsInvalidOutputInsteadOfExitCode() throws Exception {
     Poundctl endless = tool("yes '<session '", Duration.ofSeconds(20));
     assertThatThrownBy(() -> endless.list(this::recordSession))
         .isInstanceOf(IOException.class)

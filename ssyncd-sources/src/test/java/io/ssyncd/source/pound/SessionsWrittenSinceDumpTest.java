@@ -30,7 +30,7 @@ class SessionsWrittenSinceDumpTest {
   void forgetsExpiredSessionsEvenIfPoundSendsNoDump() {
     reported.put(session(-1, 0), 1);
     for (nowMs = 0; nowMs < 100_000; nowMs++) {
-      sent.addSessionsBeforeSending(List.of(session(nowMs, nowMs)));
+      sent.addAll(List.of(session(nowMs, nowMs)));
       sent.removeExpiredSessionsIfDue();
     }
 
@@ -40,12 +40,12 @@ class SessionsWrittenSinceDumpTest {
   }
 
   @Test
-  void keepsSessionThatIsRewrittenWhileBeingRemoved() {
-    sent.addSessionsBeforeSending(List.of(session(1, 1_000)));
+  void concurrentlyUpdatedSessionIsNotRemoved() {
+    sent.addAll(List.of(session(1, 1_000)));
 
     sent.removeIf(
         old -> {
-          sent.addSessionsBeforeSending(List.of(session(1, 2_000)));
+          sent.addAll(List.of(session(1, 2_000)));
           return true;
         });
 

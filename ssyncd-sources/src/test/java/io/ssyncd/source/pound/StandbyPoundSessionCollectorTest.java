@@ -46,7 +46,7 @@ class StandbyPoundSessionCollectorTest {
 
   @ParameterizedTest
   @ValueSource(longs = {-3_600_000, 0, 3_600_000})
-  void skipsSessionsOlderThanCutoffDespiteClockSkew(long errorMs) {
+  void skipsOldSessionsRegardlessOfClockSkew(long errorMs) {
     HostClock clock = new HostClock(() -> NOW_MS + errorMs, () -> 0);
     clock.setPeerClockOffsets(List.of(NOW_MS, NOW_MS));
     PoundLinkConfig config = PoundLinkConfig.of("f1").withClock(clock);

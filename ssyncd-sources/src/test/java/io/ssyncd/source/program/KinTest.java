@@ -13,7 +13,7 @@ class KinTest {
    */
   @Test
   @Timeout(60)
-  void killsAChildThatIsInTheMiddleOfExec() throws Exception {
+  void killsOrphanedProcessDuringItsExecCall() throws Exception {
     for (int round = 0; round < 100; round++) {
       Kin kin = new Kin();
       Process shell = kin.mark(new ProcessBuilder("sh", "-c", "sleep 1000 & exit 3")).start();

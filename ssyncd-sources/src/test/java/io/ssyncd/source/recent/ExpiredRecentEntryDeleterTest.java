@@ -71,7 +71,7 @@ class ExpiredRecentEntryDeleterTest {
   }
 
   @Test
-  void deletesExpiredEntryFromClusterOnlyIfKernelTableLacksIt() {
+  void deletesExpiredEntryOnlyAfterKernelDropsIt() {
     replicate("T", A, MINUTE.plus(ExpiredRecentEntryDeleter.GRACE));
     replicate("T", B, MINUTE.plus(ExpiredRecentEntryDeleter.GRACE));
     replicate("T", C, MINUTE.minusSeconds(30));
@@ -134,7 +134,7 @@ class ExpiredRecentEntryDeleterTest {
   }
 
   @Test
-  void requestsNoRestoreWhenOnlyExpiredRowsDisappearFromKernel() {
+  void expiryOfKernelRowsDoesNotTriggerRestore() {
     files.set("T", row(A, MINUTE.plusSeconds(5)), row(B, MINUTE.plusSeconds(5)));
     source.start(intake);
     await().until(() -> isReplicated("T", A) && isReplicated("T", B));

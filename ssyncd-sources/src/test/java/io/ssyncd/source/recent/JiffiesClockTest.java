@@ -138,7 +138,7 @@ class JiffiesClockTest {
 
   /** Regression test: on a host with busy CPUs, xt_recent entries appeared one second too old. */
   @Test
-  void slowReadDoesNotBackdateJiffiesSample(@TempDir Path dir) throws Exception {
+  void jiffiesTimestampIsAccurateEvenIfReadIsSlow(@TempDir Path dir) throws Exception {
     Path fifo = dir.resolve("timer_list");
     assertThat(new ProcessBuilder("mkfifo", fifo.toString()).start().waitFor()).isZero();
     CompletableFuture<Long> counted =
@@ -169,7 +169,7 @@ class JiffiesClockTest {
    * timestamps 15 ms too recent.
    */
   @Test
-  void recordsSampleTimeBeforeReadingRestOfProcTimerList() throws Exception {
+  void jiffiesSampleIsTimestampedRightAfterFirstRead() throws Exception {
     AtomicLong secondReadNanos = new AtomicLong();
     ByteBuffer text =
         ByteBuffer.wrap(

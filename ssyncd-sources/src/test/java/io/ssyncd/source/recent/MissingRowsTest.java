@@ -101,7 +101,7 @@ class MissingRowsTest extends RecentSourceFixture {
   }
 
   @Test
-  void doesNotReplicateRowThatClusterPurgedWhileDaemonWasDown() {
+  void doesNotResurrectPurgedRowAtStartup() {
     intake.recordClearOrPurgeTime(key(A).scope(), System.currentTimeMillis());
     files.set(
         "T",
@@ -162,7 +162,7 @@ class MissingRowsTest extends RecentSourceFixture {
   }
 
   @Test
-  void recreatedTableThatStaysEmptyTriggersOnlyOneRestoreRequest() {
+  void recreatedTableTriggersOnlyOneRestoreRequest() {
     startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     files.recreate("T");
     await().until(() -> intake.restoreRequestCount() == 1);

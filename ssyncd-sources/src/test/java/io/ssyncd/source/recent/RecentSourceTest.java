@@ -159,7 +159,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void firstScanReplicatesOnlyKernelRowsNewerThanReplicatedEntries() {
+  void initialScanDoesNotOverwriteNewerReplicatedEntries() {
     long now = System.currentTimeMillis();
     intake.applyAsIfCommittedByAnotherMember(
         new Mutation.Put(new RecentEntry(key(A), 64, now - 1000)));
@@ -204,7 +204,7 @@ class RecentSourceTest extends RecentSourceFixture {
   }
 
   @Test
-  void ignoresRowsThatDaemonItselfWroteBeforeRestarting() {
+  void doesNotMistakeRestoredRowsForClientTrafficAtStartup() {
     long now = System.currentTimeMillis();
     RecentEntry entry = new RecentEntry(key(A), 64, now - 5000);
     intake.applyAsIfCommittedByAnotherMember(new Mutation.Put(entry));
@@ -305,7 +305,7 @@ class RecentSourceTest extends RecentSourceFixture {
    * all other tables.
    */
   @Test
-  void replicatesNewClientOfSmallTableWhileLargeTableIsBeingScanned() {
+  void slowScanOfOneTableDoesNotDelayOtherTables() {
     files.set("LONG", ParsedRecentRows.formatRow(A, 64, then));
     startWith(ParsedRecentRows.formatRow(A, 64, then));
     files.makeReadEndless("LONG");

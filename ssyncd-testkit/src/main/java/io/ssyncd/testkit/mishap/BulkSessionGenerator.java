@@ -91,6 +91,6 @@ final class BulkSessionGenerator {
   }
 
   private boolean isWithinRequestAndTimeLimits() {
-    return started.get() < count && Wait.elapsedSince(startNanos).compareTo(limit) < 0;
+    return started.get() < count && ConditionPoller.elapsedSince(startNanos).compareTo(limit) < 0;
   }
 }

@@ -34,7 +34,7 @@ final class FaultInjectionRoundReport {
   }
 
   /** Keeps the members' statuses, which are printed only if the round fails. */
-  void recordStatuses(String phaseDescription, List<Status> statuses) {
+  void recordStatuses(String phaseDescription, List<StatusCommandResult> statuses) {
     evidence.add(
         "Status "
             + phaseDescription
@@ -57,7 +57,7 @@ final class FaultInjectionRoundReport {
     return !failures.isEmpty();
   }
 
-  boolean isNewClusterNeededForNextRound() {
+  boolean needsClusterRebuild() {
     return needsRebuild;
   }
 
@@ -76,7 +76,7 @@ final class FaultInjectionRoundReport {
         startTime,
         failed() ? "FAILED" : "passed",
         title,
-        Wait.formatSeconds(Wait.elapsedSince(startNanos)),
+        ConditionPoller.formatSeconds(ConditionPoller.elapsedSince(startNanos)),
         String.join("; ", notes));
     if (failed()) {
       evidence.add("VIP: " + testbed.vipMonitor().describeVipMovesSince(startNanos));

@@ -24,7 +24,7 @@ enum HandoverMethod {
    * @param standby the balancer that requests leadership; used only by {@link #SWITCH}
    * @return why the command failed; empty if it succeeded
    */
-  Optional<String> tryStartHandover(Balancer leader, Balancer standby)
+  Optional<String> tryStartHandover(SimulatedBalancerHost leader, SimulatedBalancerHost standby)
       throws IOException, InterruptedException {
     return switch (this) {
       case SWITCH -> standby.daemon().tryRunControlCommand("switch", "master");
@@ -45,7 +45,8 @@ enum HandoverMethod {
    * Undoes the handover's effect on the former leader, by restarting its daemon, booting it or
    * ending its maintenance mode, as needed.
    */
-  void returnFormerLeaderToService(Balancer leader) throws IOException, InterruptedException {
+  void returnFormerLeaderToService(SimulatedBalancerHost leader)
+      throws IOException, InterruptedException {
     switch (this) {
       case DRAIN -> leader.daemon().restart();
       case CRASH -> leader.setUpNetworkAndStartServices();

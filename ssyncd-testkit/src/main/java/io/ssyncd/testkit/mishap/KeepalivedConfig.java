@@ -30,7 +30,7 @@ final class KeepalivedConfig {
    *     subdirectory {@code keepalived} replaces /etc/keepalived
    * @param daemonProcessName the process name that keepalived tracks instead of {@code ssyncd}
    */
-  static String installScriptsAndBuildKeepalivedConf(
+  static String installScriptsAndBuildConfig(
       UnpackedDistribution distribution,
       PromotionGateMode gate,
       int balancerNumber,

@@ -27,10 +27,10 @@ record Mishap(String name, boolean lastsUntilUndone, FaultAction apply, FaultAct
    */
   record Target(
       MishapTestbed testbed,
-      Balancer balancer,
-      Balancer peer,
+      SimulatedBalancerHost balancer,
+      SimulatedBalancerHost peer,
       Consumer<String> reportNoteConsumer) {
-    BalancerDaemon daemon() {
+    BalancerDaemonController daemon() {
       return balancer.daemon();
     }
 

@@ -4,7 +4,7 @@ import static io.ssyncd.testkit.mishap.Mishap.persistentFault;
 import static io.ssyncd.testkit.mishap.Mishap.selfHealingFault;
 
 import io.ssyncd.testkit.Host;
-import io.ssyncd.testkit.SyncFrame;
+import io.ssyncd.testkit.PoundSyncFrame;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
@@ -56,16 +56,16 @@ final class MishapCatalog {
             "nft-ruleset-flushed", target -> target.runShell("nft flush ruleset"), loadNft),
         // "nft flush table" deletes the table's rules but keeps its maps.
         persistentFault(
-            "nft-rules-deleted", target -> flushFarmNftObject(target, "table inet shop"), loadNft),
+            "nft-rules-deleted", target -> flushNftObject(target, "table inet shop"), loadNft),
         selfHealingFault(
-            "nft-map-flushed", target -> flushFarmNftObject(target, "map inet shop clients4")),
+            "nft-map-flushed", target -> flushNftObject(target, "map inet shop clients4")),
         persistentFault(
             "nft-backends-flushed",
-            target -> flushFarmNftObject(target, "set inet shop backends"),
+            target -> flushNftObject(target, "set inet shop backends"),
             loadNft),
         persistentFault(
             "nft-masquerade-deleted",
-            target -> flushFarmNftObject(target, "chain inet shop answers"),
+            target -> flushNftObject(target, "chain inet shop answers"),
             loadNft),
         selfHealingFault("nft-rules-reloaded", loadNft),
         selfHealingFault(
@@ -102,7 +102,7 @@ final class MishapCatalog {
             target -> target.balancer().setIpForwarding(true)));
   }
 
-  private static void flushFarmNftObject(Mishap.Target target, String nftObjectTypeAndName)
+  private static void flushNftObject(Mishap.Target target, String nftObjectTypeAndName)
       throws IOException, InterruptedException {
     target.runShell(
         "if nft list tables | grep -q shop; then nft flush " + nftObjectTypeAndName + "; fi");
@@ -127,10 +127,9 @@ final class MishapCatalog {
         selfHealingFault("pound-worker-killed", MishapCatalog::killPoundWorkerIfRunning),
         persistentFault(
             "pound-deaf",
-            target -> stopPoundFromSendingSessionEvents(target, true),
+            target -> breakPoundEventStream(target, true),
             target -> target.pound().restart()),
-        selfHealingFault(
-            "pound-socket-probed", target -> stopPoundFromSendingSessionEvents(target, false)),
+        selfHealingFault("pound-socket-probed", target -> breakPoundEventStream(target, false)),
         selfHealingFault("pound-cfg-touched", restoreConfig),
         persistentFault(
             "pound-cfg-edited",
@@ -165,8 +164,8 @@ final class MishapCatalog {
    * @param requestDumpWithoutReading whether to also request a session dump and leave it unread, as
    *     a killed daemon would. Pound then sends no session events until it is restarted.
    */
-  private static void stopPoundFromSendingSessionEvents(
-      Mishap.Target target, boolean requestDumpWithoutReading) throws IOException {
+  private static void breakPoundEventStream(Mishap.Target target, boolean requestDumpWithoutReading)
+      throws IOException {
     if (target.pound().workerProcess().isEmpty()) {
       return;
     }
@@ -174,7 +173,7 @@ final class MishapCatalog {
         SocketChannel.open(UnixDomainSocketAddress.of(target.balancer().poundSocket()))) {
       if (requestDumpWithoutReading) {
         channel.shutdownInput();
-        channel.write(ByteBuffer.wrap(SyncFrame.encodeDumpRequest(MishapFarms.NAME)));
+        channel.write(ByteBuffer.wrap(PoundSyncFrame.encodeDumpRequest(MishapFarms.NAME)));
       }
     }
   }
@@ -337,7 +336,7 @@ final class MishapCatalog {
   private static void endMaintenance(Mishap.Target target)
       throws IOException, InterruptedException {
     target.daemon().start();
-    if (!Wait.until(
+    if (!ConditionPoller.until(
         Duration.ofSeconds(60),
         () -> target.daemon().tryRunControlCommand("maintenance", "off").isEmpty())) {
       target.runControlCommand("maintenance", "off");

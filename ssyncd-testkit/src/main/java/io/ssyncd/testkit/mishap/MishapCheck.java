@@ -50,7 +50,7 @@ final class MishapCheck {
   void injectFaultsAndCheckOutcome(
       Scenario scenario, MishapTestbed testbed, FaultInjectionRoundReport round)
       throws IOException, InterruptedException {
-    List<Balancer> roles = testbed.fetchBalancersWithLeaderFirst();
+    List<SimulatedBalancerHost> roles = testbed.fetchBalancersWithLeaderFirst();
     round.addNote("leader " + roles.get(0));
     MishapClientTraffic traffic = testbed.traffic();
     traffic.startCreatingTemporaryClients(NEW_CLIENTS_PER_SECOND);
@@ -61,7 +61,7 @@ final class MishapCheck {
     if (ciMode) {
       awaitFaultDetectionOrRecovery(scenario, testbed);
     }
-    Optional<Balancer> killed = verifyHealthyStatusByForcingFailover(testbed, round);
+    Optional<SimulatedBalancerHost> killed = testFailoverIfReportedHealthy(testbed, round);
     traffic.stopCreatingTemporaryClients();
 
     if (killed.isPresent()) {
@@ -88,28 +88,29 @@ final class MishapCheck {
    * are transient, also stops waiting once a member is healthy and all clients are served.
    *
    * <p>A timeout does not fail the test. After a timeout, some member still claims to be healthy,
-   * and {@link #verifyHealthyStatusByForcingFailover} tests that claim by forcing a failover.
+   * and {@link #testFailoverIfReportedHealthy} tests that claim by forcing a failover.
    */
   private static void awaitFaultDetectionOrRecovery(Scenario scenario, MishapTestbed testbed)
       throws IOException, InterruptedException {
-    Wait.Condition anyHealthy =
-        () -> testbed.fetchAllStatuses().stream().anyMatch(Status::reportsHealthy);
-    Wait.Condition recovered =
+    ConditionPoller.Condition anyHealthy =
+        () -> testbed.fetchAllStatuses().stream().anyMatch(StatusCommandResult::reportsHealthy);
+    ConditionPoller.Condition recovered =
         () ->
             !scenario.hasPersistentFault()
                 && anyHealthy.holds()
                 && testbed.traffic().probeClientsAndReturnFirstError().isEmpty();
     // If all faults are transient, wait for recovery first. The failover check that follows runs
     // only if a member is healthy, so returning during a brief outage would skip that check.
-    if (scenario.hasPersistentFault() || !Wait.until(SELF_HEALING_LIMIT, recovered)) {
-      boolean unused = Wait.until(CONDITION_LIMIT, () -> !anyHealthy.holds() || recovered.holds());
+    if (scenario.hasPersistentFault() || !ConditionPoller.until(SELF_HEALING_LIMIT, recovered)) {
+      boolean unused =
+          ConditionPoller.until(CONDITION_LIMIT, () -> !anyHealthy.holds() || recovered.holds());
     }
   }
 
   private static Mishap.Target resolveFaultTarget(
       Scenario.FaultInjection step,
       MishapTestbed testbed,
-      List<Balancer> leaderThenStandbys,
+      List<SimulatedBalancerHost> leaderThenStandbys,
       FaultInjectionRoundReport round) {
     return new Mishap.Target(
         testbed,
@@ -125,12 +126,12 @@ final class MishapCheck {
    * @return the leader that was powered off; empty if no member was healthy or clients were not
    *     served
    */
-  private Optional<Balancer> verifyHealthyStatusByForcingFailover(
+  private Optional<SimulatedBalancerHost> testFailoverIfReportedHealthy(
       MishapTestbed testbed, FaultInjectionRoundReport round)
       throws IOException, InterruptedException {
-    List<CompletableFuture<Status>> responses = testbed.requestStatuses();
-    Optional<Status> healthy = awaitFirstHealthyStatus(responses);
-    Optional<Balancer> killed = Optional.empty();
+    List<CompletableFuture<StatusCommandResult>> responses = testbed.requestStatuses();
+    Optional<StatusCommandResult> healthy = awaitFirstHealthyStatus(responses);
+    Optional<SimulatedBalancerHost> killed = Optional.empty();
     if (healthy.isPresent()) {
       Optional<String> failure = testbed.traffic().probeClientsAndReturnFirstError();
       if (failure.isPresent()) {
@@ -142,7 +143,7 @@ final class MishapCheck {
         checkFailover(testbed, round, killed.orElseThrow());
       }
     }
-    List<Status> statuses = responses.stream().map(CompletableFuture::join).toList();
+    List<StatusCommandResult> statuses = responses.stream().map(CompletableFuture::join).toList();
     round.recordStatuses("after the mishap", statuses);
     round.addNote(
         "exit codes after the mishap "
@@ -156,9 +157,9 @@ final class MishapCheck {
    * Returns the first healthy status as soon as it arrives, so that a hung member does not delay
    * the check. Returns empty if no member is healthy.
    */
-  private static Optional<Status> awaitFirstHealthyStatus(
-      List<CompletableFuture<Status>> responses) {
-    CompletableFuture<Optional<Status>> first = new CompletableFuture<>();
+  private static Optional<StatusCommandResult> awaitFirstHealthyStatus(
+      List<CompletableFuture<StatusCommandResult>> responses) {
+    CompletableFuture<Optional<StatusCommandResult>> first = new CompletableFuture<>();
     CompletableFuture<?>[] seen =
         responses.stream()
             .map(
@@ -173,7 +174,7 @@ final class MishapCheck {
   }
 
   private void checkFailover(
-      MishapTestbed testbed, FaultInjectionRoundReport round, Balancer leader)
+      MishapTestbed testbed, FaultInjectionRoundReport round, SimulatedBalancerHost leader)
       throws IOException, InterruptedException {
     MishapClientTraffic traffic = testbed.traffic();
     traffic.interruptionTracker().reset();
@@ -183,10 +184,11 @@ final class MishapCheck {
     // clients. The first VIP move is not enough, because the VIP can move more than once during a
     // failover.
     boolean tookOver =
-        Wait.until(
+        ConditionPoller.until(
             ciMode ? CONDITION_LIMIT : FAILOVER_LIMIT,
             () ->
-                testbed.fetchAllStatuses().stream().anyMatch(Status::isActiveLeaderHoldingVip)
+                testbed.fetchAllStatuses().stream()
+                        .anyMatch(StatusCommandResult::isActiveLeaderHoldingVip)
                     && traffic.probeClientsAndReturnFirstError().isEmpty());
     Optional<String> failure =
         tookOver ? Optional.empty() : traffic.probeClientsAndReturnFirstError();
@@ -204,15 +206,17 @@ final class MishapCheck {
         "killed %s at %s, interruption %s%s"
             .formatted(
                 leader,
-                Wait.formatSeconds(Duration.ofNanos(killedAt - round.startedAtNanos())),
-                Wait.formatSeconds(interruption),
+                ConditionPoller.formatSeconds(Duration.ofNanos(killedAt - round.startedAtNanos())),
+                ConditionPoller.formatSeconds(interruption),
                 tookOver ? "" : ", no leader took over"));
     if (failure.isPresent()) {
       round.recordFailure(
           "Clients were not served after the leader was killed (" + failure.get() + ").");
     } else if (!ciMode && interruption.compareTo(MAX_INTERRUPTION) > 0) {
       round.recordFailure(
-          "Killing the leader interrupted service for " + Wait.formatSeconds(interruption) + ".");
+          "Killing the leader interrupted service for "
+              + ConditionPoller.formatSeconds(interruption)
+              + ".");
     }
     if (!moved.isEmpty()) {
       round.recordFailure(
@@ -239,8 +243,8 @@ final class MishapCheck {
             + " established clients moved (%d in each round were established).")
         .formatted(
             failovers,
-            Wait.formatSeconds(longestInterruption),
-            Wait.formatSeconds(longestRecovery),
+            ConditionPoller.formatSeconds(longestInterruption),
+            ConditionPoller.formatSeconds(longestRecovery),
             movedClients,
             MishapClientTraffic.REGULAR_CLIENTS_PER_KIND * FarmKind.values().length);
   }

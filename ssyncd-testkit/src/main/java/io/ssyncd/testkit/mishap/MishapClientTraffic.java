@@ -129,7 +129,7 @@ final class MishapClientTraffic implements AutoCloseable {
           regularClients.stream().filter(each -> each.kind == kind).toList();
       Deque<SimulatedClient> turns = new ArrayDeque<>();
       ScheduledFuture<?> unused =
-          schedulePeriodicallyInClientNamespace(
+          scheduleRepeatingClientTask(
               PROBE_MILLIS,
               () -> {
                 if (turns.isEmpty()) {
@@ -153,7 +153,7 @@ final class MishapClientTraffic implements AutoCloseable {
     return copy;
   }
 
-  private ScheduledFuture<?> schedulePeriodicallyInClientNamespace(long intervalMs, Runnable task)
+  private ScheduledFuture<?> scheduleRepeatingClientTask(long intervalMs, Runnable task)
       throws IOException, InterruptedException {
     return host.callInNamespace(
         () -> timer.scheduleWithFixedDelay(task, 0, intervalMs, TimeUnit.MILLISECONDS));
@@ -171,7 +171,7 @@ final class MishapClientTraffic implements AutoCloseable {
           limited ? Math.min(clientsPerSecond, NEW_RECENT_CLIENTS_PER_SECOND) : clientsPerSecond;
       AtomicInteger count = new AtomicInteger();
       arrivals.add(
-          schedulePeriodicallyInClientNamespace(
+          scheduleRepeatingClientTask(
               1000 / rate,
               () -> {
                 if (!limited || count.incrementAndGet() <= MAX_NEW_RECENT_CLIENTS) {
@@ -220,7 +220,7 @@ final class MishapClientTraffic implements AutoCloseable {
     List<SimulatedClient> clients = new ArrayList<>(regularClients);
     newClients.stream().filter(client -> client.backend != null).forEach(clients::add);
     Queue<SimulatedClient> pending = new ConcurrentLinkedQueue<>(shuffled(clients));
-    Callable<Optional<String>> worker = () -> probeQueuedClientsAndReturnFirstError(pending);
+    Callable<Optional<String>> worker = () -> probeClientsUntilFailure(pending);
     return host.callInNamespace(
         () -> {
           for (Future<Optional<String>> result :
@@ -233,7 +233,7 @@ final class MishapClientTraffic implements AutoCloseable {
         });
   }
 
-  private Optional<String> probeQueuedClientsAndReturnFirstError(Queue<SimulatedClient> pending) {
+  private Optional<String> probeClientsUntilFailure(Queue<SimulatedClient> pending) {
     for (SimulatedClient client = pending.poll(); client != null; client = pending.poll()) {
       Optional<String> failure =
           sendRequest(client).isPresent() ? sendRequest(client) : Optional.empty();

@@ -40,7 +40,7 @@ public final class MishapDrill {
   public static void main(String[] args) throws InterruptedException {
     int exit;
     try {
-      exit = run(Options.parse(args));
+      exit = run(DrillOptions.parse(args));
     } catch (IllegalArgumentException e) {
       System.err.println("mishap-drill: " + e.getMessage());
       exit = USAGE;
@@ -51,8 +51,8 @@ public final class MishapDrill {
     System.exit(exit);
   }
 
-  private static int run(Options options) throws IOException, InterruptedException {
-    if (options.mode() == Options.TestMode.LIST) {
+  private static int run(DrillOptions options) throws IOException, InterruptedException {
+    if (options.mode() == DrillOptions.TestMode.LIST) {
       MishapCatalog.ALL.forEach(mishap -> System.out.println(mishap.name()));
       return 0;
     }
@@ -129,9 +129,9 @@ public final class MishapDrill {
     ExternalCommand.run(command).assertSuccess();
   }
 
-  private static TestRoundPlan planFaultInjectionRounds(Options options) {
+  private static TestRoundPlan planFaultInjectionRounds(DrillOptions options) {
     List<Scenario> scenarios = options.createScenarioForEachRound();
-    boolean ciMode = options.mode() == Options.TestMode.CI;
+    boolean ciMode = options.mode() == DrillOptions.TestMode.CI;
     MishapCheck check = new MishapCheck(ciMode);
     return rounds -> {
       for (Scenario scenario : scenarios) {
@@ -144,13 +144,13 @@ public final class MishapDrill {
     };
   }
 
-  private static TestRoundPlan planHandoverRounds(Options options) {
+  private static TestRoundPlan planHandoverRounds(DrillOptions options) {
     List<HandoverMethod> handovers = options.selectedHandoverMethods();
     Random random = new Random(options.seed());
     return rounds -> {
       List<String> summaries = new ArrayList<>();
       for (HandoverMethod handover : handovers) {
-        HandoverClientImpactCheck check = new HandoverClientImpactCheck(handover);
+        HandoverUnderTrafficCheck check = new HandoverUnderTrafficCheck(handover);
         for (int i = 0; i < options.rounds(); i++) {
           rounds.runRoundAndPrintResult(
               handover.toString(),
@@ -163,7 +163,7 @@ public final class MishapDrill {
     };
   }
 
-  private static TestRoundPlan planFalseAlarmTestRound(Options options) {
+  private static TestRoundPlan planFalseAlarmTestRound(DrillOptions options) {
     return rounds ->
         rounds.runRoundAndPrintResult(
             "quiet",
@@ -173,7 +173,7 @@ public final class MishapDrill {
                     options.sessionsPerSecond(),
                     options.writeCost().name().toLowerCase(Locale.ROOT)),
             (testbed, round) ->
-                HealthyStatusUnderLoadCheck.countFalseAlarmsUnderLoad(
+                FalseAlarmLoadCheck.countFalseAlarmsUnderLoad(
                     Duration.ofMinutes(options.minutes()),
                     options.sessionsPerSecond(),
                     testbed,

@@ -100,8 +100,7 @@ final class MishapFarms {
    * Returns the nftables rules from {@code deploy/examples/nftables-farm.nft}, with the test's VIP,
    * backend addresses and port.
    */
-  static String loadExampleNftRulesWithTestAddresses(UnpackedDistribution distribution)
-      throws IOException {
+  static String nftRulesForTestbed(UnpackedDistribution distribution) throws IOException {
     return Files.readString(distribution.home().resolve("deploy/examples/nftables-farm.nft"))
         .replace("10.0.0.100", VIP)
         .replace("dport 80 ", "dport " + FarmKind.NFT.port() + " ")

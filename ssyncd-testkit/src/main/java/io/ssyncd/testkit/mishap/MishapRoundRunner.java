@@ -45,7 +45,7 @@ final class MishapRoundRunner implements AutoCloseable {
         new FaultInjectionRoundReport("round " + ++count + " " + title);
     try {
       body.run(testbed, round);
-      if (!round.isNewClusterNeededForNextRound()) {
+      if (!round.needsClusterRebuild()) {
         testbed.discardTemporaryClientsAndXtRecentEntries();
       }
     } catch (IOException | RuntimeException | AssertionError e) {
@@ -58,7 +58,7 @@ final class MishapRoundRunner implements AutoCloseable {
     if (round.failed()) {
       failures.add(round.summary());
     }
-    if (round.isNewClusterNeededForNextRound()) {
+    if (round.needsClusterRebuild()) {
       close();
     }
   }

@@ -41,7 +41,7 @@ final class MishapTestbed implements AutoCloseable {
       UnpackedDistribution distribution,
       PromotionGateMode promotionGateMode,
       boolean useRealPound,
-      Options.SessionWriteCpuCost writeCost,
+      DrillOptions.SessionWriteCpuCost writeCost,
       Path directory) {
     Path certificateDirectory() {
       return directory.resolve("tls");
@@ -49,7 +49,7 @@ final class MishapTestbed implements AutoCloseable {
   }
 
   private final Path directory;
-  private final List<Balancer> balancers = new ArrayList<>();
+  private final List<SimulatedBalancerHost> balancers = new ArrayList<>();
   private final ExecutorService polls = Executors.newCachedThreadPool();
 
   /** The resources to release on close, which happens in reverse order of creation. */
@@ -78,7 +78,7 @@ final class MishapTestbed implements AutoCloseable {
                         MishapFarms.BACKEND_PORT,
                         (path, cookie, local) -> Optional.of(local.getHostAddress()))));
     for (int number = 1; number <= BALANCERS; number++) {
-      Balancer balancer = new Balancer(setup, network, number, directory);
+      SimulatedBalancerHost balancer = new SimulatedBalancerHost(setup, network, number, directory);
       resources.push(balancer);
       balancers.add(balancer);
     }
@@ -123,16 +123,16 @@ final class MishapTestbed implements AutoCloseable {
    * member is healthy.
    */
   void start() throws IOException, InterruptedException {
-    for (Balancer balancer : balancers) {
+    for (SimulatedBalancerHost balancer : balancers) {
       balancer.setUpNetworkAndStartServices();
     }
     boolean serving =
-        Wait.until(
+        ConditionPoller.until(
             START_LIMIT,
             () -> {
-              List<Status> statuses = fetchAllStatuses();
-              return statuses.stream().allMatch(Status::reportsHealthy)
-                  && statuses.stream().anyMatch(Status::isActiveLeaderHoldingVip)
+              List<StatusCommandResult> statuses = fetchAllStatuses();
+              return statuses.stream().allMatch(StatusCommandResult::reportsHealthy)
+                  && statuses.stream().anyMatch(StatusCommandResult::isActiveLeaderHoldingVip)
                   && traffic.probeClientsAndReturnFirstError().isEmpty();
             });
     traffic.start();
@@ -149,8 +149,9 @@ final class MishapTestbed implements AutoCloseable {
 
   /** Waits until {@code status} exits with 0 on every member. Returns false on timeout. */
   boolean awaitAllMembersHealthy() throws IOException, InterruptedException {
-    return Wait.until(
-        START_LIMIT, () -> fetchAllStatuses().stream().allMatch(Status::reportsHealthy));
+    return ConditionPoller.until(
+        START_LIMIT,
+        () -> fetchAllStatuses().stream().allMatch(StatusCommandResult::reportsHealthy));
   }
 
   /** Returns the directory with each balancer's configuration files and logs. */
@@ -159,7 +160,7 @@ final class MishapTestbed implements AutoCloseable {
   }
 
   /** Returns the balancers in descending order of VRRP priority. */
-  List<Balancer> balancers() {
+  List<SimulatedBalancerHost> balancers() {
     return List.copyOf(balancers);
   }
 
@@ -179,24 +180,26 @@ final class MishapTestbed implements AutoCloseable {
    * Requests the status of all members in parallel, so that a hung member does not delay the other
    * responses.
    */
-  List<CompletableFuture<Status>> requestStatuses() {
+  List<CompletableFuture<StatusCommandResult>> requestStatuses() {
     return balancers.stream()
-        .map(balancer -> CompletableFuture.supplyAsync(() -> Status.fetchFrom(balancer), polls))
+        .map(
+            balancer ->
+                CompletableFuture.supplyAsync(() -> StatusCommandResult.fetchFrom(balancer), polls))
         .toList();
   }
 
-  List<Status> fetchAllStatuses() {
+  List<StatusCommandResult> fetchAllStatuses() {
     return requestStatuses().stream().map(CompletableFuture::join).toList();
   }
 
   /** Returns the balancer that the given status names as the leader, or empty if it names none. */
-  Optional<Balancer> findLeaderAccordingTo(Status status) {
+  Optional<SimulatedBalancerHost> findLeaderAccordingTo(StatusCommandResult status) {
     return balancers.stream().filter(each -> each.toString().equals(status.leader())).findFirst();
   }
 
   /** Returns the leader, followed by the standbys in descending order of VRRP priority. */
-  List<Balancer> fetchBalancersWithLeaderFirst() throws IOException {
-    Balancer leader =
+  List<SimulatedBalancerHost> fetchBalancersWithLeaderFirst() throws IOException {
+    SimulatedBalancerHost leader =
         fetchAllStatuses().stream()
             .flatMap(status -> findLeaderAccordingTo(status).stream())
             .findFirst()
@@ -204,9 +207,9 @@ final class MishapTestbed implements AutoCloseable {
     return balancers.stream().sorted(Comparator.comparing(each -> !each.equals(leader))).toList();
   }
 
-  static String formatStatuses(List<Status> statuses) {
+  static String formatStatuses(List<StatusCommandResult> statuses) {
     return statuses.stream()
-        .map(Status::describeStateAndWarnings)
+        .map(StatusCommandResult::describeStateAndWarnings)
         .collect(Collectors.joining("\n"));
   }
 
@@ -217,7 +220,7 @@ final class MishapTestbed implements AutoCloseable {
    */
   void discardTemporaryClientsAndXtRecentEntries() throws IOException, InterruptedException {
     Set<String> addresses = traffic.discardTemporaryClients();
-    for (Balancer balancer : balancers) {
+    for (SimulatedBalancerHost balancer : balancers) {
       Void unused =
           balancer
               .namespace()

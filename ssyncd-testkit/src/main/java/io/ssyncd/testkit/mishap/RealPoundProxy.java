@@ -33,7 +33,7 @@ final class RealPoundProxy implements Proxy {
     Void unused =
         namespace.callInNamespace(
             () -> {
-              pound.restartAllProcessesAndRereadConfig();
+              pound.restartWithCurrentConfig();
               return null;
             });
   }

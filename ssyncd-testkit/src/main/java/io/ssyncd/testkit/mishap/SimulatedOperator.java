@@ -33,14 +33,14 @@ final class SimulatedOperator {
   private static final Duration SLOW_RECOVERY_THRESHOLD = Duration.ofSeconds(10);
 
   private interface Remedy {
-    void apply(Balancer balancer) throws IOException, InterruptedException;
+    void apply(SimulatedBalancerHost balancer) throws IOException, InterruptedException;
   }
 
   /** Maps a warning code to the remedy that is applied on the member that reports the warning. */
   private static final Map<String, Remedy> ADVICE =
       Map.of(
           "pound-deaf", balancer -> balancer.pound().killWorker(),
-          "pound-unreachable", Balancer::startPound,
+          "pound-unreachable", SimulatedBalancerHost::startPound,
           "configuration-newer-than-process", balancer -> balancer.pound().restart(),
           "restart-pending", balancer -> balancer.pound().restart(),
           "halted", balancer -> balancer.daemon().restart(),
@@ -70,7 +70,8 @@ final class SimulatedOperator {
       throws IOException, InterruptedException {
     long start = System.nanoTime();
     boolean recovered =
-        Wait.until(limit.plus(MIN_HEALTHY_DURATION), this::applyRemediesAndCheckRecovered);
+        ConditionPoller.until(
+            limit.plus(MIN_HEALTHY_DURATION), this::applyRemediesAndCheckRecovered);
     return Optional.ofNullable(recovered ? healthySince : null)
         .map(since -> Duration.ofNanos(since - start));
   }
@@ -88,7 +89,7 @@ final class SimulatedOperator {
     if (time.isPresent()) {
       round.addNote(
           "healthy after "
-              + Wait.formatSeconds(time.get())
+              + ConditionPoller.formatSeconds(time.get())
               + (time.get().compareTo(SLOW_RECOVERY_THRESHOLD) > 0
                   ? ", last warnings " + lastWarnings
                   : ""));
@@ -97,7 +98,7 @@ final class SimulatedOperator {
       round.failAndRequestNewCluster(
           "The cluster did not recover within %s. Warnings: %s. Clients: %s."
               .formatted(
-                  Wait.formatSeconds(limit),
+                  ConditionPoller.formatSeconds(limit),
                   lastWarnings.keySet(),
                   testbed.traffic().probeClientsAndReturnFirstError().orElse("served")));
     }
@@ -105,12 +106,12 @@ final class SimulatedOperator {
   }
 
   private boolean applyRemediesAndCheckRecovered() throws IOException, InterruptedException {
-    List<Status> statuses = testbed.fetchAllStatuses();
-    if (!statuses.stream().allMatch(Status::reportsHealthy)) {
+    List<StatusCommandResult> statuses = testbed.fetchAllStatuses();
+    if (!statuses.stream().allMatch(StatusCommandResult::reportsHealthy)) {
       healthySince = null;
       lastWarnings.clear();
       statuses.forEach(status -> lastWarnings.putAll(status.warnings()));
-      for (Status status : statuses) {
+      for (StatusCommandResult status : statuses) {
         applyRemediesForWarnings(status);
       }
       return false;
@@ -119,7 +120,7 @@ final class SimulatedOperator {
     if (healthySince == null) {
       healthySince = System.nanoTime();
     }
-    if (Wait.elapsedSince(healthySince).compareTo(MIN_HEALTHY_DURATION) < 0) {
+    if (ConditionPoller.elapsedSince(healthySince).compareTo(MIN_HEALTHY_DURATION) < 0) {
       return false;
     }
     if (testbed.traffic().probeClientsAndReturnFirstError().isPresent()) {
@@ -129,8 +130,9 @@ final class SimulatedOperator {
     return true;
   }
 
-  private void applyRemediesForWarnings(Status status) throws IOException, InterruptedException {
-    Balancer balancer = status.balancer();
+  private void applyRemediesForWarnings(StatusCommandResult status)
+      throws IOException, InterruptedException {
+    SimulatedBalancerHost balancer = status.balancer();
     if (balancer.daemon().process().isEmpty()) {
       actions.add("not running on " + balancer);
       balancer.daemon().start();
@@ -140,7 +142,8 @@ final class SimulatedOperator {
       String warning = advice.getKey() + " on " + balancer;
       if (!codes.contains(advice.getKey())) {
         warnedSince.remove(warning);
-      } else if (Wait.elapsedSince(warnedSince.computeIfAbsent(warning, key -> System.nanoTime()))
+      } else if (ConditionPoller.elapsedSince(
+                  warnedSince.computeIfAbsent(warning, key -> System.nanoTime()))
               .compareTo(REMEDY_DELAY)
           > 0) {
         actions.add(warning);

@@ -29,12 +29,15 @@ final class SimulatedProxy implements Proxy {
 
   private final NetworkNamespace namespace;
   private final Path config;
-  private final Options.SessionWriteCpuCost writeCost;
+  private final DrillOptions.SessionWriteCpuCost writeCost;
   private @Nullable Process process;
 
   /** Writes pound.cfg and starts the simulator process. */
   SimulatedProxy(
-      NetworkNamespace namespace, Path directory, Farm farm, Options.SessionWriteCpuCost writeCost)
+      NetworkNamespace namespace,
+      Path directory,
+      Farm farm,
+      DrillOptions.SessionWriteCpuCost writeCost)
       throws IOException {
     this.writeCost = writeCost;
     this.namespace = namespace;
@@ -106,7 +109,7 @@ final class SimulatedProxy implements Proxy {
 
     /**
      * Runs the simulator and its HTTP listener. The arguments are the path of pound.cfg and the
-     * name of an {@link Options.SessionWriteCpuCost} constant.
+     * name of an {@link DrillOptions.SessionWriteCpuCost} constant.
      */
     public static void main(String[] args) throws IOException, PoundCfgException {
       Path config = Path.of(args[0]);
@@ -124,8 +127,8 @@ final class SimulatedProxy implements Proxy {
                   defaults.sweepInterval(),
                   defaults.clock(),
                   seed,
-                  Options.SessionWriteCpuCost.valueOf(args[1])
-                      == Options.SessionWriteCpuCost.POUND));
+                  DrillOptions.SessionWriteCpuCost.valueOf(args[1])
+                      == DrillOptions.SessionWriteCpuCost.POUND));
       CompletableFuture<Void> unused =
           pound
               .crashReasonFuture()
@@ -133,7 +136,7 @@ final class SimulatedProxy implements Proxy {
       HttpResponder listener =
           new HttpResponder(
               FarmKind.HTTP.port(),
-              (path, cookie, local) -> routeRequestAndReturnBackendAddress(pound, path, cookie));
+              (path, cookie, local) -> routeRequestToBackend(pound, path, cookie));
       System.out.println(READY);
       System.in.transferTo(OutputStream.nullOutputStream());
       listener.close();
@@ -145,7 +148,7 @@ final class SimulatedProxy implements Proxy {
       Runtime.getRuntime().halt(1);
     }
 
-    private static Optional<String> routeRequestAndReturnBackendAddress(
+    private static Optional<String> routeRequestToBackend(
         PoundSimulator pound, String path, @Nullable String cookie) {
       int service = MishapFarms.SERVICE_PATHS.indexOf(path);
       if (cookie == null || service < 0) {

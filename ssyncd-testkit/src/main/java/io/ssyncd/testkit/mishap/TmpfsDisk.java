@@ -36,7 +36,7 @@ final class TmpfsDisk implements AutoCloseable {
     FileStore store = Files.getFileStore(path);
     // Retry the resize, because it fails if the daemon has written more data since the used space
     // was read.
-    if (!Wait.until(
+    if (!ConditionPoller.until(
         Duration.ofSeconds(10),
         () ->
             resize(store.getTotalSpace() - store.getUnallocatedSpace() + SLACK_BYTES).exitCode()

@@ -10,13 +10,13 @@ import java.util.concurrent.CopyOnWriteArrayList;
 /** Records when the kernel of each balancer gains or loses the VIP. Thread-safe. */
 final class VipMonitor implements AutoCloseable {
   /** An event in which a balancer gained or lost the VIP, timed by {@link System#nanoTime}. */
-  private record VipChange(long atNanos, Balancer balancer, boolean gainedVip) {}
+  private record VipChange(long atNanos, SimulatedBalancerHost balancer, boolean gainedVip) {}
 
   private final List<VipChange> changes = new CopyOnWriteArrayList<>();
   private final List<Process> monitors = new ArrayList<>();
 
-  VipMonitor(List<Balancer> balancers) throws IOException {
-    for (Balancer balancer : balancers) {
+  VipMonitor(List<SimulatedBalancerHost> balancers) throws IOException {
+    for (SimulatedBalancerHost balancer : balancers) {
       Process monitor =
           new ProcessBuilder("ip", "-n", balancer.namespace().name(), "-o", "monitor", "address")
               .redirectErrorStream(true)
@@ -28,7 +28,7 @@ final class VipMonitor implements AutoCloseable {
     }
   }
 
-  private void recordVipChanges(Balancer balancer, Process monitor) {
+  private void recordVipChanges(SimulatedBalancerHost balancer, Process monitor) {
     monitor
         .inputReader(StandardCharsets.US_ASCII)
         .lines()
@@ -42,7 +42,7 @@ final class VipMonitor implements AutoCloseable {
   /**
    * Returns the balancers that gained the VIP after the given {@link System#nanoTime}, in order.
    */
-  List<Balancer> newVipHoldersSince(long sinceNanos) {
+  List<SimulatedBalancerHost> newVipHoldersSince(long sinceNanos) {
     return changes.stream()
         .filter(change -> change.gainedVip() && change.atNanos() - sinceNanos > 0)
         .map(VipChange::balancer)
@@ -71,7 +71,8 @@ final class VipMonitor implements AutoCloseable {
                     (change.gainedVip() ? "+" : "-")
                         + change.balancer()
                         + " at "
-                        + Wait.formatSeconds(Duration.ofNanos(change.atNanos() - sinceNanos)))
+                        + ConditionPoller.formatSeconds(
+                            Duration.ofNanos(change.atNanos() - sinceNanos)))
             .toList();
     return parts.isEmpty() ? "unchanged" : String.join(", ", parts);
   }

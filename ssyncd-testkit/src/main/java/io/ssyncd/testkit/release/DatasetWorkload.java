@@ -1,9 +1,9 @@
 package io.ssyncd.testkit.release;
 
-import static io.ssyncd.testkit.ControlCall.newRequest;
+import static io.ssyncd.testkit.ControlSocketClient.newRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -25,29 +25,29 @@ final class DatasetWorkload implements Workload {
   }
 
   /**
-   * Returns the expected {@link TreeListing} of each dataset snapshot, by snapshot name, oldest
-   * first.
+   * Returns the expected {@link DirectoryTreeLister} of each dataset snapshot, by snapshot name,
+   * oldest first.
    */
   Map<String, SortedMap<String, String>> expectedTreesBySnapshot() {
     return Collections.unmodifiableMap(generations);
   }
 
   @Override
-  public void applyChangeAndAwaitCommit(DaemonMember leader, int round) {
+  public void applyChangeAndAwaitCommit(TestClusterMember leader, int round) {
     boolean first = generations.isEmpty();
     if (first) {
       testbed.createDataset(leader);
     } else {
       testbed.awaitDatasetWritable(leader);
     }
-    TreeEdits.editTestFilesForRound(testbed.datasetDirectory(leader), round);
+    TestDirectoryEditor.editTestFilesForRound(testbed.datasetDirectory(leader), round);
     // Wait for the next second before taking a snapshot. The retention policy keeps only one
     // dataset snapshot per second, so it would otherwise delete the previous snapshot.
     testbed
         .cluster()
         .awaitThat("the next second", () -> Instant.now().getEpochSecond() > newestEpochSecond);
     newest =
-        TestbedRequests.sendExpectingSuccess(
+        ControlSocketRequests.sendExpectingSuccess(
                 leader,
                 newRequest(first ? "data-start" : "data-snapshot")
                     .put("set", ReleaseTestbed.DATASET))
@@ -56,18 +56,19 @@ final class DatasetWorkload implements Workload {
             .asText();
     newestEpochSecond = Instant.now().getEpochSecond();
     assertThat(generations).as("generations before this change").doesNotContainKey(newest);
-    generations.put(newest, TreeListing.describeFilesByPath(testbed.datasetDirectory(leader)));
+    generations.put(
+        newest, DirectoryTreeLister.describeFilesByPath(testbed.datasetDirectory(leader)));
   }
 
   @Override
-  public void verifyAcknowledgedChangesAreOnAllMembers(DaemonMember leader) {
+  public void verifyAcknowledgedChangesAreOnAllMembers(TestClusterMember leader) {
     testbed.awaitDatasetSnapshotReplicated(leader, newest);
-    assertThat(TreeListing.describeFilesByPath(testbed.datasetDirectory(leader)))
+    assertThat(DirectoryTreeLister.describeFilesByPath(testbed.datasetDirectory(leader)))
         .as("live dataset on %s", leader.name())
         .isEqualTo(generations.get(newest));
-    for (DaemonMember member : testbed.cluster().members()) {
+    for (TestClusterMember member : testbed.cluster().members()) {
       assertThat(
-              TestbedRequests.fetchDatasetStatus(member)
+              ControlSocketRequests.fetchDatasetStatus(member)
                   .path("generations")
                   .findValuesAsText("name"))
           .as("catalogue on %s", member.name())
@@ -78,7 +79,7 @@ final class DatasetWorkload implements Workload {
           .as("generations on the disk of %s", member.name())
           .containsKey(newest)
           .allSatisfy((name, tree) -> assertThat(tree).isEqualTo(generations.get(name)));
-      assertThat(TestbedRequests.fetchDatasetStatus(member).path("aside"))
+      assertThat(ControlSocketRequests.fetchDatasetStatus(member).path("aside"))
           .as("data that %s has set aside", member.name())
           .isEmpty();
     }

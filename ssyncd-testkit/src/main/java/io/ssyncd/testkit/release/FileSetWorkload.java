@@ -1,11 +1,11 @@
 package io.ssyncd.testkit.release;
 
-import static io.ssyncd.testkit.ControlCall.newRequest;
+import static io.ssyncd.testkit.ControlSocketClient.newRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.util.Collections;
 import java.util.NavigableMap;
 import java.util.SortedMap;
@@ -24,45 +24,46 @@ final class FileSetWorkload implements Workload {
   }
 
   /**
-   * Returns the expected {@link TreeListing} of each published version of the file set, by version
-   * number.
+   * Returns the expected {@link DirectoryTreeLister} of each published version of the file set, by
+   * version number.
    */
   SortedMap<Long, SortedMap<String, String>> expectedTreesByVersion() {
     return Collections.unmodifiableSortedMap(versions);
   }
 
   @Override
-  public void applyChangeAndAwaitCommit(DaemonMember leader, int round) {
-    TreeEdits.editTestFilesForRound(testbed.fileSetDirectory(leader), round);
+  public void applyChangeAndAwaitCommit(TestClusterMember leader, int round) {
+    TestDirectoryEditor.editTestFilesForRound(testbed.fileSetDirectory(leader), round);
     SortedMap<String, String> tree =
-        TreeListing.describeFilesByPath(testbed.fileSetDirectory(leader));
+        DirectoryTreeLister.describeFilesByPath(testbed.fileSetDirectory(leader));
     publish(leader, newRequest("files-write").put("note", "round " + round), tree);
   }
 
   /** Rolls the file set back to its first version. The rollback is published as a new version. */
-  void rollBackFileSetToFirstVersion(DaemonMember leader) {
+  void rollBackFileSetToFirstVersion(TestClusterMember leader) {
     long first = versions.firstKey();
     publish(
         leader, newRequest("files-restore").put("number", first), versions.firstEntry().getValue());
   }
 
   private void publish(
-      DaemonMember leader, ObjectNode request, SortedMap<String, String> expectedFiles) {
+      TestClusterMember leader, ObjectNode request, SortedMap<String, String> expectedFiles) {
     JsonNode version =
-        TestbedRequests.sendExpectingSuccess(leader, request.put("set", ReleaseTestbed.FILE_SET))
+        ControlSocketRequests.sendExpectingSuccess(
+                leader, request.put("set", ReleaseTestbed.FILE_SET))
             .result();
     assertThat(version.path("result").asText()).as("result of %s", request).isEqualTo("live");
     versions.put(version.path("number").asLong(), expectedFiles);
   }
 
   @Override
-  public void verifyAcknowledgedChangesAreOnAllMembers(DaemonMember leader) {
+  public void verifyAcknowledgedChangesAreOnAllMembers(TestClusterMember leader) {
     testbed.awaitFileSetVersionInstalled(versions.lastKey());
-    for (DaemonMember member : testbed.cluster().members()) {
-      assertThat(TreeListing.describeFilesByPath(testbed.fileSetDirectory(member)))
+    for (TestClusterMember member : testbed.cluster().members()) {
+      assertThat(DirectoryTreeLister.describeFilesByPath(testbed.fileSetDirectory(member)))
           .as("file set on %s", member.name())
           .isEqualTo(versions.lastEntry().getValue());
-      assertThat(TestbedRequests.fetchFileSetVersions(member))
+      assertThat(ControlSocketRequests.fetchFileSetVersions(member))
           .as("file history on %s", member.name())
           .map(version -> version.path("number").asLong())
           .containsExactlyElementsOf(versions.descendingKeySet());

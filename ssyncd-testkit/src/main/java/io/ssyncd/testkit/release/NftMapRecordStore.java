@@ -1,9 +1,9 @@
 package io.ssyncd.testkit.release;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.TestClusterMember;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
  * Two nftables maps on each balancer, one with a plain key and one with a concatenated key. An
  * element is represented as the string {@code FAMILY TABLE MAP KEY : DATA}.
  */
-final class NftMapRecordStore implements RecordStore {
+final class NftMapRecordStore implements LocalRecordStore {
   static final String MAPS = "inet shop clients*";
   private static final String IPV4_MAP = "inet shop clients4";
   private static final String IPV6_MAP = "inet shop clients6";
@@ -47,21 +47,21 @@ final class NftMapRecordStore implements RecordStore {
   }
 
   @Override
-  public Set<String> addTestRecords(DaemonMember member, int round) {
+  public Set<String> addTestRecords(TestClusterMember member, int round) {
     return Set.of(
         addMapElement(member, IPV4_MAP, "198.51.100." + round, 0x200 + round),
         addMapElement(member, IPV4_MAP, "198.51.100." + (100 + round), 0x300 + round),
         addMapElement(member, IPV6_MAP, "2001:db8::" + round + " . 443", 0x400 + round));
   }
 
-  private static String addMapElement(DaemonMember member, String map, String key, int mark) {
+  private static String addMapElement(TestClusterMember member, String map, String key, int mark) {
     String data = "0x%x".formatted(mark);
     runNft(member.host(), "add element %s { %s : %s }".formatted(map, key, data));
     return formatElement(map, key, data);
   }
 
   @Override
-  public Set<String> readRecordsFromPoundOrKernel(DaemonMember member) {
+  public Set<String> readRecordsFromPoundOrKernel(TestClusterMember member) {
     Set<String> lines = new HashSet<>();
     for (String map : List.of(IPV4_MAP, IPV6_MAP)) {
       ELEMENT
@@ -84,7 +84,7 @@ final class NftMapRecordStore implements RecordStore {
    */
   private static String formatElement(String map, String key, String packetMark) {
     String[] fields = key.split(" \\. ", -1);
-    fields[0] = RecordStore.canonicalAddress(fields[0]);
+    fields[0] = LocalRecordStore.canonicalAddress(fields[0]);
     return "%s %s : 0x%x".formatted(map, String.join(" . ", fields), Long.decode(packetMark));
   }
 

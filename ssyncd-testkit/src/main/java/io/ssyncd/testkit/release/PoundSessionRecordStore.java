@@ -3,7 +3,7 @@ package io.ssyncd.testkit.release;
 import static java.util.stream.Collectors.toSet;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
 import java.util.HexFormat;
@@ -14,7 +14,7 @@ import java.util.Set;
  * Adds and reads the Pound sessions of the testbed's farm. A session is represented as the string
  * {@code LISTENER SERVICE BACKEND KEY_IN_HEX}.
  */
-final class PoundSessionRecordStore implements RecordStore {
+final class PoundSessionRecordStore implements LocalRecordStore {
   private static final int SESSIONS_PER_ROUND = 10;
 
   @Override
@@ -23,7 +23,7 @@ final class PoundSessionRecordStore implements RecordStore {
   }
 
   @Override
-  public Set<String> addTestRecords(DaemonMember member, int round) {
+  public Set<String> addTestRecords(TestClusterMember member, int round) {
     Set<String> added = new HashSet<>();
     for (int i = 0; i < SESSIONS_PER_ROUND; i++) {
       String key = "round" + round + "-" + i;
@@ -36,7 +36,7 @@ final class PoundSessionRecordStore implements RecordStore {
   }
 
   @Override
-  public Set<String> readRecordsFromPoundOrKernel(DaemonMember member) {
+  public Set<String> readRecordsFromPoundOrKernel(TestClusterMember member) {
     return member.pound(ReleaseTestbed.FARM).sessions().stream()
         .map(session -> String.join(" ", List.of(session.split(" ", -1)).subList(0, 4)))
         .collect(toSet());

@@ -2,8 +2,8 @@ package io.ssyncd.testkit.release;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.testkit.BalancerNetwork;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -15,7 +15,7 @@ import java.util.Set;
  * One IPv4 and one IPv6 xt_recent table on each balancer. An entry is represented as the string
  * {@code TABLE ADDRESS}.
  */
-final class RecentTableRecordStore implements RecordStore {
+final class RecentTableRecordStore implements LocalRecordStore {
   static final String IPV4_TABLE = "T4";
   private static final String IPV6_TABLE = "T6";
 
@@ -41,7 +41,7 @@ final class RecentTableRecordStore implements RecordStore {
    * entries.
    */
   @Override
-  public Set<String> addTestRecords(DaemonMember member, int round) {
+  public Set<String> addTestRecords(TestClusterMember member, int round) {
     return Set.of(
         simulateClientPackets(member, IPV4_TABLE, "203.0.113." + round, 1),
         simulateClientPackets(member, IPV4_TABLE, "203.0.113." + (100 + round), 3),
@@ -52,7 +52,8 @@ final class RecentTableRecordStore implements RecordStore {
    * Adds timestamps to an xt_recent entry, as packets from the address would. Returns the entry as
    * {@code TABLE ADDRESS}.
    */
-  String simulateClientPackets(DaemonMember member, String table, String address, int packetCount) {
+  String simulateClientPackets(
+      TestClusterMember member, String table, String address, int packetCount) {
     try {
       for (int i = 0; i < packetCount; i++) {
         Files.writeString(
@@ -65,7 +66,7 @@ final class RecentTableRecordStore implements RecordStore {
   }
 
   @Override
-  public Set<String> readRecordsFromPoundOrKernel(DaemonMember member) {
+  public Set<String> readRecordsFromPoundOrKernel(TestClusterMember member) {
     Set<String> lines = new HashSet<>();
     try {
       for (String table : List.of(IPV4_TABLE, IPV6_TABLE)) {
@@ -87,6 +88,6 @@ final class RecentTableRecordStore implements RecordStore {
   }
 
   private static String formatEntry(String table, String address) {
-    return table + " " + RecordStore.canonicalAddress(address);
+    return table + " " + LocalRecordStore.canonicalAddress(address);
   }
 }

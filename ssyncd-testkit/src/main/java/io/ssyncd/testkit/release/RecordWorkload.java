@@ -4,7 +4,7 @@ import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.util.Set;
 import java.util.TreeSet;
 
@@ -14,16 +14,16 @@ import java.util.TreeSet;
  */
 final class RecordWorkload implements Workload {
   private final DaemonCluster cluster;
-  private final RecordStore store;
+  private final LocalRecordStore store;
   private final Set<String> acknowledged = new TreeSet<>();
 
-  RecordWorkload(DaemonCluster cluster, RecordStore store) {
+  RecordWorkload(DaemonCluster cluster, LocalRecordStore store) {
     this.cluster = cluster;
     this.store = store;
   }
 
   @Override
-  public void applyChangeAndAwaitCommit(DaemonMember leader, int round) {
+  public void applyChangeAndAwaitCommit(TestClusterMember leader, int round) {
     Set<String> added = store.addTestRecords(leader, round);
     cluster.awaitThat(
         leader.name() + " commits " + added,
@@ -32,8 +32,8 @@ final class RecordWorkload implements Workload {
   }
 
   @Override
-  public void verifyAcknowledgedChangesAreOnAllMembers(DaemonMember leader) {
-    for (DaemonMember member : cluster.members()) {
+  public void verifyAcknowledgedChangesAreOnAllMembers(TestClusterMember leader) {
+    for (TestClusterMember member : cluster.members()) {
       assertThat(readRecordsFromReplicatedState(member))
           .as("%s records in the table of %s", store.recordKind(), member.name())
           .containsAll(acknowledged);
@@ -43,8 +43,8 @@ final class RecordWorkload implements Workload {
         .containsAll(acknowledged);
   }
 
-  private Set<String> readRecordsFromReplicatedState(DaemonMember member) {
-    return TestbedRequests.fetchReplicatedRecords(member, store.recordKind()).stream()
+  private Set<String> readRecordsFromReplicatedState(TestClusterMember member) {
+    return ControlSocketRequests.fetchReplicatedRecords(member, store.recordKind()).stream()
         .map(store::formatRecord)
         .collect(toSet());
   }

@@ -1,14 +1,14 @@
 package io.ssyncd.testkit.release;
 
-import static io.ssyncd.testkit.ControlCall.newRequest;
+import static io.ssyncd.testkit.ControlSocketClient.newRequest;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.SimulatedDatasetHost;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,7 +46,8 @@ public final class ReleaseTestbed implements AutoCloseable {
   private static final List<String> MEMBERS = List.of("lb1", "lb2", "lb3");
 
   private final Path directory;
-  private final List<RecordStore> stores = new ArrayList<>(List.of(new PoundSessionRecordStore()));
+  private final List<LocalRecordStore> stores =
+      new ArrayList<>(List.of(new PoundSessionRecordStore()));
   private final Map<String, SimulatedDatasetHost> disks = new HashMap<>();
   private @Nullable BalancerNetwork network;
   private @Nullable DaemonCluster cluster;
@@ -216,7 +217,7 @@ public final class ReleaseTestbed implements AutoCloseable {
    * daemons must be stopped.
    */
   void moveDataOfAllMembersTo(Path target) throws IOException {
-    for (DaemonMember member : cluster().members()) {
+    for (TestClusterMember member : cluster().members()) {
       Files.move(member.dataDirectory(), target.resolve(member.name()));
       Files.move(fileSetDirectory(member), target.resolve(member.name() + ".files"));
       datasetHostOf(member).saveBtrfsImage(target.resolve(member.name() + ".btrfs"));
@@ -231,7 +232,7 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Returns one accessor for each kind of record that this testbed replicates: Pound sessions, and
    * optionally xt_recent entries and nftables map elements.
    */
-  public List<RecordStore> recordStores() {
+  public List<LocalRecordStore> recordStores() {
     return List.copyOf(stores);
   }
 
@@ -239,19 +240,20 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Transfers leadership to the member, and waits until the member has started to replicate the
    * changes in its own Pound and kernel tables.
    */
-  void transferLeadershipTo(DaemonMember member) {
+  void transferLeadershipTo(TestClusterMember member) {
     cluster().awaitLeader();
     cluster()
         .awaitThat(
             member.name() + " accepts leadership",
             () ->
-                TestbedRequests.send(member, newRequest("switch").put("to", "master")).exitCode()
+                ControlSocketRequests.send(member, newRequest("switch").put("to", "master"))
+                        .exitCode()
                     == 0);
     cluster().awaitThat(member.name() + " collects", () -> cluster().awaitLeader() == member);
   }
 
   /** Returns the directory in which the member keeps the replicated file set. */
-  public Path fileSetDirectory(DaemonMember member) {
+  public Path fileSetDirectory(TestClusterMember member) {
     return member.directory().resolve(FILE_SET);
   }
 
@@ -260,13 +262,13 @@ public final class ReleaseTestbed implements AutoCloseable {
    * members.
    */
   public void awaitFileSetVersionInstalled(long version) {
-    for (DaemonMember member : cluster().members()) {
+    for (TestClusterMember member : cluster().members()) {
       cluster()
           .awaitThat(
               member.name() + " reports file version " + version + " on all members",
               () -> {
                 JsonNode set =
-                    TestbedRequests.send(member, newRequest("files-status"))
+                    ControlSocketRequests.send(member, newRequest("files-status"))
                         .result()
                         .path("sets")
                         .path(0);
@@ -281,24 +283,24 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Returns the path through which this process can access the member's writable copy of the
    * dataset. Only the leader has that copy.
    */
-  public Path datasetDirectory(DaemonMember member) {
+  public Path datasetDirectory(TestClusterMember member) {
     return datasetHostOf(member)
         .toPathOutsideMountNamespace(datasetHostOf(member).mountPoint().resolve(DATASET));
   }
 
-  void createDataset(DaemonMember member) {
+  void createDataset(TestClusterMember member) {
     SimulatedDatasetHost disk = datasetHostOf(member);
     disk.run("btrfs", "subvolume", "create", disk.mountPoint().resolve(DATASET).toString())
         .assertSuccess();
   }
 
   /** Waits until the member reports that it serves the writable copy of the replicated dataset. */
-  public void awaitDatasetWritable(DaemonMember member) {
+  public void awaitDatasetWritable(TestClusterMember member) {
     cluster()
         .awaitThat(
             "the dataset is live on " + member.name(),
             () -> {
-              JsonNode status = TestbedRequests.fetchDatasetStatus(member);
+              JsonNode status = ControlSocketRequests.fetchDatasetStatus(member);
               return status.path("serving").asBoolean()
                   && status.path("live").asText().equals(member.name());
             });
@@ -308,14 +310,14 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Waits until the dataset is writable on the leader and all followers have received the named
    * dataset snapshot.
    */
-  public void awaitDatasetSnapshotReplicated(DaemonMember leader, String snapshotName) {
+  public void awaitDatasetSnapshotReplicated(TestClusterMember leader, String snapshotName) {
     awaitDatasetWritable(leader);
-    for (DaemonMember member : cluster().members()) {
+    for (TestClusterMember member : cluster().members()) {
       cluster()
           .awaitThat(
               member.name() + " reports generation " + snapshotName + " on all followers",
               () -> {
-                JsonNode copies = TestbedRequests.fetchDatasetStatus(member).path("copies");
+                JsonNode copies = ControlSocketRequests.fetchDatasetStatus(member).path("copies");
                 return copies.findValuesAsText("holds").equals(List.of(snapshotName, snapshotName))
                     && copies.findValuesAsText("state").equals(List.of("same", "same"));
               });
@@ -323,11 +325,11 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   /**
-   * Returns the {@link TreeListing} of each named dataset snapshot that exists on the member's
-   * disk.
+   * Returns the {@link DirectoryTreeLister} of each named dataset snapshot that exists on the
+   * member's disk.
    */
   public SortedMap<String, SortedMap<String, String>> listFilesOfDatasetSnapshots(
-      DaemonMember member, Set<String> snapshotNames) {
+      TestClusterMember member, Set<String> snapshotNames) {
     Path copies =
         datasetHostOf(member)
             .toPathOutsideMountNamespace(datasetHostOf(member).mountPoint().resolve("copies"));
@@ -335,13 +337,13 @@ public final class ReleaseTestbed implements AutoCloseable {
     for (String name : snapshotNames) {
       Path snapshot = copies.resolve(DATASET + "@ssyncd-" + name);
       if (Files.exists(snapshot)) {
-        generations.put(name, TreeListing.describeFilesByPath(snapshot));
+        generations.put(name, DirectoryTreeLister.describeFilesByPath(snapshot));
       }
     }
     return generations;
   }
 
-  private SimulatedDatasetHost datasetHostOf(DaemonMember member) {
+  private SimulatedDatasetHost datasetHostOf(TestClusterMember member) {
     return Objects.requireNonNull(disks.get(member.name()), "the testbed has no dataset");
   }
 

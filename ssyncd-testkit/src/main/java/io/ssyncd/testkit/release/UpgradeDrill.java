@@ -1,15 +1,15 @@
 package io.ssyncd.testkit.release;
 
-import static io.ssyncd.testkit.ControlCall.newRequest;
+import static io.ssyncd.testkit.ControlSocketClient.newRequest;
 import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.testkit.CommittedSessionKeyCollector;
-import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.SteadyClientTraffic;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -56,7 +56,7 @@ public final class UpgradeDrill implements AutoCloseable {
   private final CommittedSessionKeyCollector sessions = new CommittedSessionKeyCollector();
   private final List<Workload> workloads = new ArrayList<>();
   private final Optional<FileSetWorkload> fileSet;
-  private final Map<DaemonMember, UnpackedDistribution> installed = new HashMap<>();
+  private final Map<TestClusterMember, UnpackedDistribution> installed = new HashMap<>();
   private int round;
 
   private UpgradeDrill(
@@ -145,7 +145,7 @@ public final class UpgradeDrill implements AutoCloseable {
   private void runRollingUpgradeAndDowngrade(Path snapshotFile) {
     cluster.members().forEach(member -> install(member, old));
     cluster.startPounds().start();
-    DaemonMember leader = cluster.awaitLeader();
+    TestClusterMember leader = cluster.awaitLeader();
     transferLeadershipAndVerifyReplication(leader);
     leader.runCtl("snapshot", "save", snapshotFile.toString()).assertSuccess();
     // Wait for the next second, so that all further sessions are newer than the snapshot even with
@@ -154,8 +154,8 @@ public final class UpgradeDrill implements AutoCloseable {
     long savedSecond = Instant.now().getEpochSecond();
     cluster.awaitThat("the next second", () -> Instant.now().getEpochSecond() > savedSecond);
 
-    List<DaemonMember> followers = cluster.followers();
-    DaemonMember first = followers.get(0);
+    List<TestClusterMember> followers = cluster.followers();
+    TestClusterMember first = followers.get(0);
     restartWithRelease(first, next);
     restartWithRelease(leader, next);
     restartWithRelease(first, old);
@@ -166,7 +166,7 @@ public final class UpgradeDrill implements AutoCloseable {
     System.out.println("upgrade-drill: all members run the new release, and nothing was lost");
   }
 
-  private void install(DaemonMember member, UnpackedDistribution distribution) {
+  private void install(TestClusterMember member, UnpackedDistribution distribution) {
     member.setInstalledDistribution(distribution);
     installed.put(member, distribution);
   }
@@ -175,14 +175,14 @@ public final class UpgradeDrill implements AutoCloseable {
    * Restarts a member with the given release, makes it the leader and verifies replication. If any
    * member runs a different release, repeats the verification with one such member as the leader.
    */
-  private void restartWithRelease(DaemonMember member, UnpackedDistribution release) {
+  private void restartWithRelease(TestClusterMember member, UnpackedDistribution release) {
     clients.start();
     int exit = member.stop();
     if (exit != TERMINATED) {
       throw new AssertionError(
           member.name() + " exited with " + exit + member.describeStatusAndLogTail());
     }
-    DaemonMember leader = cluster.awaitLeader();
+    TestClusterMember leader = cluster.awaitLeader();
     // While the member is stopped, change all replicated state except the file set. The file set is
     // skipped because publishing a new version would wait 10 s for the stopped member.
     runWorkloadsExceptFileSet(leader);
@@ -199,7 +199,7 @@ public final class UpgradeDrill implements AutoCloseable {
    * Makes the member the leader, changes every kind of replicated state on it, and verifies that
    * all members have the changes.
    */
-  private void transferLeadershipAndVerifyReplication(DaemonMember leader) {
+  private void transferLeadershipAndVerifyReplication(TestClusterMember leader) {
     testbed.transferLeadershipTo(leader);
     sessions.startCollectingCommittedKeys(cluster);
     clients.start();
@@ -218,7 +218,7 @@ public final class UpgradeDrill implements AutoCloseable {
     // lost.
     Set<String> acknowledged = sessions.sessionKeys();
     cluster.awaitReplicatedStateConvergence();
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       assertThat(sessions.findKeysMissingOnMember(member, ReleaseTestbed.FARM))
           .as("acknowledged client sessions that %s has lost", member.name())
           .doesNotContainAnyElementsOf(acknowledged);
@@ -229,7 +229,7 @@ public final class UpgradeDrill implements AutoCloseable {
             .formatted(describeInstalledReleases(), leader.name(), sessions.sessionKeyCount()));
   }
 
-  private void runWorkloadsExceptFileSet(DaemonMember leader) {
+  private void runWorkloadsExceptFileSet(TestClusterMember leader) {
     round++;
     workloads.stream()
         .filter(workload -> !(workload instanceof FileSetWorkload))
@@ -247,20 +247,20 @@ public final class UpgradeDrill implements AutoCloseable {
         .awaitLeader()
         .runCtl("snapshot", "restore", snapshotFile.toString(), "--yes")
         .assertSuccess();
-    DaemonMember leader = cluster.awaitLeader();
+    TestClusterMember leader = cluster.awaitLeader();
     fileSet.ifPresent(workload -> workload.rollBackFileSetToFirstVersion(leader));
     verifyReplicatedDataOnAllMembers(leader, "restored the old release's backups");
   }
 
   private void verifyReplicatedDataOnAllMembers(
-      DaemonMember leader, String completedStepDescription) {
+      TestClusterMember leader, String completedStepDescription) {
     cluster.awaitReplicatedStateConvergence();
     workloads.forEach(workload -> workload.verifyAcknowledgedChangesAreOnAllMembers(leader));
-    ControlCall.Reply digests =
+    ControlSocketClient.Reply digests =
         cluster.await(
             "all members report their digests",
             () ->
-                Optional.of(TestbedRequests.send(leader, newRequest("digest")))
+                Optional.of(ControlSocketRequests.send(leader, newRequest("digest")))
                     .filter(reply -> reply.exitCode() != INCOMPLETE));
     assertThat(digests.result().path("result").asText()).as("%s", digests).isEqualTo("equal");
     System.out.printf(

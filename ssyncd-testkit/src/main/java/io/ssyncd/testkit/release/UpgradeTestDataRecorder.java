@@ -1,14 +1,14 @@
 package io.ssyncd.testkit.release;
 
-import static io.ssyncd.testkit.ControlCall.newRequest;
+import static io.ssyncd.testkit.ControlSocketClient.newRequest;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -89,7 +89,7 @@ public final class UpgradeTestDataRecorder {
     ObjectNode expected = JSON.createObjectNode();
     cluster.startPounds().start();
     transferLeadershipAndRunWorkloads("lb1");
-    DaemonMember leader = transferLeadershipAndRunWorkloads("lb2");
+    TestClusterMember leader = transferLeadershipAndRunWorkloads("lb2");
 
     addXtRecentEntryToBePurged(leader);
     expected.set("savedRecords", fetchRecordsWithoutVolatileFields(leader));
@@ -102,13 +102,14 @@ public final class UpgradeTestDataRecorder {
     leader = transferLeadershipAndRunWorkloads("lb1");
 
     expected.set("records", fetchRecordsWithoutVolatileFields(leader));
-    expected.set("fileVersions", TestbedRequests.fetchFileSetVersions(leader));
+    expected.set("fileVersions", ControlSocketRequests.fetchFileSetVersions(leader));
     expected.set("fileTrees", JSON.valueToTree(fileSet.expectedTreesByVersion()));
-    expected.set("generations", TestbedRequests.fetchDatasetStatus(leader).path("generations"));
+    expected.set(
+        "generations", ControlSocketRequests.fetchDatasetStatus(leader).path("generations"));
     expected.set("datasetTrees", JSON.valueToTree(dataset.expectedTreesBySnapshot()));
     // Run the digest command only as a barrier: it commits a log entry and waits for all members,
     // so every member's Raft log then contains all earlier changes.
-    TestbedRequests.sendExpectingSuccess(leader, newRequest("digest"));
+    ControlSocketRequests.sendExpectingSuccess(leader, newRequest("digest"));
     JsonNode status = cluster.awaitReplicatedStateConvergence();
     expected.set("digest", status.path("digest"));
     expected.set("sessions", status.path("sessions"));
@@ -118,8 +119,8 @@ public final class UpgradeTestDataRecorder {
     return expected;
   }
 
-  private DaemonMember transferLeadershipAndRunWorkloads(String leaderName) {
-    DaemonMember leader = cluster.member(leaderName);
+  private TestClusterMember transferLeadershipAndRunWorkloads(String leaderName) {
+    TestClusterMember leader = cluster.member(leaderName);
     testbed.transferLeadershipTo(leader);
     round++;
     workloads.forEach(workload -> workload.applyChangeAndAwaitCommit(leader, round));
@@ -128,8 +129,8 @@ public final class UpgradeTestDataRecorder {
     return leader;
   }
 
-  private void addXtRecentEntryToBePurged(DaemonMember leader) {
-    for (RecordStore store : testbed.recordStores()) {
+  private void addXtRecentEntryToBePurged(TestClusterMember leader) {
+    for (LocalRecordStore store : testbed.recordStores()) {
       if (store instanceof RecentTableRecordStore recent) {
         String line =
             recent.simulateClientPackets(
@@ -137,7 +138,7 @@ public final class UpgradeTestDataRecorder {
         cluster.awaitThat(
             leader.name() + " commits " + line,
             () ->
-                TestbedRequests.fetchReplicatedRecords(leader, recent.recordKind()).stream()
+                ControlSocketRequests.fetchReplicatedRecords(leader, recent.recordKind()).stream()
                     .map(recent::formatRecord)
                     .anyMatch(line::equals));
       }
@@ -148,10 +149,11 @@ public final class UpgradeTestDataRecorder {
    * Returns the member's replicated records, without the fields that depend on the process or on
    * the current time.
    */
-  private ArrayNode fetchRecordsWithoutVolatileFields(DaemonMember member) {
+  private ArrayNode fetchRecordsWithoutVolatileFields(TestClusterMember member) {
     ArrayNode records = JSON.createArrayNode();
-    for (RecordStore store : testbed.recordStores()) {
-      for (JsonNode item : TestbedRequests.fetchReplicatedRecords(member, store.recordKind())) {
+    for (LocalRecordStore store : testbed.recordStores()) {
+      for (JsonNode item :
+          ControlSocketRequests.fetchReplicatedRecords(member, store.recordKind())) {
         records.add(((ObjectNode) item).remove(List.of("name", "text")));
       }
     }

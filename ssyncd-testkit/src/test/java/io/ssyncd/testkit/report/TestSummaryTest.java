@@ -65,7 +65,7 @@ class TestSummaryTest {
   }
 
   @Test
-  void listsTruncatedReportAsUnreadableAndSummarisesRemainingReports() throws IOException {
+  void truncatedReportDoesNotPreventSummary() throws IOException {
     report("raft", "Complete", 2, "<testcase name='t' time='2'/>");
     Path truncated = report("raft", "Truncated", 1, "");
     Files.writeString(truncated, "<testsuite name='Trunc");

@@ -9,8 +9,8 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -47,7 +47,7 @@ class BadInputTest {
   private static Path tables;
   private static Path oddConfig;
   private static DaemonCluster cluster;
-  private static DaemonMember leader;
+  private static TestClusterMember leader;
 
   @BeforeAll
   static void start() throws IOException {
@@ -227,7 +227,7 @@ class BadInputTest {
         .toList();
   }
 
-  private static String warnings(DaemonMember member) {
+  private static String warnings(TestClusterMember member) {
     StringBuilder texts = new StringBuilder();
     for (JsonNode warning : member.status().orElseThrow().path("warnings")) {
       texts.append(warning.path("text").asText()).append('\n');

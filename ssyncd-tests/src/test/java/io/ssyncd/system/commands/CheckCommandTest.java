@@ -117,7 +117,7 @@ class CheckCommandTest {
   }
 
   @Test
-  void checkFinishesDespiteMissingCapNetAdminAndHungNameResolution() {
+  void reportsChecksThatCouldNotBePerformed() {
     // Opening a FIFO blocks until there is a writer, so using one as the hosts file makes name
     // resolution hang.
     ExternalCommand.run(List.of("mkfifo", hosts.toString())).assertSuccess();

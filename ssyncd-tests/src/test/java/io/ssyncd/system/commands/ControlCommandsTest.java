@@ -12,8 +12,8 @@ import io.ssyncd.system.JsonSchema;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -44,8 +44,8 @@ class ControlCommandsTest {
 
   @TempDir static Path dir;
   private static DaemonCluster cluster;
-  private static DaemonMember leader;
-  private static DaemonMember follower;
+  private static TestClusterMember leader;
+  private static TestClusterMember follower;
 
   @BeforeAll
   static void start() throws Exception {
@@ -300,7 +300,7 @@ class ControlCommandsTest {
   @Test
   @Order(8)
   void drainRefusesToBreakTheQuorumUnlessForced() throws IOException {
-    DaemonMember third = cluster.followers().get(1);
+    TestClusterMember third = cluster.followers().get(1);
     third.kill();
     cluster.awaitThat("the leader misses it", () -> leader.hasWarning("member-unreachable"));
     ExternalCommand.ExitCodeAndOutput refused = leader.runCtl("drain");
@@ -313,12 +313,12 @@ class ControlCommandsTest {
     ExternalCommand.ExitCodeAndOutput drained = leader.runCtl("drain");
     assertThat(drained.assertSuccess().stdout()).contains(" is serving.");
     assertThat(leader.daemonProcess().awaitExit()).isZero();
-    DaemonMember next = cluster.awaitLeader();
+    TestClusterMember next = cluster.awaitLeader();
     assertThat(drained.stdout()).startsWith(next.name());
     assertThat(json(next.runCtl("-o", "json", "status")).at("/failovers/0/to").asText())
         .isEqualTo(next.name());
 
-    DaemonMember left =
+    TestClusterMember left =
         cluster.runningMembers().stream().filter(m -> m != next).findFirst().orElseThrow();
     cluster.awaitThat("it misses who was drained", () -> left.hasWarning("member-unreachable"));
     JsonNode forced = json(left.runCtl("-o", "json", "drain", "--force"));

@@ -8,8 +8,8 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -32,11 +32,11 @@ class DigestTest {
   void comparesMemberDigestsAndReportsUnreachableMembers() throws IOException {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").simulateClientRequests("client-", 100);
       cluster.awaitSessionCount("f1", 100);
-      DaemonMember follower = cluster.followers().get(0);
-      DaemonMember other = cluster.followers().get(1);
+      TestClusterMember follower = cluster.followers().get(0);
+      TestClusterMember other = cluster.followers().get(1);
 
       ExternalCommand.ExitCodeAndOutput text = follower.runCtl("digest").assertSuccess();
       assertThat(text.stdout()).contains("lb1").contains("lb2").contains("lb3").contains("http");

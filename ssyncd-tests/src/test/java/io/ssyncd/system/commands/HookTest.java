@@ -6,7 +6,7 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -32,7 +32,7 @@ class HookTest {
   }
 
   /** Returns the events for which a member ran its hook, in order. */
-  private List<String> hookEvents(DaemonMember member) {
+  private List<String> hookEvents(TestClusterMember member) {
     try {
       Path file = dir.resolve(member.name() + ".heard");
       return Files.exists(file) ? Files.readAllLines(file) : List.of();
@@ -52,7 +52,7 @@ class HookTest {
             .addConfigLine("hooks.any = \"" + any + "\"")
             .addConfigLine("hooks.ingesting = [\"" + bad + "\", up]");
     try (DaemonCluster cluster = spec.build()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       cluster.awaitThat("it failed", () -> leader.hasWarning("hook-failed"));
       cluster.awaitThat(
           "the promotion is heard of", () -> hookEvents(leader).containsAll(PROMOTION));
@@ -61,17 +61,17 @@ class HookTest {
           .contains("hooks.ingesting")
           .contains("code 3");
       assertThat(leader.readDaemonLog()).contains("no announcement");
-      for (DaemonMember follower : cluster.followers()) {
+      for (TestClusterMember follower : cluster.followers()) {
         assertThat(hookEvents(follower)).startsWith("follower").doesNotContain("ingesting");
       }
 
       leader.kill();
-      DaemonMember successor = cluster.awaitLeader();
+      TestClusterMember successor = cluster.awaitLeader();
       cluster.awaitThat(
           "its promotion is heard of", () -> hookEvents(successor).containsAll(PROMOTION));
       assertThat(hookEvents(successor)).containsSubsequence(PROMOTION);
 
-      DaemonMember other = cluster.followers().get(0);
+      TestClusterMember other = cluster.followers().get(0);
       other.kill();
       cluster.awaitThat(
           "the loss is heard of", () -> hookEvents(successor).contains("quorum-lost"));

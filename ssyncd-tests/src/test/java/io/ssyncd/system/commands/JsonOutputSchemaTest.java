@@ -8,8 +8,8 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,7 +30,7 @@ class JsonOutputSchemaTest {
 
   @TempDir static Path dir;
   private static DaemonCluster cluster;
-  private static DaemonMember leader;
+  private static TestClusterMember leader;
 
   @BeforeAll
   static void start() {
@@ -95,7 +95,7 @@ class JsonOutputSchemaTest {
     assertThat(status.path("members").findValuesAsText("name"))
         .containsExactly("lb1", "lb2", "lb3");
     for (JsonNode member : status.path("members")) {
-      DaemonMember expected = cluster.member(member.path("name").asText());
+      TestClusterMember expected = cluster.member(member.path("name").asText());
       assertThat(member.path("address").asText()).isEqualTo(expected.host().address() + ":7777");
       assertThat(member.path("role").asText())
           .isEqualTo(expected == leader ? "leader" : "follower");
@@ -117,8 +117,8 @@ class JsonOutputSchemaTest {
   }
 
   @Test
-  void followerStatusJsonNamesRoleAndLeader() throws IOException {
-    DaemonMember follower = cluster.followers().get(0);
+  void followerStatusJsonIncludesRoleAndLeader() throws IOException {
+    TestClusterMember follower = cluster.followers().get(0);
     JsonNode status = json(follower.runCtl("-o", "json", "status").assertSuccess());
 
     assertThat(status.path("role").asText()).isEqualTo("follower");
@@ -129,7 +129,7 @@ class JsonOutputSchemaTest {
 
   @Test
   void writeCommandJsonHasAllVersion1Fields() throws IOException {
-    DaemonMember follower = cluster.followers().get(1);
+    TestClusterMember follower = cluster.followers().get(1);
 
     JsonNode dry =
         json(follower.runCtl("write", "--dry-run", "http", "-o", "json").assertSuccess());

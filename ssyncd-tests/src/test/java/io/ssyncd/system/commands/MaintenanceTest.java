@@ -6,8 +6,8 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -27,16 +27,16 @@ class MaintenanceTest {
   void leaderStepsDownAndStaysFollowerDuringMaintenance() {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("shop", Farms.ONE_SERVICE).build()) {
-      DaemonMember out = cluster.startPounds().start().awaitLeader();
+      TestClusterMember out = cluster.startPounds().start().awaitLeader();
       out.pound("shop").simulateClientRequests("client-", 20);
       cluster.awaitSessionCount("shop", 20);
 
       ExternalCommand.ExitCodeAndOutput taken = out.runCtl("maintenance", "on").assertSuccess();
-      DaemonMember next = cluster.awaitLeader();
+      TestClusterMember next = cluster.awaitLeader();
       assertThat(next).isNotSameAs(out);
       assertThat(taken.stdout()).startsWith(next.name() + " is serving.");
       cluster.awaitThat("keepalived is told", () -> read(out.keepalivedTrackFile()).equals("-254"));
-      for (DaemonMember each : cluster.members()) {
+      for (TestClusterMember each : cluster.members()) {
         cluster.awaitThat(each.name() + " says so", () -> each.hasWarning("out-of-service"));
       }
       assertThat(out.runCtl("switch", "master").exitCode()).isEqualTo(75);
@@ -46,7 +46,7 @@ class MaintenanceTest {
       out.start();
       cluster.awaitThat("it is so after a restart", () -> out.hasWarning("out-of-service"));
       next.kill();
-      DaemonMember third = cluster.awaitLeader();
+      TestClusterMember third = cluster.awaitLeader();
       assertThat(third).as("the only one that may lead").isNotSameAs(out);
       third.pound("shop").simulateClientRequests("later-", 10);
       cluster.awaitThat(

@@ -9,8 +9,8 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,7 +40,7 @@ class MemberDiffTest {
     return "-cp " + lib + "/*:" + tests + " " + DivergingStateDaemon.class.getName();
   }
 
-  private static int sessions(DaemonMember member) {
+  private static int sessions(TestClusterMember member) {
     return member.status().orElseThrow().at("/sessions/http/f1").asInt();
   }
 
@@ -52,9 +52,9 @@ class MemberDiffTest {
             .addConfigLine("cluster.digest-interval = 1 s")
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", divergingDaemonJavaOptions());
     try (DaemonCluster cluster = spec.build()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
-      DaemonMember good = cluster.followers().get(0);
-      DaemonMember bad = cluster.followers().get(1);
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember good = cluster.followers().get(0);
+      TestClusterMember bad = cluster.followers().get(1);
       leader.pound("f1").simulateClientRequests("client-", 500);
       cluster.awaitSessionCount("f1", 500);
       assertThat(good.runCtl("diff", leader.name(), bad.name()).exitCode()).isZero();
@@ -66,7 +66,7 @@ class MemberDiffTest {
           () -> cluster.members().stream().allMatch(member -> sessions(member) == 502));
       Files.delete(garble);
 
-      for (DaemonMember queried : cluster.members()) {
+      for (TestClusterMember queried : cluster.members()) {
         ExternalCommand.ExitCodeAndOutput text = queried.runCtl("diff", leader.name(), bad.name());
         assertThat(text.exitCode()).as("%s", text).isEqualTo(65);
         assertThat(text.stdout()).contains("http f1", "differs-", "last access", "502");

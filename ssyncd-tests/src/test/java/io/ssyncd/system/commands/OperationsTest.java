@@ -7,8 +7,8 @@ import io.ssyncd.system.Runbook;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -42,11 +42,11 @@ class OperationsTest {
             .setMemberNames("lb1", "lb2", "lb3", "lb4")
             .addFarm("shop", Farms.ONE_SERVICE);
     for (String name : List.of("lb1", "lb2", "lb3")) {
-      spec.overrideMemberListInConfigOf(name, "lb1", "lb2", "lb3");
+      spec.overrideConfiguredMembers(name, "lb1", "lb2", "lb3");
     }
     Runbook runbook = Runbook.read("operations/maintenance.md", "operations/membership.md");
-    try (DaemonCluster cluster = spec.overrideMemberListInConfigOf("lb4", "lb4", "lb2").build()) {
-      DaemonMember leader = cluster.startPounds().start("lb1", "lb2", "lb3").awaitLeader();
+    try (DaemonCluster cluster = spec.overrideConfiguredMembers("lb4", "lb4", "lb2").build()) {
+      TestClusterMember leader = cluster.startPounds().start("lb1", "lb2", "lb3").awaitLeader();
       leader.pound("shop").simulateClientRequests("client-", SESSIONS - 1);
       leader.pound("shop").runSimulatorCommand("request 0/0 " + FORGOTTEN);
       cluster.awaitSessionCount("shop", SESSIONS);
@@ -60,7 +60,7 @@ class OperationsTest {
         cluster.awaitSessionCount("shop", held);
       }
       assertThat(cluster.runningMembers())
-          .extracting(DaemonMember::name)
+          .extracting(TestClusterMember::name)
           .contains("lb1", "lb2", "lb4");
     }
   }
@@ -80,7 +80,7 @@ class OperationsTest {
     } else {
       assertThat(program).isEqualTo("ssyncdctl");
       words.replaceAll(word -> word.equals("10.0.0.4:7777") ? addressOf(cluster, "lb4") : word);
-      DaemonMember member = cluster.member(line.host());
+      TestClusterMember member = cluster.member(line.host());
       cluster.awaitThat(
           line + " succeeds",
           () -> {

@@ -7,8 +7,8 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -42,23 +42,23 @@ class OperatorTest {
 
   @Test
   void showModePrintsMasterOnLeaderAndBackupOnFollowers() {
-    DaemonMember leader = cluster.awaitLeader();
+    TestClusterMember leader = cluster.awaitLeader();
 
     assertThat(leader.runCtl("show", "mode").assertSuccess().stdout()).isEqualTo("master\n");
-    for (DaemonMember follower : cluster.followers()) {
+    for (TestClusterMember follower : cluster.followers()) {
       assertThat(follower.runCtl("show", "mode").assertSuccess().stdout()).isEqualTo("backup\n");
     }
   }
 
   @Test
   void switchCommandTransfersLeadershipWithoutStoppingAnyDaemon() {
-    DaemonMember old = cluster.awaitLeader();
-    DaemonMember next = cluster.followers().get(0);
+    TestClusterMember old = cluster.awaitLeader();
+    TestClusterMember next = cluster.followers().get(0);
 
     next.runCtl("switch", "master").assertSuccess();
     assertThat(cluster.awaitLeader()).isSameAs(next);
     next.runCtl("switch", "backup", "address", "10.0.0.1", "port", "7777").assertSuccess();
-    DaemonMember third = cluster.awaitLeader();
+    TestClusterMember third = cluster.awaitLeader();
 
     assertThat(third).isNotSameAs(next);
     assertThat(cluster.runningMembers()).hasSize(3).contains(old);
@@ -68,7 +68,7 @@ class OperatorTest {
 
   @Test
   void quitCommandStopsTheDaemonCleanly() {
-    DaemonMember follower = cluster.followers().get(1);
+    TestClusterMember follower = cluster.followers().get(1);
 
     follower.runCtl("quit").assertSuccess();
 
@@ -86,7 +86,7 @@ class OperatorTest {
 
   @Test
   void leaderTransfersLeadershipBeforeQuitting() {
-    DaemonMember leader = cluster.awaitLeader();
+    TestClusterMember leader = cluster.awaitLeader();
 
     leader.runCtl("quit").assertSuccess();
 
@@ -98,7 +98,7 @@ class OperatorTest {
 
   @Test
   void stopCommandPausesReplicationOfAFarmEvenAfterLeaderChange() {
-    DaemonMember leader = cluster.awaitLeader();
+    TestClusterMember leader = cluster.awaitLeader();
     leader.pound("f2").simulateClientRequests("kept-", 50);
     int held = leader.pound("f2").sessions().size();
     cluster.awaitThat("f2 is held", () -> sessions(leader, "f2") >= 50);
@@ -108,7 +108,7 @@ class OperatorTest {
     cluster.awaitThat("f2 is not ingested", () -> !ingests(leader, "f2"));
     leader.pound("f2").simulateClientRequests("unseen-", 50);
     leader.runCtl("switch", "backup").assertSuccess();
-    DaemonMember next = cluster.awaitLeader();
+    TestClusterMember next = cluster.awaitLeader();
     cluster.awaitReplicatedStateConvergence();
 
     assertThat(ingests(next, "f2")).as("the next leader leaves f2 alone too").isFalse();
@@ -120,7 +120,7 @@ class OperatorTest {
 
   @Test
   void clearDeletesSessionsOfOneFarmAndPrintsItsName() {
-    DaemonMember leader = cluster.awaitLeader();
+    TestClusterMember leader = cluster.awaitLeader();
     leader.pound("f1").simulateClientRequests("other-", 10);
     leader.pound("f2").simulateClientRequests("cleared-", 10);
     cluster.awaitThat("both are held", () -> sessions(leader, "f2") >= 10);
@@ -140,7 +140,7 @@ class OperatorTest {
 
   @Test
   void stopAndClearRejectUnknownFarmName() {
-    DaemonMember follower = cluster.followers().get(0);
+    TestClusterMember follower = cluster.followers().get(0);
 
     for (String command : new String[] {"stop", "clear"}) {
       ExternalCommand.ExitCodeAndOutput result = follower.runCtl(command, "http", "f11");
@@ -158,11 +158,11 @@ class OperatorTest {
     assertThat(cluster.members().get(0).runCtl("start", "http").exitCode()).isEqualTo(64);
   }
 
-  private static int sessions(DaemonMember member, String farm) {
+  private static int sessions(TestClusterMember member, String farm) {
     return member.status().map(s -> s.path("sessions").path("http").path(farm).asInt()).orElse(-1);
   }
 
-  private static boolean ingests(DaemonMember member, String farm) {
+  private static boolean ingests(TestClusterMember member, String farm) {
     return FarmStatusJson.of(member, farm).path("ingesting").asBoolean();
   }
 }

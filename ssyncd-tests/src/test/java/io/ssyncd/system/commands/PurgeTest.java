@@ -9,8 +9,8 @@ import io.ssyncd.system.JsonSchema;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -48,15 +48,15 @@ class PurgeTest {
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", SMALL_FILES)
             .addFarm("f1", Farms.LONG_TTL)
             .build();
-    DaemonMember leader = cluster.startPounds().start().awaitLeader();
+    TestClusterMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").simulateClientRequests("bob-", 50);
     leader.pound("f1").simulateClientRequests("alice-", 1);
     cluster.awaitSessionCount("f1", 51);
-    DaemonMember away = cluster.followers().get(0);
-    DaemonMember stays = cluster.followers().get(1);
+    TestClusterMember away = cluster.followers().get(0);
+    TestClusterMember stays = cluster.followers().get(1);
     cluster.awaitThat("its Pound has the session", () -> away.pound("f1").sessions().size() == 51);
     away.stop();
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       assertThat(filesWith(KEY, member)).as(member.name() + " before").isNotEmpty();
     }
 
@@ -88,7 +88,7 @@ class PurgeTest {
     // taken by the purge.
     restartDaemons();
     int sessions = 50;
-    for (DaemonMember next : List.of(away, leader)) {
+    for (TestClusterMember next : List.of(away, leader)) {
       transferLeadershipTo(next);
       next.pound("f1").simulateClientRequests(next.name() + "-", 1);
       cluster.awaitSessionCount("f1", ++sessions);
@@ -108,22 +108,22 @@ class PurgeTest {
     cluster.awaitThat(
         "carol is replicated", () -> leader.runCtl("show", "http").stdout().contains("carol-0"));
     cluster.awaitSessionCount("f1", 1);
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       assertThat(member.readDaemonLog()).as("the log of " + member.name()).doesNotContain(KEY);
     }
   }
 
   private void restartDaemons() {
-    cluster.members().forEach(DaemonMember::stop);
+    cluster.members().forEach(TestClusterMember::stop);
     cluster.start().awaitLeader();
   }
 
-  private void transferLeadershipTo(DaemonMember next) {
+  private void transferLeadershipTo(TestClusterMember next) {
     cluster.awaitThat("it takes over", () -> next.runCtl("switch", "master").exitCode() == 0);
     cluster.awaitThat(next.name() + " collects", () -> cluster.awaitLeader() == next);
   }
 
-  private static List<Path> filesWith(String text, DaemonMember member) {
+  private static List<Path> filesWith(String text, TestClusterMember member) {
     try (Stream<Path> files = Files.walk(member.dataDirectory())) {
       return files.filter(Files::isRegularFile).filter(file -> fileContains(file, text)).toList();
     } catch (UncheckedIOException | IOException e) {

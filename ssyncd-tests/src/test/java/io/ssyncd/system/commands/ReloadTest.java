@@ -8,8 +8,8 @@ import io.ssyncd.system.JsonSchema;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,11 +34,11 @@ class ReloadTest {
             .addFarm("f1", Farms.ONE_SERVICE)
             .addFarm("f2", Farms.ONE_SERVICE);
     try (DaemonCluster cluster = spec.build()) {
-      for (DaemonMember each : cluster.members()) {
+      for (TestClusterMember each : cluster.members()) {
         // Farm f2 stays commented out until the reload below.
         each.replaceInConfigFile(FARM_2, "#" + FARM_2);
       }
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").simulateClientRequests("client-", 50);
       leader.pound("f2").simulateClientRequests("early-", 20);
       cluster.awaitSessionCount("f1", 50);
@@ -46,7 +46,7 @@ class ReloadTest {
           .startsWith("No settings have changed.\n");
 
       Path hook = hook();
-      for (DaemonMember each : cluster.members()) {
+      for (TestClusterMember each : cluster.members()) {
         each.replaceInConfigFile("#" + FARM_2, FARM_2);
         each.replaceInConfigFile(
             "recent { enabled = false }",
@@ -65,7 +65,7 @@ class ReloadTest {
       cluster.awaitSessionCount("f1", 50);
 
       leader.runCtl("switch", "backup").assertSuccess();
-      DaemonMember next = cluster.awaitLeader();
+      TestClusterMember next = cluster.awaitLeader();
       cluster.awaitThat("the hook is run", () -> Files.exists(dir.resolve(next.name() + ".heard")));
       cluster.awaitSessionCount("f1", 50);
 

@@ -8,8 +8,8 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,7 +39,7 @@ class SnapshotFileTest {
   @BeforeAll
   static void start() {
     cluster = ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build();
-    DaemonMember leader = cluster.startPounds().start().awaitLeader();
+    TestClusterMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").simulateClientRequests("client-", SESSIONS);
     cluster.awaitSessionCount("f1", SESSIONS);
   }
@@ -49,7 +49,7 @@ class SnapshotFileTest {
     cluster.close();
   }
 
-  private static Path save(DaemonMember by, String name) {
+  private static Path save(TestClusterMember by, String name) {
     Path file = dir.resolve(name);
     by.runCtl("snapshot", "save", file.toString()).assertSuccess();
     return file;
@@ -57,7 +57,7 @@ class SnapshotFileTest {
 
   @Test
   void saveCommandCreatesOwnerOnlyFileAndOverwritesOnlyWithForce() throws IOException {
-    DaemonMember follower = cluster.followers().get(0);
+    TestClusterMember follower = cluster.followers().get(0);
     Path file = save(follower, "first.saved");
 
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
@@ -80,7 +80,7 @@ class SnapshotFileTest {
 
   @Test
   void restoreCommandRejectsCorruptSnapshotFileAndKeepsSessions() throws IOException {
-    DaemonMember follower = cluster.followers().get(0);
+    TestClusterMember follower = cluster.followers().get(0);
     byte[] bytes = Files.readAllBytes(save(follower, "second.saved"));
     bytes[bytes.length / 2] ^= 1;
     Path damaged = Files.write(dir.resolve("damaged.saved"), bytes);
@@ -97,8 +97,8 @@ class SnapshotFileTest {
 
   @Test
   void restoringSnapshotRecoversClearedSessions() {
-    DaemonMember leader = cluster.awaitLeader();
-    DaemonMember follower = cluster.followers().get(1);
+    TestClusterMember leader = cluster.awaitLeader();
+    TestClusterMember follower = cluster.followers().get(1);
     Path file = save(leader, "third.saved");
     List<String> before = leader.pound("f1").sessions();
     follower.runCtl("clear", "http").assertSuccess();

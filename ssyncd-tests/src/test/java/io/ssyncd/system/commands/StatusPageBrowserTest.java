@@ -11,11 +11,11 @@ import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.Browser;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.L4Farm;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -77,10 +77,10 @@ class StatusPageBrowserTest {
     }
     try (DaemonCluster cluster = spec.build();
         Browser browser = new Browser(dir)) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound(FARM).simulateClientRequests("secret-", SESSIONS);
       cluster.awaitSessionCount(FARM, SESSIONS);
-      DaemonMember watched = cluster.followers().get(0);
+      TestClusterMember watched = cluster.followers().get(0);
 
       browser.openPageAndAwaitCondition(
           page(watched),
@@ -99,7 +99,7 @@ class StatusPageBrowserTest {
       assertControlsHaveVisibleKeyboardFocus(browser);
 
       kill(leader);
-      DaemonMember successor = cluster.awaitLeader();
+      TestClusterMember successor = cluster.awaitLeader();
       browser.awaitJavaScriptCondition(
           state("degraded") + " && " + pageContainsScript("member-unreachable"));
       assertThat(takeScreenshotsAndReadPage(browser, "degraded"))
@@ -147,8 +147,8 @@ class StatusPageBrowserTest {
         L4Farm.loadNftRules(balancer, Path.of("..", "deploy", "examples", "nftables-farm.nft"));
       }
       balancers.start();
-      DaemonMember leader = balancers.awaitServingLeader();
-      DaemonMember watched = balancers.cluster().followers().get(1);
+      TestClusterMember leader = balancers.awaitServingLeader();
+      TestClusterMember watched = balancers.cluster().followers().get(1);
       try (Browser browser = network.namespaceOf(watched).callInNamespace(() -> new Browser(dir))) {
         addElements(network.namespaceOf(leader), 0);
         browser.openPageAndAwaitCondition(
@@ -177,7 +177,7 @@ class StatusPageBrowserTest {
             .doesNotContain("secret-", "203.0.113.1", "10.9.0.");
 
         balancers.crashHost(leader);
-        DaemonMember successor = balancers.cluster().awaitLeader();
+        TestClusterMember successor = balancers.cluster().awaitLeader();
         browser.awaitJavaScriptCondition(summary("VIP holder") + " === '" + successor.name() + "'");
         browser.awaitJavaScriptCondition(
             "status.members.some(member => member.lastContactMs >= 10000)");
@@ -234,7 +234,7 @@ class StatusPageBrowserTest {
   }
 
   /** Returns a member's row of the members table as a map from column heading to cell text. */
-  private static Map<String, String> row(Browser browser, DaemonMember member) {
+  private static Map<String, String> row(Browser browser, TestClusterMember member) {
     JsonNode rows =
         browser.evaluate(
             "[...at('members').rows].map(row => [...row.cells].map(cell => cell.textContent))");
@@ -293,7 +293,8 @@ class StatusPageBrowserTest {
     return "document.body.textContent.includes('" + text + "')";
   }
 
-  private static void assertLaggingMembersAreNotShownInSync(Browser browser, DaemonMember leader) {
+  private static void assertLaggingMembersAreNotShownInSync(
+      Browser browser, TestClusterMember leader) {
     String its = "status.members.find(each => each.name === '" + leader.name() + "').lagMs = ";
     assertThat(textAfterScript(browser, its + "5000", "why"))
         .endsWith(leader.name() + " is catching up.");
@@ -339,17 +340,17 @@ class StatusPageBrowserTest {
    * Kills the daemon and its Pound, because Pound may stop sending session events permanently after
    * a failed send.
    */
-  private static void kill(DaemonMember member) {
+  private static void kill(TestClusterMember member) {
     member.kill();
     member.pound(FARM).kill();
   }
 
-  private static void start(DaemonMember member) {
+  private static void start(TestClusterMember member) {
     member.pound(FARM).start();
     member.start();
   }
 
-  private static URI page(DaemonMember member) {
+  private static URI page(TestClusterMember member) {
     return URI.create("http://" + member.host().address() + ":" + PORT + "/");
   }
 

@@ -10,9 +10,9 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.PoundSimulatorProcess;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -58,7 +58,7 @@ class WriteTest {
             .disableStandbySync()
             .addFarm("f1", "2x86400,3x86400,2x86400")
             .build();
-    DaemonMember leader = cluster.startPounds().start().awaitLeader();
+    TestClusterMember leader = cluster.startPounds().start().awaitLeader();
     List<String> refused = new ArrayList<>();
     for (int i = 0; i < 4; i++) {
       refused.add(add(leader, 2, "no-service-" + i, i % 2));
@@ -71,7 +71,7 @@ class WriteTest {
       add(leader, 0, "good-" + i, i % 2);
     }
     cluster.awaitSessionCount("f1", GOOD + refused.size());
-    DaemonMember follower = cluster.followers().get(0);
+    TestClusterMember follower = cluster.followers().get(0);
     follower.pound("f1").kill();
     Farm changed = withChangedBackends(Farm.ofSpec("f1", "2x86400,3x86400"));
     other = PoundSimulatorProcess.start(follower.poundSocket("f1").getParent(), changed);
@@ -98,7 +98,7 @@ class WriteTest {
     assertThat(other.sessions()).filteredOn(s -> s.lastAccess() != 1).hasSize(GOOD);
   }
 
-  private static String add(DaemonMember member, int service, String key, int backend) {
+  private static String add(TestClusterMember member, int service, String key, int backend) {
     member.pound("f1").runSimulatorCommand("add 0/" + service + " " + key + " " + backend);
     return key;
   }
@@ -131,7 +131,7 @@ class WriteTest {
   }
 
   /** Returns the hashed names of the given session keys, as listed by {@code show --reveal}. */
-  private static Set<String> names(DaemonMember member, List<String> keys) throws Exception {
+  private static Set<String> names(TestClusterMember member, List<String> keys) throws Exception {
     JsonNode shown =
         JSON.readTree(
             member.runCtl("-o", "json", "show", "http", "--reveal").assertSuccess().stdout());
@@ -146,17 +146,17 @@ class WriteTest {
    * is committed.
    */
   @Test
-  void writeCommandFailsIfRestartedMemberHasNeitherQuorumNorSnapshot() throws Exception {
+  void restoringSessionsFailsWithoutQuorumOrSnapshot() throws Exception {
     cluster =
         ClusterSpec.inDirectory(dir)
             .disableStandbySync()
             .setMemberNames("lb1", "lb2")
             .addFarm("f1", Farms.LONG_TTL)
             .build();
-    DaemonMember leader = cluster.startPounds().start().awaitLeader();
+    TestClusterMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").simulateClientRequests("client-", 100);
     cluster.awaitSessionCount("f1", 100);
-    DaemonMember alone = cluster.followers().get(0);
+    TestClusterMember alone = cluster.followers().get(0);
     cluster.killAll();
     alone.start();
     cluster.awaitThat("it answers", () -> alone.runCtl("status").exitCode() == 2);

@@ -3,7 +3,7 @@ package io.ssyncd.system.data;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
@@ -18,7 +18,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
 
   @Test
   void leaderWarnsWhenSnapshottingDatasetWithNestedSubvolume() {
-    DaemonMember live = data.awaitServing();
+    TestClusterMember live = data.awaitServing();
     data.disk(live).runShell("btrfs subvolume create www/nested").assertSuccess();
     data.retryUntilSuccess(live, DatasetTestCluster.datasetRequest("data-snapshot"));
     assertThat(live.hasWarning("data-nested")).isTrue();
@@ -28,7 +28,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
 
   @Test
   void refusesHandoverWhenANestedSubvolumeIsNotReplicated() {
-    DaemonMember live = data.awaitServing();
+    TestClusterMember live = data.awaitServing();
     data.disk(live).runShell("btrfs subvolume create www/nested").assertSuccess();
 
     assertThat(data.otherBalancer(live).runCtl("switch", "master").exitCode()).isEqualTo(75);
@@ -41,7 +41,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
 
   @Test
   void standbysAreNotReadyIfLeadersDatasetContainsAMountPoint() {
-    DaemonMember live = data.awaitServing();
+    TestClusterMember live = data.awaitServing();
     data.disk(live).runShell("mount --mkdir -t tmpfs none www/mounted").assertSuccess();
     data.retryUntilSuccess(live, DatasetTestCluster.datasetRequest("data-snapshot"));
 
@@ -54,7 +54,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
 
   @Test
   void standbyWarnsIfAnotherFileSystemOccupiesDatasetPath() {
-    DaemonMember standby = data.otherBalancer(data.awaitServing());
+    TestClusterMember standby = data.otherBalancer(data.awaitServing());
     data.disk(standby)
         .runShell("mount --mkdir -t tmpfs none www; echo own > www/file")
         .assertSuccess();
@@ -75,11 +75,11 @@ class DataBtrfsTest extends DatasetFaultScenarios {
    */
   @Test
   void appendOnlyFileDoesNotBlockReplicationToTheFormerLeader() throws IOException {
-    DaemonMember first = data.awaitServing();
+    TestClusterMember first = data.awaitServing();
     String file = nextFileName();
     data.write(file, SMALL_FILE_BYTES);
     data.disk(first).runShell("chattr +a www/" + file).assertSuccess();
-    DaemonMember second = data.otherBalancer(first);
+    TestClusterMember second = data.otherBalancer(first);
     data.transferLeadershipTo(second);
     data.awaitAllWritesReplicated();
     long before = DatasetTestCluster.pulledBytes(first);
@@ -92,7 +92,7 @@ class DataBtrfsTest extends DatasetFaultScenarios {
   }
 
   private void awaitOnEveryMember(String reason) {
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       cluster.awaitThat(
           member.name() + " reports: " + reason,
           () ->
@@ -108,9 +108,9 @@ class DataBtrfsTest extends DatasetFaultScenarios {
    * test.
    */
   @Test
-  void statusReportsMissingReplicaWhenMembersDiskIsUnavailable() {
-    DaemonMember live = data.awaitServing();
-    DaemonMember odd = data.otherBalancer(live);
+  void statusReportsReplicaAsMissingWhenItsDiskIsUnavailable() {
+    TestClusterMember live = data.awaitServing();
+    TestClusterMember odd = data.otherBalancer(live);
     String mount = data.disk(odd).host.mountPoint().toString();
     data.disk(odd).host.run("mount", "-t", "tmpfs", "none", mount).assertSuccess();
     assertThat(DatasetTestCluster.tryRequest(odd, DatasetTestCluster.datasetRequest("data-pull")))

@@ -4,7 +4,7 @@ import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.CREATE;
 
 import io.ssyncd.system.data.WriteLedger.Write;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -53,11 +53,11 @@ final class DatasetApplication implements AutoCloseable {
 
   /** A file that stays open even after the hooks have stopped the application. */
   final class OpenFile implements AutoCloseable {
-    private final DaemonMember member;
+    private final TestClusterMember member;
     private final String path;
     private final FileChannel channel;
 
-    private OpenFile(DaemonMember member, String path) throws IOException {
+    private OpenFile(TestClusterMember member, String path) throws IOException {
       this.member = member;
       this.path = path;
       Path file = testbed.liveDirectory(member).resolve(path);
@@ -128,7 +128,8 @@ final class DatasetApplication implements AutoCloseable {
    * Writes even if the hooks have stopped the application. Returns false if the member has no live
    * directory.
    */
-  synchronized boolean writeIgnoringHooks(DaemonMember member, int padding) throws IOException {
+  synchronized boolean writeIgnoringHooks(TestClusterMember member, int padding)
+      throws IOException {
     try {
       return writeOnce(member, padding);
     } catch (NoSuchFileException notLive) {
@@ -140,7 +141,7 @@ final class DatasetApplication implements AutoCloseable {
    * Opens one of the application's log files for appending. Returns empty if the member has no live
    * directory.
    */
-  synchronized Optional<OpenFile> open(DaemonMember member) throws IOException {
+  synchronized Optional<OpenFile> open(TestClusterMember member) throws IOException {
     try {
       return Optional.of(new OpenFile(member, directory() + "/log-0"));
     } catch (NoSuchFileException notLive) {
@@ -170,7 +171,7 @@ final class DatasetApplication implements AutoCloseable {
     executor.submit(() -> {}).get();
   }
 
-  private void onLeader(Predicate<DaemonMember> action) {
+  private void onLeader(Predicate<TestClusterMember> action) {
     testbed
         .cluster()
         .await("the application writes", () -> testbed.findServingLeader().filter(action));
@@ -180,7 +181,7 @@ final class DatasetApplication implements AutoCloseable {
    * Runs the action unless the hooks have stopped the application. The marker files "writing" and
    * "running" synchronize with the {@code data/application-hook} script.
    */
-  private synchronized boolean ifRunning(DaemonMember member, FileAction action) {
+  private synchronized boolean ifRunning(TestClusterMember member, FileAction action) {
     Path writing = testbed.flagFile(member, "writing");
     try {
       Files.createFile(writing);
@@ -194,7 +195,7 @@ final class DatasetApplication implements AutoCloseable {
     }
   }
 
-  private boolean writeOnce(DaemonMember member, int padding) throws IOException {
+  private boolean writeOnce(TestClusterMember member, int padding) throws IOException {
     String name = padding > 0 || sequence % 3 == 0 ? "file-" + sequence : "log-" + sequence % 2;
     try (OpenFile file = new OpenFile(member, directory() + "/" + name)) {
       file.append(padding);

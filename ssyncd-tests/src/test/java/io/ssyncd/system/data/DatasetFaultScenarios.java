@@ -3,7 +3,7 @@ package io.ssyncd.system.data;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.HashMap;
@@ -31,7 +31,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
     cluster.awaitThat(
         "a copy has them",
         () -> {
-          DaemonMember other = data.otherBalancer(data.awaitServing());
+          TestClusterMember other = data.otherBalancer(data.awaitServing());
           String newest = DatasetTestCluster.status(other).path("generation").asText();
           return data.disk(other).generationContents(newest).equals(data.expectedContents());
         });
@@ -42,14 +42,14 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
   }
 
   @Test
-  void killedLeaderIsShownAsLaggingAndCatchesUpIncrementallyAfterRestart() throws IOException {
-    DaemonMember old = data.awaitServing();
+  void killedLeaderCatchesUpIncrementallyAfterRestart() throws IOException {
+    TestClusterMember old = data.awaitServing();
     data.kill(old);
     data.awaitAllWritesReplicated();
     data.write(nextFileName(), LARGE_FILE_BYTES);
     data.awaitAllWritesReplicated();
-    Map<DaemonMember, Long> ages = new HashMap<>();
-    for (DaemonMember member : cluster.runningMembers()) {
+    Map<TestClusterMember, Long> ages = new HashMap<>();
+    for (TestClusterMember member : cluster.runningMembers()) {
       JsonNode away =
           cluster.await(
               member.name() + " says that it is away and behind",
@@ -82,7 +82,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
 
   @Test
   void formerLeaderKeepsUnreplicatedWritesInAPreservedCopy() throws IOException {
-    DaemonMember old = killServingMember();
+    TestClusterMember old = killServingMember();
     data.disk(old)
         .runShell("echo alone | tee www/index >www/child/alone; sync www/index www/child/alone")
         .assertSuccess();
@@ -110,9 +110,9 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
    * Kills the member on which the dataset is live. Restarts it and retries if it had just stepped
    * down.
    */
-  private DaemonMember killServingMember() throws IOException {
+  private TestClusterMember killServingMember() throws IOException {
     while (true) {
-      DaemonMember live = data.awaitServing();
+      TestClusterMember live = data.awaitServing();
       data.kill(live);
       if (data.disk(live).liveContents().equals(data.expectedContents())) {
         return live;
@@ -123,7 +123,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
 
   @Test
   void standbyWithFullDiskKeepsItsReplicaAndDoesNotBlockOthers() {
-    DaemonMember full = putStandbyInMaintenance();
+    TestClusterMember full = putStandbyInMaintenance();
     DatasetTestDisk disk = data.disk(full);
     Set<String> before = data.expectedContents();
     disk.runShell("for i in 1 2 3; do cat /dev/zero >>ballast || sync ballast; done");
@@ -156,7 +156,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
   void crashDuringReplicationOrHandoverLosesNoData(String moment, DatasetTestDisk.Step step)
       throws IOException {
     Set<String> copied = data.expectedContents();
-    DaemonMember successor = data.otherBalancer(data.awaitServing());
+    TestClusterMember successor = data.otherBalancer(data.awaitServing());
     Files.writeString(
         data.flagFile("trap"), moment + " " + data.disk(successor).commandPattern(step) + "\n");
     if (step == DatasetTestDisk.Step.GO_LIVE || step == DatasetTestDisk.Step.STEP_DOWN) {
@@ -171,7 +171,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
       data.write(nextFileName(), LARGE_FILE_BYTES);
       Future<?> unused = data.requestSnapshotAsync();
     }
-    DaemonMember victim =
+    TestClusterMember victim =
         cluster.await("a daemon is " + moment + " " + step, data::memberWithBlockedCommand);
     data.kill(victim);
     data.write(nextFileName(), SMALL_FILE_BYTES);
@@ -209,7 +209,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
   @Tag("soak")
   @Test
   void memberCatchesUpIncrementallyEvenIfTheSnapshotsItMissedWerePruned() throws IOException {
-    DaemonMember away = data.otherBalancer(data.awaitServing());
+    TestClusterMember away = data.otherBalancer(data.awaitServing());
     data.kill(away);
     for (int i = 0; i < 5; i++) {
       data.write(nextFileName(), SMALL_FILE_BYTES);
@@ -227,7 +227,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
   @Tag("soak")
   @Test
   void replicationResumesIncrementallyAfterAllDaemonsAreKilled() throws IOException {
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       data.kill(member);
     }
     cluster.start();
@@ -240,7 +240,7 @@ abstract class DatasetFaultScenarios extends DatasetScenarioFixture {
   @Tag("soak")
   @Test
   void resumedFormerLeaderDoesNotOverwriteNewerData() {
-    DaemonMember old = data.awaitServing();
+    TestClusterMember old = data.awaitServing();
     old.suspend();
     data.write("index", SMALL_FILE_BYTES);
     data.disk(old).runShell("echo alone >www/index; sync www/index");

@@ -3,8 +3,8 @@ package io.ssyncd.system.data;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.system.data.DatasetApplication.OpenFile;
-import io.ssyncd.testkit.ControlCall;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ControlSocketClient;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -90,8 +90,8 @@ final class DatasetFaults {
   /** Applies one fault and undoes it. The next fault may hit members that are still recovering. */
   void apply(Kind kind) throws IOException, InterruptedException {
     writeAndMaybeSnapshot();
-    DaemonMember leader = testbed.awaitServing();
-    DaemonMember standby = pick(testbed.others(leader));
+    TestClusterMember leader = testbed.awaitServing();
+    TestClusterMember standby = pick(testbed.others(leader));
     history.accept(kind + " with leader " + leader.name() + " and standby " + standby.name());
     counts.merge(kind.name(), 1, Integer::sum);
     switch (kind) {
@@ -171,18 +171,20 @@ final class DatasetFaults {
     history.accept("snapshot " + generation);
   }
 
-  private void maintenance(DaemonMember leader) {
-    testbed.retryUntilSuccess(leader, ControlCall.newRequest("maintenance").put("to", "on"));
+  private void maintenance(TestClusterMember leader) {
+    testbed.retryUntilSuccess(
+        leader, ControlSocketClient.newRequest("maintenance").put("to", "on"));
     testbed
         .cluster()
         .await("a new leader", () -> testbed.findServingLeader().filter(on -> on != leader));
-    testbed.retryUntilSuccess(leader, ControlCall.newRequest("maintenance").put("to", "off"));
+    testbed.retryUntilSuccess(
+        leader, ControlSocketClient.newRequest("maintenance").put("to", "off"));
   }
 
-  private void stop(DaemonMember leader) {
+  private void stop(TestClusterMember leader) {
     if (random.nextBoolean()) {
       history.accept("drain " + leader.name());
-      testbed.retryUntilSuccess(leader, ControlCall.newRequest("drain"));
+      testbed.retryUntilSuccess(leader, ControlSocketClient.newRequest("drain"));
     } else {
       history.accept("SIGTERM to " + leader.name());
       leader.stop();
@@ -193,7 +195,8 @@ final class DatasetFaults {
     testbed.awaitServing();
   }
 
-  private void switchWithOpenFile(DaemonMember leader, DaemonMember standby) throws IOException {
+  private void switchWithOpenFile(TestClusterMember leader, TestClusterMember standby)
+      throws IOException {
     boolean writeAfterwards = random.nextInt(4) > 0;
     Optional<OpenFile> opened = application.open(leader);
     if (opened.isEmpty()) {
@@ -215,7 +218,8 @@ final class DatasetFaults {
    * Blocks a btrfs command, then kills or isolates either the member that runs it or that member's
    * peer.
    */
-  private void interruptReplicationStep(DaemonMember leader, DaemonMember standby, Kind kind)
+  private void interruptReplicationStep(
+      TestClusterMember leader, TestClusterMember standby, Kind kind)
       throws IOException, InterruptedException {
     boolean handover = kind != Kind.KILL_IN_PULL;
     DatasetTestDisk.Step step = pick(handover ? HANDOVER_STEPS : PULL_STEPS);
@@ -223,12 +227,12 @@ final class DatasetFaults {
     String moment = pick(stream ? List.of("BEFORE", "AMID", "AFTER") : List.of("BEFORE", "AFTER"));
     boolean hitPeer = random.nextInt(3) == 0;
     String trap = moment + " " + testbed.disk(leader).commandPattern(step);
-    Optional<DaemonMember> blocked =
+    Optional<TestClusterMember> blocked =
         handover ? blockHandover(trap, leader, standby) : blockPull(trap, standby);
     recordBlockedCommand(blocked, moment, step);
 
-    DaemonMember target = blocked.orElse(standby);
-    DaemonMember victim = !hitPeer ? target : target == leader ? standby : leader;
+    TestClusterMember target = blocked.orElse(standby);
+    TestClusterMember victim = !hitPeer ? target : target == leader ? standby : leader;
     if (kind == Kind.SPLIT_IN_HANDOVER) {
       isolate(victim);
     } else {
@@ -241,7 +245,8 @@ final class DatasetFaults {
   /**
    * Isolates the leader, then kills its successor while the successor is making the dataset live.
    */
-  private void interruptFailover(DaemonMember leader) throws IOException, InterruptedException {
+  private void interruptFailover(TestClusterMember leader)
+      throws IOException, InterruptedException {
     String moment = pick(List.of("BEFORE", "AFTER"));
     testbed.blockNextCommand(
         moment + " " + testbed.disk(leader).commandPattern(DatasetTestDisk.Step.GO_LIVE));
@@ -249,7 +254,7 @@ final class DatasetFaults {
     maybeWriteOn(leader);
     // If the leader had just handed over, isolating it causes no failover and no command is
     // blocked.
-    Optional<DaemonMember> blocked =
+    Optional<TestClusterMember> blocked =
         testbed.awaitBlockedCommand(() -> testbed.findServingLeader().isPresent());
     recordBlockedCommand(blocked, moment, DatasetTestDisk.Step.GO_LIVE);
     blocked.ifPresent(this::kill);
@@ -258,13 +263,18 @@ final class DatasetFaults {
   }
 
   private void recordBlockedCommand(
-      Optional<DaemonMember> blocked, String moment, DatasetTestDisk.Step step) {
+      Optional<TestClusterMember> blocked, String moment, DatasetTestDisk.Step step) {
     history.accept(
-        blocked.map(DaemonMember::name).orElse("no member") + " is blocked " + moment + " " + step);
+        blocked.map(TestClusterMember::name).orElse("no member")
+            + " is blocked "
+            + moment
+            + " "
+            + step);
     counts.merge(blocked.isPresent() ? "blocked in " + step : "trap missed", 1, Integer::sum);
   }
 
-  private Optional<DaemonMember> blockPull(String trap, DaemonMember standby) throws IOException {
+  private Optional<TestClusterMember> blockPull(String trap, TestClusterMember standby)
+      throws IOException {
     testbed.awaitCopy(standby);
     application.writeLarge();
     testbed.blockNextCommand(trap);
@@ -282,8 +292,8 @@ final class DatasetFaults {
    * hook runs, so that it blocks the old leader's final snapshot rather than the one replicated
    * before the handover.
    */
-  private Optional<DaemonMember> blockHandover(
-      String trap, DaemonMember leader, DaemonMember standby) throws IOException {
+  private Optional<TestClusterMember> blockHandover(
+      String trap, TestClusterMember leader, TestClusterMember standby) throws IOException {
     testbed.awaitCopy(standby);
     Future<?> switched;
     Path delay = Files.createFile(testbed.flagFile(leader, "slow-stop"));
@@ -306,7 +316,7 @@ final class DatasetFaults {
    * Randomly writes on the killed or isolated member and, if {@code awaitFailover} is set, on the
    * new leader.
    */
-  private void continueWithout(DaemonMember lost, boolean awaitFailover) throws IOException {
+  private void continueWithout(TestClusterMember lost, boolean awaitFailover) throws IOException {
     maybeWriteOn(lost);
     if (awaitFailover) {
       history.accept("the dataset is live on " + testbed.awaitServing().name());
@@ -315,24 +325,24 @@ final class DatasetFaults {
     }
   }
 
-  private void maybeWriteOn(DaemonMember member) throws IOException {
+  private void maybeWriteOn(TestClusterMember member) throws IOException {
     if (random.nextBoolean()) {
       writeOn(member);
     }
   }
 
-  private void writeOn(DaemonMember member) throws IOException {
+  private void writeOn(TestClusterMember member) throws IOException {
     if (application.writeIgnoringHooks(member, 0)) {
       history.accept("write on " + member.name());
     }
   }
 
-  private void kill(DaemonMember member) {
+  private void kill(TestClusterMember member) {
     history.accept("kill -9 " + member.name());
     member.kill();
   }
 
-  private void isolate(DaemonMember member) throws IOException, InterruptedException {
+  private void isolate(TestClusterMember member) throws IOException, InterruptedException {
     history.accept("isolate " + member.name());
     testbed.isolate(member);
   }

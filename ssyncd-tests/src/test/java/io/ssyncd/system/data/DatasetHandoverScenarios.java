@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.ssyncd.testkit.ControlCall;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ControlSocketClient;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   @Test
   void snapshotCommandCreatesNoNewSnapshotOfUnchangedDataset() {
-    DaemonMember standby = data.otherBalancer(data.awaitServing());
+    TestClusterMember standby = data.otherBalancer(data.awaitServing());
     Set<String> names = new HashSet<>();
     for (int i = 0; i < 3; i++) {
       names.add(
@@ -37,7 +37,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
 
   @Test
   void ssyncdctlCreatesDatasetSnapshotAndCopiesItToAStandby() throws IOException {
-    DaemonMember standby = putStandbyInMaintenance();
+    TestClusterMember standby = putStandbyInMaintenance();
     data.write(nextFileName(), SMALL_FILE_BYTES);
     runCtlWithRetry(standby, "data", "snapshot", DatasetTestDisk.SET);
     JsonNode pulled =
@@ -62,21 +62,21 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   void drainingTheLeaderLosesNoDatasetWrites() throws IOException {
     assertHandoverLosesNoWrites(
         old -> {
-          data.retryUntilSuccess(old, ControlCall.newRequest("drain"));
+          data.retryUntilSuccess(old, ControlSocketClient.newRequest("drain"));
           assertThat(old.daemonProcess().awaitExit()).isZero();
         });
   }
 
   @Test
   void gracefulLeaderShutdownLosesNoWrites() throws IOException {
-    assertHandoverLosesNoWrites(DaemonMember::stop);
+    assertHandoverLosesNoWrites(TestClusterMember::stop);
   }
 
   /**
    * Performs a handover and asserts that no write is lost, including a final write that the
    * application makes while the hook stops it.
    */
-  private void assertHandoverLosesNoWrites(Consumer<DaemonMember> how) throws IOException {
+  private void assertHandoverLosesNoWrites(Consumer<TestClusterMember> how) throws IOException {
     String last = nextFileName();
     Files.writeString(data.flagFile("last-words"), last);
     data.write(nextFileName(), SMALL_FILE_BYTES);
@@ -93,7 +93,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   @Test
   void formerLeaderPreservesDataWrittenAfterHandover() throws IOException {
     data.write("open", SMALL_FILE_BYTES);
-    DaemonMember old = data.awaitServing();
+    TestClusterMember old = data.awaitServing();
     DatasetTestDisk disk = data.disk(old);
     try (FileChannel open =
         FileChannel.open(
@@ -116,7 +116,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
 
   @Test
   void wipedMemberDoesNotServeDatasetUntilItHasAReplica() throws IOException {
-    DaemonMember wiped = putStandbyInMaintenance();
+    TestClusterMember wiped = putStandbyInMaintenance();
     data.kill(wiped);
     wiped.deleteDataDirectory();
     data.disk(wiped).destroyReplicas();
@@ -125,7 +125,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
     wiped.start();
     cluster.awaitThat("it cannot pull", () -> wiped.hasWarning("data-failed"));
 
-    DaemonMember third = forceFailoverTo(wiped);
+    TestClusterMember third = forceFailoverTo(wiped);
     data.setMaintenanceMode(third, "off");
     assertThat(data.awaitServing()).isSameAs(third);
     assertThat(data.disk(third).liveContents()).isEqualTo(data.expectedContents());
@@ -141,9 +141,9 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
    * Kills the serving member to make {@code successor} the leader, because a switch would be
    * refused. Returns the third member, which is left in maintenance mode.
    */
-  private DaemonMember forceFailoverTo(DaemonMember successor) throws IOException {
-    DaemonMember live = data.awaitServing();
-    DaemonMember third =
+  private TestClusterMember forceFailoverTo(TestClusterMember successor) throws IOException {
+    TestClusterMember live = data.awaitServing();
+    TestClusterMember third =
         cluster.members().stream()
             .filter(each -> each != live && each != successor)
             .findFirst()
@@ -155,18 +155,18 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
     return third;
   }
 
-  private static boolean leads(DaemonMember member) {
+  private static boolean leads(TestClusterMember member) {
     return member.status().filter(s -> s.path("role").asText().equals("leader")).isPresent();
   }
 
   @Tag("soak")
   @Test
   void newLeaderWithStaleDatasetFetchesLatestSnapshotFromAnotherMember() throws IOException {
-    DaemonMember behind = putStandbyInMaintenance();
+    TestClusterMember behind = putStandbyInMaintenance();
     Files.createFile(data.flagFile(behind, "broken"));
     data.write(nextFileName(), LARGE_FILE_BYTES);
     awaitNewestGenerationOnThirdMember(behind);
-    DaemonMember third = forceFailoverTo(behind);
+    TestClusterMember third = forceFailoverTo(behind);
     Files.delete(data.flagFile(behind, "broken"));
     data.awaitAllWritesReplicated();
     data.setMaintenanceMode(third, "off");
@@ -178,7 +178,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
   @Tag("soak")
   @Test
   void leaderThatCannotCatchUpHandsOverToAnUpToDateMember() throws IOException {
-    DaemonMember behind = putStandbyInMaintenance();
+    TestClusterMember behind = putStandbyInMaintenance();
     Files.createFile(data.flagFile(behind, "broken"));
     data.write(nextFileName(), LARGE_FILE_BYTES);
     awaitNewestGenerationOnThirdMember(behind);
@@ -197,7 +197,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
       if (i % 4 == 0) {
         data.write(nextFileName(), LARGE_FILE_BYTES);
       }
-      DaemonMember successor = cluster.members().get(i % 3);
+      TestClusterMember successor = cluster.members().get(i % 3);
       Future<?> switched = DatasetTestCluster.requestLeadershipAsync(successor);
       cluster.awaitThat("it leads", () -> switched.isDone() || leads(successor));
     }

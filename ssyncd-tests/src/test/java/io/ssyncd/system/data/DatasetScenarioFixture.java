@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.SimulatedDatasetHost;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -91,7 +91,7 @@ abstract class DatasetScenarioFixture {
 
   long totalPulledBytes() throws IOException {
     long sum = 0;
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       sum += DatasetTestCluster.pulledBytes(member);
     }
     return sum;
@@ -101,8 +101,8 @@ abstract class DatasetScenarioFixture {
    * Puts a standby into maintenance mode, so that it cannot become the leader, and returns that
    * standby.
    */
-  DaemonMember putStandbyInMaintenance() {
-    DaemonMember member = data.otherBalancer(data.awaitServing());
+  TestClusterMember putStandbyInMaintenance() {
+    TestClusterMember member = data.otherBalancer(data.awaitServing());
     data.setMaintenanceMode(member, "on");
     data.awaitAllWritesReplicated();
     return member;
@@ -112,7 +112,7 @@ abstract class DatasetScenarioFixture {
    * Runs {@code ssyncdctl} and returns its output. Retries while the command exits with 75
    * (temporary failure).
    */
-  String runCtlWithRetry(DaemonMember on, String... words) {
+  String runCtlWithRetry(TestClusterMember on, String... words) {
     return cluster
         .await(
             "an answer to " + List.of(words),
@@ -125,7 +125,7 @@ abstract class DatasetScenarioFixture {
    * Takes a dataset snapshot and waits until the other standby, not {@code behind}, has received
    * it.
    */
-  void awaitNewestGenerationOnThirdMember(DaemonMember behind) {
+  void awaitNewestGenerationOnThirdMember(TestClusterMember behind) {
     String newest =
         data.retryUntilSuccess(behind, DatasetTestCluster.datasetRequest("data-snapshot"))
             .path("generation")

@@ -6,11 +6,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.Proxy;
@@ -104,7 +104,7 @@ final class DatasetTestCluster implements AutoCloseable {
    * start} on that member.
    */
   void startWithDataset() {
-    DaemonMember first = cluster.members().get(0);
+    TestClusterMember first = cluster.members().get(0);
     disk(first).create();
     disk(first)
         .runShell(
@@ -130,7 +130,7 @@ final class DatasetTestCluster implements AutoCloseable {
    * Returns the path of a flag file through which the test and the scripts of one member signal
    * each other.
    */
-  Path flagFile(DaemonMember member, String name) {
+  Path flagFile(TestClusterMember member, String name) {
     return hostDirectory(member.name()).resolve(name);
   }
 
@@ -139,16 +139,16 @@ final class DatasetTestCluster implements AutoCloseable {
     return dir.resolve(name);
   }
 
-  DatasetTestDisk disk(DaemonMember member) {
+  DatasetTestDisk disk(TestClusterMember member) {
     return disks.get(member.name());
   }
 
   /** Returns the running members, excluding witnesses. */
-  List<DaemonMember> balancers() {
+  List<TestClusterMember> balancers() {
     return cluster.runningMembers().stream().filter(each -> !each.name().startsWith("w")).toList();
   }
 
-  DaemonMember otherBalancer(DaemonMember than) {
+  TestClusterMember otherBalancer(TestClusterMember than) {
     return balancers().stream().filter(each -> each != than).findFirst().orElseThrow();
   }
 
@@ -156,14 +156,14 @@ final class DatasetTestCluster implements AutoCloseable {
    * Kills the member's daemon with SIGKILL, stops its simulated application, and releases any
    * blocked zfs or btrfs command.
    */
-  void kill(DaemonMember member) throws IOException {
+  void kill(TestClusterMember member) throws IOException {
     member.kill();
     Files.deleteIfExists(flagFile(member, "runs"));
     Files.deleteIfExists(flagFile(member, "held"));
   }
 
   /** Returns the member on which the test is blocking a zfs or btrfs command, if any. */
-  Optional<DaemonMember> memberWithBlockedCommand() {
+  Optional<TestClusterMember> memberWithBlockedCommand() {
     return balancers().stream().filter(each -> Files.exists(flagFile(each, "held"))).findFirst();
   }
 
@@ -171,31 +171,32 @@ final class DatasetTestCluster implements AutoCloseable {
    * Sends a control request and returns its result, or empty if the daemon rejects the request or
    * does not respond.
    */
-  static Optional<JsonNode> tryRequest(DaemonMember member, ObjectNode request) {
+  static Optional<JsonNode> tryRequest(TestClusterMember member, ObjectNode request) {
     try {
-      return Optional.of(ControlCall.send(member.controlSocket(), request, DaemonCluster.TIMEOUT))
+      return Optional.of(
+              ControlSocketClient.send(member.controlSocket(), request, DaemonCluster.TIMEOUT))
           .filter(reply -> reply.exitCode() == 0)
-          .map(ControlCall.Reply::result);
+          .map(ControlSocketClient.Reply::result);
     } catch (IOException unavailable) {
       return Optional.empty();
     }
   }
 
   /** Repeats a control request until it succeeds, and returns its result. */
-  JsonNode retryUntilSuccess(DaemonMember member, ObjectNode request) {
+  JsonNode retryUntilSuccess(TestClusterMember member, ObjectNode request) {
     return cluster.await(member.name() + " does " + request, () -> tryRequest(member, request));
   }
 
   static ObjectNode datasetRequest(String command) {
-    return ControlCall.newRequest(command).put("set", DatasetTestDisk.SET);
+    return ControlSocketClient.newRequest(command).put("set", DatasetTestDisk.SET);
   }
 
-  void transferLeadershipTo(DaemonMember member) {
+  void transferLeadershipTo(TestClusterMember member) {
     retryUntilSuccess(member, switchToMasterRequest());
   }
 
   /** Sends one request to transfer leadership to the member, without waiting for the response. */
-  static CompletableFuture<?> requestLeadershipAsync(DaemonMember to) {
+  static CompletableFuture<?> requestLeadershipAsync(TestClusterMember to) {
     return sendAsync(to, switchToMasterRequest());
   }
 
@@ -207,25 +208,25 @@ final class DatasetTestCluster implements AutoCloseable {
     return sendAsync(awaitServing(), datasetRequest("data-snapshot"));
   }
 
-  private static CompletableFuture<?> sendAsync(DaemonMember member, ObjectNode request) {
+  private static CompletableFuture<?> sendAsync(TestClusterMember member, ObjectNode request) {
     return CompletableFuture.supplyAsync(
         () -> tryRequest(member, request), task -> new Thread(task, "request").start());
   }
 
   private static ObjectNode switchToMasterRequest() {
-    return ControlCall.newRequest("switch").put("to", "master");
+    return ControlSocketClient.newRequest("switch").put("to", "master");
   }
 
   /**
    * Turns maintenance mode {@code on} or {@code off}. A member in maintenance mode does not become
    * the leader.
    */
-  void setMaintenanceMode(DaemonMember member, String to) {
-    retryUntilSuccess(member, ControlCall.newRequest("maintenance").put("to", to));
+  void setMaintenanceMode(TestClusterMember member, String to) {
+    retryUntilSuccess(member, ControlSocketClient.newRequest("maintenance").put("to", to));
   }
 
   /** Returns the dataset's section of the member's {@code status} response. */
-  static JsonNode status(DaemonMember member) {
+  static JsonNode status(TestClusterMember member) {
     return member.status().orElse(MissingNode.getInstance()).path("data").path(0);
   }
 
@@ -233,14 +234,14 @@ final class DatasetTestCluster implements AutoCloseable {
    * Returns the entry for a member's replica in a dataset status, or a missing node if there is no
    * entry.
    */
-  static JsonNode replicaStatus(JsonNode status, DaemonMember of) {
+  static JsonNode replicaStatus(JsonNode status, TestClusterMember of) {
     return elementsOf(status.path("copies"))
         .filter(copy -> copy.path("member").asText().equals(of.name()))
         .findFirst()
         .orElse(MissingNode.getInstance());
   }
 
-  static List<String> preservedCopyNames(DaemonMember member) {
+  static List<String> preservedCopyNames(TestClusterMember member) {
     return elementsOf(status(member).path("aside")).map(JsonNode::asText).toList();
   }
 
@@ -252,7 +253,7 @@ final class DatasetTestCluster implements AutoCloseable {
    * Returns the number of dataset bytes that the member has fetched since its daemon started,
    * according to its metrics.
    */
-  static long pulledBytes(DaemonMember member) throws IOException {
+  static long pulledBytes(TestClusterMember member) throws IOException {
     URI page = URI.create("http://" + member.host().address() + ":" + METRICS_PORT + "/metrics");
     try (InputStream in = page.toURL().openConnection(Proxy.NO_PROXY).getInputStream()) {
       return new String(in.readAllBytes(), StandardCharsets.UTF_8)
@@ -267,7 +268,7 @@ final class DatasetTestCluster implements AutoCloseable {
   /**
    * Returns the leader if it has finished its promotion and the simulated application runs on it.
    */
-  Optional<DaemonMember> findServingLeader() {
+  Optional<TestClusterMember> findServingLeader() {
     return balancers().stream()
         .filter(each -> Files.exists(flagFile(each, "runs")))
         .filter(
@@ -276,7 +277,7 @@ final class DatasetTestCluster implements AutoCloseable {
         .findFirst();
   }
 
-  DaemonMember awaitServing() {
+  TestClusterMember awaitServing() {
     return cluster.await("the program runs on the leader", this::findServingLeader);
   }
 
@@ -292,7 +293,7 @@ final class DatasetTestCluster implements AutoCloseable {
    * Makes the simulated application on a member write a file. Returns false if the application is
    * not running on that member.
    */
-  boolean tryWrite(DaemonMember on, String file, int bytes) {
+  boolean tryWrite(TestClusterMember on, String file, int bytes) {
     DatasetTestDisk disk = disk(on);
     ExternalCommand.ExitCodeAndOutput result =
         disk.host.run(
@@ -324,9 +325,9 @@ final class DatasetTestCluster implements AutoCloseable {
         () -> findServingLeader().flatMap(this::contentsIfReplicasMatch));
   }
 
-  private Optional<Set<String>> contentsIfReplicasMatch(DaemonMember live) {
+  private Optional<Set<String>> contentsIfReplicasMatch(TestClusterMember live) {
     JsonNode status = status(live);
-    List<DaemonMember> others = balancers().stream().filter(each -> each != live).toList();
+    List<TestClusterMember> others = balancers().stream().filter(each -> each != live).toList();
     if (!others.stream()
         .allMatch(
             each ->
@@ -360,10 +361,10 @@ final class DatasetTestCluster implements AutoCloseable {
   /** Deletes the preserved dataset copies on all balancers and returns their contents. */
   Set<String> dropPreservedCopies() {
     Set<String> files = new TreeSet<>();
-    for (DaemonMember member : balancers()) {
+    for (TestClusterMember member : balancers()) {
       for (String name : preservedCopyNames(member)) {
         files.addAll(disk(member).preservedCopyContents(name));
-        retryUntilSuccess(member, ControlCall.newRequest("data-drop").put("name", name));
+        retryUntilSuccess(member, ControlSocketClient.newRequest("data-drop").put("name", name));
       }
     }
     return files;
@@ -371,7 +372,7 @@ final class DatasetTestCluster implements AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    for (DaemonMember member : cluster.runningMembers()) {
+    for (TestClusterMember member : cluster.runningMembers()) {
       kill(member);
     }
     cluster.close();

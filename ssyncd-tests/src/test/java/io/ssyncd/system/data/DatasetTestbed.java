@@ -5,10 +5,10 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -37,7 +37,7 @@ final class DatasetTestbed {
   private final Path dir;
   private final BalancerNetwork network;
   private final Map<String, DatasetTestDisk> disks = new HashMap<>();
-  private final Set<DaemonMember> isolated = new HashSet<>();
+  private final Set<TestClusterMember> isolated = new HashSet<>();
   private Optional<DaemonCluster> cluster = Optional.empty();
 
   DatasetTestbed(Path dir) throws IOException, InterruptedException {
@@ -54,7 +54,7 @@ final class DatasetTestbed {
       hosts.add(prepareHost(name, spec));
     }
     cluster = Optional.of(spec.onHosts(hosts).build());
-    DaemonMember first = cluster().members().get(0);
+    TestClusterMember first = cluster().members().get(0);
     disk(first).create();
     cluster().start().awaitLeader();
     cluster()
@@ -99,7 +99,7 @@ final class DatasetTestbed {
     return cluster.orElseThrow();
   }
 
-  DatasetTestDisk disk(DaemonMember member) {
+  DatasetTestDisk disk(TestClusterMember member) {
     return disks.get(member.name());
   }
 
@@ -108,22 +108,22 @@ final class DatasetTestbed {
   }
 
   /** A flag file that the test shares with the scripts of one host. */
-  Path flagFile(DaemonMember member, String name) {
+  Path flagFile(TestClusterMember member, String name) {
     return hostDirectory(member.name()).resolve(name);
   }
 
   /** The member's live directory, as this process sees it. */
-  Path liveDirectory(DaemonMember member) {
+  Path liveDirectory(TestClusterMember member) {
     return disk(member).host.toPathOutsideMountNamespace(disk(member).livePath());
   }
 
   /** The member's {@code copies} directory, as this process sees it. */
-  Path copiesDirectory(DaemonMember member) {
+  Path copiesDirectory(TestClusterMember member) {
     return liveDirectory(member).resolveSibling("copies");
   }
 
   /** The names in the member's {@code copies} directory. */
-  List<String> copyNames(DaemonMember member) {
+  List<String> copyNames(TestClusterMember member) {
     if (!Files.exists(copiesDirectory(member))) {
       return List.of();
     }
@@ -134,19 +134,19 @@ final class DatasetTestbed {
     }
   }
 
-  List<DaemonMember> others(DaemonMember member) {
+  List<TestClusterMember> others(TestClusterMember member) {
     return cluster().members().stream().filter(each -> each != member).toList();
   }
 
   /** The connected leader, if the dataset is live there and its application has been started. */
-  Optional<DaemonMember> findServingLeader() {
+  Optional<TestClusterMember> findServingLeader() {
     return cluster().runningMembers().stream()
         .filter(each -> !isolated.contains(each) && Files.exists(flagFile(each, "running")))
         .filter(DatasetTestbed::isServing)
         .findFirst();
   }
 
-  private static boolean isServing(DaemonMember member) {
+  private static boolean isServing(TestClusterMember member) {
     JsonNode status = member.status().orElse(MissingNode.getInstance());
     JsonNode set = status.path("data").path(0);
     return status.path("state").asText().equals("INGESTING")
@@ -154,16 +154,16 @@ final class DatasetTestbed {
         && set.path("serving").asBoolean();
   }
 
-  DaemonMember awaitServing() {
+  TestClusterMember awaitServing() {
     return cluster().await("the dataset is live on the leader", this::findServingLeader);
   }
 
   static ObjectNode switchToMasterRequest() {
-    return ControlCall.newRequest("switch").put("to", "master");
+    return ControlSocketClient.newRequest("switch").put("to", "master");
   }
 
   /** Repeats a control request until it succeeds, and returns its result. */
-  JsonNode retryUntilSuccess(DaemonMember member, ObjectNode request) {
+  JsonNode retryUntilSuccess(TestClusterMember member, ObjectNode request) {
     return cluster()
         .await(
             member.name() + " accepts " + request,
@@ -171,20 +171,20 @@ final class DatasetTestbed {
   }
 
   /** Sends a request once, without waiting for the response. */
-  static CompletableFuture<?> sendAsync(DaemonMember member, ObjectNode request) {
+  static CompletableFuture<?> sendAsync(TestClusterMember member, ObjectNode request) {
     return CompletableFuture.supplyAsync(
         () -> DatasetTestCluster.tryRequest(member, request),
         task -> new Thread(task, "request").start());
   }
 
   /** Takes the member's link down, which cuts both Raft and the data port. */
-  void isolate(DaemonMember member) throws IOException, InterruptedException {
+  void isolate(TestClusterMember member) throws IOException, InterruptedException {
     network.disconnectFromNetwork(member);
     isolated.add(member);
   }
 
   /** Waits until a standby is connected and has the newest generation. */
-  void awaitCopy(DaemonMember standby) {
+  void awaitCopy(TestClusterMember standby) {
     cluster()
         .awaitThat(
             standby.name() + " has the newest generation",
@@ -207,7 +207,7 @@ final class DatasetTestbed {
   /**
    * Returns the blocked member, or empty if the operation finishes without running that command.
    */
-  Optional<DaemonMember> awaitBlockedCommand(BooleanSupplier finished) throws IOException {
+  Optional<TestClusterMember> awaitBlockedCommand(BooleanSupplier finished) throws IOException {
     cluster()
         .awaitThat(
             "a command is blocked",
@@ -221,7 +221,7 @@ final class DatasetTestbed {
                     this::findMemberWithBlockedCommand));
   }
 
-  private Optional<DaemonMember> findMemberWithBlockedCommand() {
+  private Optional<TestClusterMember> findMemberWithBlockedCommand() {
     return cluster().members().stream()
         .filter(each -> Files.exists(flagFile(each, "held")))
         .findAny();
@@ -229,14 +229,14 @@ final class DatasetTestbed {
 
   /** Releases any btrfs command that the test has blocked. The released command then fails. */
   void releaseBlockedCommand() throws IOException {
-    for (DaemonMember member : cluster().members()) {
+    for (TestClusterMember member : cluster().members()) {
       Files.deleteIfExists(flagFile(member, "held"));
     }
   }
 
   /** Reconnects and starts all members. Does not wait for them. */
   void reconnectAndStartAll() throws IOException, InterruptedException {
-    for (DaemonMember member : isolated) {
+    for (TestClusterMember member : isolated) {
       network.reconnectToNetwork(member);
     }
     isolated.clear();

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.system.ListeningSockets;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.SimulatedDatasetHost;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,8 +33,8 @@ class MemberWithoutDatasetsTest {
             .enableTls()
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "-Xlog:class+load:file=" + classes);
     try (DaemonCluster cluster = spec.build()) {
-      DaemonMember member = cluster.start().awaitLeader();
-      assertThat(member.sendRequest(ControlCall.newRequest("reload")).exitCode()).isZero();
+      TestClusterMember member = cluster.start().awaitLeader();
+      assertThat(member.sendRequest(ControlSocketClient.newRequest("reload")).exitCode()).isZero();
       assertThat(ListeningSockets.of(member.daemonProcess().pid()))
           .containsExactly("tcp " + member.raftHostAndPort());
       member.stop();
@@ -51,13 +51,13 @@ class MemberWithoutDatasetsTest {
     try (DatasetTestCluster data = new DatasetTestCluster(dir, BtrfsDisk::new, "lb1", "lb2", "w")) {
       data.startWithDataset();
       data.awaitAllWritesReplicated();
-      DaemonMember oldLeader = data.awaitServing();
+      TestClusterMember oldLeader = data.awaitServing();
       data.kill(oldLeader);
       data.write("index", 1000);
       oldLeader.start();
       data.awaitAllWritesReplicated();
 
-      DaemonMember witness = data.cluster.member("w");
+      TestClusterMember witness = data.cluster.member("w");
       assertThat(DatasetTestCluster.status(oldLeader).path("copies")).hasSize(1);
       assertThat(data.disk(witness).runShell("ls -A").assertSuccess().stdout()).isEmpty();
       assertThat(ListeningSockets.of(witness.daemonProcess().pid()))

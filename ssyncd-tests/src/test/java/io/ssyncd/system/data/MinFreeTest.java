@@ -3,8 +3,8 @@ package io.ssyncd.system.data;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.SimulatedDatasetHost;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Assumptions;
@@ -34,7 +34,7 @@ class MinFreeTest {
       data.startWithDataset();
       data.awaitAllWritesReplicated();
       data.balancers().forEach(each -> data.disk(each).runShell(LEAVE_A_THIRD).assertSuccess());
-      DaemonMember leader = data.awaitServing();
+      TestClusterMember leader = data.awaitServing();
       data.cluster.awaitThat("it warns", () -> leader.hasWarning("data-full"));
       data.disk(leader).runShell("rm www/bulk").assertSuccess();
 
@@ -42,7 +42,7 @@ class MinFreeTest {
       data.retryUntilSuccess(
           data.otherBalancer(leader), DatasetTestCluster.datasetRequest("data-pull"));
 
-      for (DaemonMember member : data.balancers()) {
+      for (TestClusterMember member : data.balancers()) {
         data.cluster.awaitThat(
             "no generation has the file",
             () -> data.disk(member).runShell("find . -name bulk").stdout().isEmpty());

@@ -6,9 +6,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.system.data.DatasetFaults.Kind;
 import io.ssyncd.system.data.WriteLedger.Write;
-import io.ssyncd.testkit.ControlCall;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.SimulatedDatasetHost;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -70,8 +70,8 @@ class RandomDatasetFaultsTest {
    */
   private record Contents(
       Set<Write> live,
-      Map<DaemonMember, Set<Write>> copies,
-      Map<DaemonMember, List<String>> items,
+      Map<TestClusterMember, Set<Write>> copies,
+      Map<TestClusterMember, List<String>> items,
       Set<Write> preserved) {}
 
   @BeforeAll
@@ -177,7 +177,7 @@ class RandomDatasetFaultsTest {
   }
 
   /** The leader, if both standbys hold its newest generation and have no live directory. */
-  private Optional<DaemonMember> findLeaderIfConverged() {
+  private Optional<TestClusterMember> findLeaderIfConverged() {
     return testbed
         .findServingLeader()
         .filter(
@@ -187,7 +187,7 @@ class RandomDatasetFaultsTest {
             });
   }
 
-  private boolean isInSync(DaemonMember standby, String newest) {
+  private boolean isInSync(TestClusterMember standby, String newest) {
     JsonNode set = DatasetTestCluster.status(standby);
     return set.path("generation").asText().equals(newest)
         && set.path("failing").isEmpty()
@@ -200,13 +200,13 @@ class RandomDatasetFaultsTest {
    * no change, but lets the leader prune older snapshots that the standbys no longer need for
    * incremental transfers.
    */
-  private Optional<String> replicate(DaemonMember leader) {
+  private Optional<String> replicate(TestClusterMember leader) {
     Optional<String> taken = takeSnapshot(leader);
     testbed.cluster().await("both standbys have " + taken, this::findLeaderIfConverged);
     return takeSnapshot(leader).filter(again -> taken.equals(Optional.of(again)));
   }
 
-  private static Optional<String> takeSnapshot(DaemonMember leader) {
+  private static Optional<String> takeSnapshot(TestClusterMember leader) {
     return DatasetTestCluster.tryRequest(leader, DatasetTestCluster.datasetRequest("data-snapshot"))
         .map(result -> result.path("generation").asText());
   }
@@ -216,7 +216,7 @@ class RandomDatasetFaultsTest {
    * the cluster changed meanwhile, for example because of an election.
    */
   private Optional<Contents> readIfPruned(String generation) {
-    DaemonMember leader =
+    TestClusterMember leader =
         testbed
             .cluster()
             .await(
@@ -241,18 +241,18 @@ class RandomDatasetFaultsTest {
     }
   }
 
-  private boolean allPruned(DaemonMember leader) {
+  private boolean allPruned(TestClusterMember leader) {
     List<String> retained =
         DatasetTestCluster.status(leader).path("generations").findValuesAsText("name");
     return testbed.cluster().members().stream()
         .allMatch(member -> retained.containsAll(generationsOn(member)));
   }
 
-  private Contents read(DaemonMember leader, String generation) throws IOException {
-    Map<DaemonMember, Set<Write>> copies = new HashMap<>();
-    Map<DaemonMember, List<String>> items = new HashMap<>();
+  private Contents read(TestClusterMember leader, String generation) throws IOException {
+    Map<TestClusterMember, Set<Write>> copies = new HashMap<>();
+    Map<TestClusterMember, List<String>> items = new HashMap<>();
     Set<Write> preserved = new HashSet<>();
-    for (DaemonMember member : testbed.cluster().members()) {
+    for (TestClusterMember member : testbed.cluster().members()) {
       Path directory = testbed.copiesDirectory(member);
       if (member != leader) {
         copies.put(member, WriteLedger.read(directory.resolve(GENERATION_PREFIX + generation)));
@@ -272,12 +272,12 @@ class RandomDatasetFaultsTest {
     return new Contents(WriteLedger.read(testbed.liveDirectory(leader)), copies, items, preserved);
   }
 
-  private void dropPreservedCopies(Map<DaemonMember, List<String>> items) {
+  private void dropPreservedCopies(Map<TestClusterMember, List<String>> items) {
     items.forEach(
         (member, names) -> {
           for (String name : names) {
             testbed.retryUntilSuccess(
-                member, ControlCall.newRequest("data-drop").put("name", name));
+                member, ControlSocketClient.newRequest("data-drop").put("name", name));
             assertThat(testbed.copyNames(member))
                 .as("copies on %s", member.name())
                 .doesNotContain(name);
@@ -287,7 +287,7 @@ class RandomDatasetFaultsTest {
     ledger.recordPreservedCopiesDropped();
   }
 
-  private List<String> generationsOn(DaemonMember member) {
+  private List<String> generationsOn(TestClusterMember member) {
     return testbed.copyNames(member).stream()
         .filter(name -> name.startsWith(GENERATION_PREFIX))
         .map(name -> name.substring(GENERATION_PREFIX.length()))
@@ -296,7 +296,7 @@ class RandomDatasetFaultsTest {
 
   private List<String> generationsOnDisk() {
     List<String> all = new ArrayList<>();
-    for (DaemonMember member : testbed.cluster().members()) {
+    for (TestClusterMember member : testbed.cluster().members()) {
       generationsOn(member).forEach(name -> all.add(member.name() + " " + name));
     }
     return all;

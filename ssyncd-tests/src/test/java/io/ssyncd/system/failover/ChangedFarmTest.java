@@ -8,12 +8,12 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.BackendServers;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.FarmConfigChangeTestCase;
 import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.PoundHttpClient;
 import io.ssyncd.testkit.PoundProcess;
-import io.ssyncd.testkit.PoundTraffic;
 import io.ssyncd.testkit.RealPound;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -91,14 +91,14 @@ class ChangedFarmTest {
         for (Farm.SimulatedBackend backend : backends(hosts.get(0))) {
           servers.start(backend);
         }
-        for (DaemonMember member : cluster.members()) {
+        for (TestClusterMember member : cluster.members()) {
           Path directory = member.poundSocket(FARM).getParent();
           pounds.put(
               member.name(),
               start(directory, farm(member.host(), FarmConfigChangeTestCase::before)));
         }
-        DaemonMember first = cluster.start().awaitLeader();
-        DaemonMember second = cluster.followers().get(0);
+        TestClusterMember first = cluster.start().awaitLeader();
+        TestClusterMember second = cluster.followers().get(0);
         Map<Client, String> originalBackends = sendClientRequests(pound(first));
         cluster.awaitSessionCount(FARM, originalBackends.size());
 
@@ -108,17 +108,17 @@ class ChangedFarmTest {
             .as("pound.cfg was touched on the standby")
             .isEmpty();
 
-        for (DaemonMember member : cluster.members()) {
+        for (TestClusterMember member : cluster.members()) {
           pound(member).writeConfigFile(farm(member.host(), FarmConfigChangeTestCase::after));
         }
-        pound(first).restartAllProcessesAndRereadConfig();
+        pound(first).restartWithCurrentConfig();
         transferLeadershipTo(cluster, first);
         assertThat(reassignedClients(originalBackends, first))
             .as("the standby has the changed file")
             .isEmpty();
 
         pound(first).writeConfigFile(farm(first.host(), FarmConfigChangeTestCase::before));
-        pound(first).restartAllProcessesAndRereadConfig();
+        pound(first).restartWithCurrentConfig();
         cluster.awaitThat(
             "the leader's Pound read another file: it is written, or another member leads",
             () -> reassignedClients(originalBackends, cluster.awaitLeader()).isEmpty());
@@ -132,7 +132,7 @@ class ChangedFarmTest {
      * take over.
      */
     @Test
-    void failoverSkipsStandbyWhosePoundConfigHasADifferentServiceName() throws Exception {
+    void failoverSkipsStandbyWithRenamedPoundService() throws Exception {
       List<Host> hosts = Host.createLoopbackHosts(3);
       network = hosts.get(0).address().replaceAll("[0-9]+$", "");
       ClusterSpec spec =
@@ -143,22 +143,22 @@ class ChangedFarmTest {
         for (Farm.SimulatedBackend backend : backends(hosts.get(0))) {
           servers.start(backend);
         }
-        for (DaemonMember member : cluster.members()) {
+        for (TestClusterMember member : cluster.members()) {
           Path directory = member.poundSocket(FARM).getParent();
           pounds.put(
               member.name(),
               start(directory, farm(member.host(), FarmConfigChangeTestCase::before)));
         }
-        DaemonMember leader = cluster.start().awaitLeader();
-        DaemonMember renamed = cluster.followers().get(0);
-        DaemonMember other = cluster.followers().get(1);
+        TestClusterMember leader = cluster.start().awaitLeader();
+        TestClusterMember renamed = cluster.followers().get(0);
+        TestClusterMember other = cluster.followers().get(1);
         Map<Client, String> originalBackends = sendClientRequests(pound(leader));
         cluster.awaitSessionCount(FARM, originalBackends.size());
 
         pound(renamed)
             .writeConfigFile(
                 withRenamedServices(farm(renamed.host(), FarmConfigChangeTestCase::before)));
-        pound(renamed).restartAllProcessesAndRereadConfig();
+        pound(renamed).restartWithCurrentConfig();
         cluster.awaitThat(
             "the leader names who is not prepared",
             () -> leader.runCtl("-o", "json", "status").stdout().contains("member-unprepared"));
@@ -223,11 +223,11 @@ class ChangedFarmTest {
       return all;
     }
 
-    private PoundProcess pound(DaemonMember member) {
+    private PoundProcess pound(TestClusterMember member) {
       return Objects.requireNonNull(pounds.get(member.name()));
     }
 
-    private static void transferLeadershipTo(DaemonCluster cluster, DaemonMember member) {
+    private static void transferLeadershipTo(DaemonCluster cluster, TestClusterMember member) {
       cluster.awaitThat("it takes over", () -> member.runCtl("switch", "master").exitCode() == 0);
       cluster.awaitThat(member.name() + " leads", () -> cluster.awaitLeader() == member);
     }
@@ -254,7 +254,7 @@ class ChangedFarmTest {
 
     private byte[] key(Farm.SimulatedService service, int client) {
       return PoundProcess.encodeSessionKeyAsLatin1(
-          PoundTraffic.sessionKey(service.type(), "client" + client, network + (100 + client)));
+          PoundHttpClient.sessionKey(service.type(), "client" + client, network + (100 + client)));
     }
 
     /** Returns the backend of each client that has a session in this Pound. */
@@ -284,7 +284,7 @@ class ChangedFarmTest {
      * still configured.
      */
     private List<String> reassignedClients(
-        Map<Client, String> originalBackends, DaemonMember member) {
+        Map<Client, String> originalBackends, TestClusterMember member) {
       Map<Client, String> now = backendsByClient(pound(member));
       List<String> moved = new ArrayList<>();
       originalBackends.forEach(

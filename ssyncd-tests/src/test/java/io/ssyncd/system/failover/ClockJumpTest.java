@@ -9,8 +9,8 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.CommittedSessionKeyCollector;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.SteadyClientTraffic;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
@@ -45,9 +45,9 @@ class ClockJumpTest {
   @TempDir Path dir;
   private DaemonCluster cluster;
   private SteadyClientTraffic clients;
-  private DaemonMember leader;
-  private DaemonMember follower;
-  private final Map<DaemonMember, Duration> offsets = new HashMap<>();
+  private TestClusterMember leader;
+  private TestClusterMember follower;
+  private final Map<TestClusterMember, Duration> offsets = new HashMap<>();
   private final CommittedSessionKeyCollector acknowledged = new CommittedSessionKeyCollector();
 
   @BeforeEach
@@ -85,12 +85,12 @@ class ClockJumpTest {
   }
 
   /** Sets the member's clock to real time plus the given offset, replacing any earlier offset. */
-  private void setClockOffset(DaemonMember member, Duration off) {
+  private void setClockOffset(TestClusterMember member, Duration off) {
     cluster.shiftClock(member, off.minus(offsets.getOrDefault(member, Duration.ZERO)));
     offsets.put(member, off);
   }
 
-  private static long term(DaemonMember member) {
+  private static long term(TestClusterMember member) {
     return member.status().orElseThrow().path("term").asLong();
   }
 
@@ -98,7 +98,7 @@ class ClockJumpTest {
    * Waits until one member reports the given clock offset for another member, with a warning unless
    * the offset is zero.
    */
-  private void awaitOffset(DaemonMember shownBy, DaemonMember of, Duration offset) {
+  private void awaitOffset(TestClusterMember shownBy, TestClusterMember of, Duration offset) {
     cluster.awaitThat(
         shownBy.name() + " sees the clock of " + of.name() + " " + offset + " ahead",
         () ->
@@ -109,7 +109,7 @@ class ClockJumpTest {
                 .isPresent());
   }
 
-  private static double offsetMs(JsonNode status, DaemonMember of) {
+  private static double offsetMs(JsonNode status, TestClusterMember of) {
     for (JsonNode member : status.path("members")) {
       if (member.path("name").asText().equals(of.name())) {
         return member.path("clockOffsetMs").asDouble(Double.NaN);
@@ -133,8 +133,8 @@ class ClockJumpTest {
   @Test
   void clockJumpOnAnyMemberCausesNoElectionOrSessionLoss() {
     long term = term(leader);
-    for (DaemonMember member : List.of(leader, follower)) {
-      DaemonMember other = member == leader ? follower : leader;
+    for (TestClusterMember member : List.of(leader, follower)) {
+      TestClusterMember other = member == leader ? follower : leader;
       for (Duration off : List.of(HOUR, HOUR.negated(), Duration.ZERO)) {
         setClockOffset(member, off);
         awaitMoreAcknowledgedSessions();
@@ -149,7 +149,7 @@ class ClockJumpTest {
   void memberWithClockOneHourAheadKeepsItsPoundSessions() {
     setClockOffset(leader, HOUR);
     awaitMoreAcknowledgedSessions();
-    for (DaemonMember member : List.of(leader, follower)) {
+    for (TestClusterMember member : List.of(leader, follower)) {
       // Reset the other member's clock, so that only one clock is wrong at a time.
       setClockOffset(member == leader ? follower : leader, Duration.ZERO);
       awaitOffset(leader, follower, member == leader ? HOUR.negated() : Duration.ZERO);
@@ -169,7 +169,7 @@ class ClockJumpTest {
     // later, so only the sessions acknowledged until now must be there.
     int acknowledgedBeforeFailover = acknowledged.sessionKeyCount();
     leader.simulatePowerLoss();
-    DaemonMember successor = cluster.awaitLeader();
+    TestClusterMember successor = cluster.awaitLeader();
     assertThat(successor.pound("f1").sessionCount())
         .isGreaterThanOrEqualTo(acknowledgedBeforeFailover);
   }

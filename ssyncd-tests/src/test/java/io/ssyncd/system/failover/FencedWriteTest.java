@@ -10,9 +10,9 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -62,9 +62,9 @@ class FencedWriteTest {
    * and "Z" blocks the write halfway until the test opens the pipe.
    */
   @Test
-  void leaderStopsWritingXtRecentTablesWhenDeposedMidway() throws Exception {
+  void deposedLeaderAbortsItsWriteToXtRecentTables() throws Exception {
     startWithKernelTables();
-    DaemonMember oldLeader = cluster.followers().get(0);
+    TestClusterMember oldLeader = cluster.followers().get(0);
     Path pipe = oldLeader.directory().resolve("tables").resolve("M");
     ExternalCommand.run(List.of("mkfifo", pipe.toString())).assertSuccess();
 
@@ -73,7 +73,7 @@ class FencedWriteTest {
         "the first table is written", () -> countKernelEntries(oldLeader, "A") == ENTRIES);
     assertThat(state(oldLeader)).isEqualTo("WRITING");
     oldLeader.suspend();
-    DaemonMember successor = cluster.awaitLeader();
+    TestClusterMember successor = cluster.awaitLeader();
     assertThat(successor).isNotSameAs(oldLeader);
     assertThat(countKernelEntries(successor, "A")).isEqualTo(ENTRIES);
     assertThat(countKernelEntries(successor, "Z")).isEqualTo(ENTRIES);
@@ -122,7 +122,7 @@ class FencedWriteTest {
       spec.addMemberConfigLine(name, "recent.proc-dir = \"" + tables + "\"");
     }
     cluster = spec.build();
-    DaemonMember leader = cluster.start().awaitLeader();
+    TestClusterMember leader = cluster.start().awaitLeader();
     for (String table : List.of("A", "Z")) {
       for (int i = 1; i <= ENTRIES; i++) {
         Files.writeString(
@@ -142,10 +142,10 @@ class FencedWriteTest {
   void leaderStopsWritingSessionsToPoundWhenDeposedMidway() throws Exception {
     cluster =
         ClusterSpec.inDirectory(dir).disableStandbySync().addFarm("f1", Farms.LONG_TTL).build();
-    DaemonMember leader = cluster.startPounds().start().awaitLeader();
+    TestClusterMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").simulateClientRequests(CLIENT, SESSIONS);
     cluster.awaitSessionCount("f1", SESSIONS);
-    DaemonMember oldLeader = cluster.followers().get(0);
+    TestClusterMember oldLeader = cluster.followers().get(0);
     oldLeader.pound("f1").runSimulatorCommand("stall-after " + WRITTEN);
 
     oldLeader.runCtl("switch", "master").assertSuccess();
@@ -153,7 +153,7 @@ class FencedWriteTest {
         "Pound stands still in the middle", () -> poundWriteCount(oldLeader) >= WRITTEN);
     assertThat(state(oldLeader)).isEqualTo("WRITING");
     oldLeader.suspend();
-    DaemonMember successor = cluster.awaitLeader();
+    TestClusterMember successor = cluster.awaitLeader();
     assertThat(successor).isNotSameAs(oldLeader);
     final List<String> all = successor.pound("f1").sessions();
     assertThat(all).hasSize(SESSIONS);
@@ -175,7 +175,7 @@ class FencedWriteTest {
     assertThat(oldLeader.pound("f1").sessions()).isEqualTo(all);
   }
 
-  private static long poundWriteCount(DaemonMember member) {
+  private static long poundWriteCount(TestClusterMember member) {
     try {
       return Long.parseLong(member.pound("f1").process().readStatistic("writes"));
     } catch (IOException e) {
@@ -183,7 +183,7 @@ class FencedWriteTest {
     }
   }
 
-  private long countKernelEntries(DaemonMember member, String table) {
+  private long countKernelEntries(TestClusterMember member, String table) {
     try {
       return Files.readAllLines(network.namespaceOf(member).recentTablesDirectory().resolve(table))
           .size();
@@ -192,15 +192,15 @@ class FencedWriteTest {
     }
   }
 
-  private static String state(DaemonMember member) {
+  private static String state(TestClusterMember member) {
     return member.status().map(status -> status.path("state").asText()).orElse("");
   }
 
-  private static JsonNode sinkStatus(DaemonMember member) {
+  private static JsonNode sinkStatus(TestClusterMember member) {
     return member.status().orElseThrow().path("sinks").path(0);
   }
 
-  private static boolean isFollower(DaemonMember member) {
+  private static boolean isFollower(TestClusterMember member) {
     return member.status().filter(s -> s.path("role").asText().equals("follower")).isPresent();
   }
 }

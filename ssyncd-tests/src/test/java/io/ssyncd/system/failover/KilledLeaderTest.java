@@ -6,7 +6,7 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -27,7 +27,7 @@ class KilledLeaderTest {
   @TempDir Path dir;
 
   @Test
-  void newLeadersPoundHoldsAllTenThousandSessionsAfterFailover() {
+  void failoverPreservesTenThousandPoundSessions() {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir)
             .useProductionElectionTimeout()
@@ -35,7 +35,7 @@ class KilledLeaderTest {
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "")
             .build()) {
       cluster.startPounds().start();
-      DaemonMember leader = cluster.awaitLeader();
+      TestClusterMember leader = cluster.awaitLeader();
       leader.pound("f1").simulateClientRequests("client-", SESSIONS);
       cluster.awaitSessionCount("f1", SESSIONS);
       List<String> before = leader.pound("f1").sessions();
@@ -43,7 +43,7 @@ class KilledLeaderTest {
       final long killed = System.nanoTime();
       leader.kill();
       leader.pound("f1").kill();
-      DaemonMember successor = cluster.awaitLeader();
+      TestClusterMember successor = cluster.awaitLeader();
       cluster.awaitThat(
           SESSIONS + " sessions in its Pound",
           () -> successor.pound("f1").sessionCount() >= SESSIONS);
@@ -60,7 +60,8 @@ class KilledLeaderTest {
     }
   }
 
-  private static void assertOldLeaderRejoinsAsFollower(DaemonCluster cluster, DaemonMember old) {
+  private static void assertOldLeaderRejoinsAsFollower(
+      DaemonCluster cluster, TestClusterMember old) {
     old.pound("f1").start();
     old.start();
     cluster.await(

@@ -6,7 +6,7 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -28,7 +28,7 @@ class PoundFailureTest {
   @TempDir static Path dir;
   private static DaemonCluster cluster;
   private static int expectedSessions;
-  private DaemonMember leader;
+  private TestClusterMember leader;
 
   @BeforeAll
   static void start() {
@@ -37,7 +37,7 @@ class PoundFailureTest {
             .addFarm("f1", Farms.THREE_SERVICES)
             .addFarm("f2", Farms.THREE_SERVICES)
             .build();
-    DaemonMember leader = cluster.startPounds().start().awaitLeader();
+    TestClusterMember leader = cluster.startPounds().start().awaitLeader();
     leader.pound("f1").simulateClientRequests("client-", SESSIONS);
     expectedSessions = SESSIONS;
   }
@@ -83,7 +83,7 @@ class PoundFailureTest {
 
     cluster.startPounds().start();
 
-    DaemonMember now = cluster.awaitLeader();
+    TestClusterMember now = cluster.awaitLeader();
     cluster.awaitThat(
         "the leader's Pound holds all", () -> now.pound("f1").sessionCount() >= expectedSessions);
     assertThat(now.pound("f1").sessions()).isEqualTo(before);
@@ -92,7 +92,7 @@ class PoundFailureTest {
 
   /** Regression test for a defect in which only 2 of 31 sessions were replicated. */
   @Test
-  void firstSessionOfAServiceDoesNotEraseSessionsOfOtherServices() {
+  void addingSessionToEmptyServiceDoesNotAffectOtherServices() {
     for (int i = 0; i < 30; i++) {
       leader.pound("f2").runSimulatorCommand("request 0/0 of-service-0-" + i);
     }

@@ -6,10 +6,10 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.PoundSessionSocketClient;
-import io.ssyncd.testkit.SyncFrame;
+import io.ssyncd.testkit.PoundSyncFrame;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -36,7 +36,7 @@ class PoundWithoutEventsTest {
 
   @TempDir Path dir;
   private DaemonCluster cluster;
-  private DaemonMember affectedMember;
+  private TestClusterMember affectedMember;
 
   @BeforeEach
   void start() {
@@ -71,7 +71,7 @@ class PoundWithoutEventsTest {
     cluster.awaitThat(
         "leadership is handed on",
         () -> affectedMember.readDaemonLog().contains("Handing leadership"));
-    DaemonMember successor = cluster.awaitLeader();
+    TestClusterMember successor = cluster.awaitLeader();
     assertThat(successor).isNotSameAs(affectedMember);
     successor.pound("f1").simulateClientRequests("after-", 10);
     cluster.awaitSessionCount("f1", SESSIONS + 10);
@@ -93,7 +93,7 @@ class PoundWithoutEventsTest {
   private void breakEventStream() {
     try (PoundSessionSocketClient client =
         PoundSessionSocketClient.connect(affectedMember.poundSocket("f1"))) {
-      client.send(SyncFrame.encodeDumpRequest("f1"));
+      client.send(PoundSyncFrame.encodeDumpRequest("f1"));
       assertThat(client.read(1, Duration.ofSeconds(30))).isNotEmpty();
     } catch (IOException e) {
       throw new UncheckedIOException(e);

@@ -6,7 +6,7 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
@@ -34,7 +34,7 @@ class RepeatedLeaderKillsTest {
       cluster.startPounds().start();
       Set<String> replicatedSessions = new HashSet<>();
       for (int round = 0; round < ROUNDS; round++) {
-        DaemonMember leader = cluster.awaitLeader();
+        TestClusterMember leader = cluster.awaitLeader();
         leader.pound("f1").simulateClientRequests("round-" + round + "-", SESSIONS);
         cluster.awaitReplicatedStateConvergence();
         cluster.awaitThat(
@@ -48,7 +48,7 @@ class RepeatedLeaderKillsTest {
         leader.kill();
         leader.pound("f1").kill();
 
-        DaemonMember successor = cluster.awaitLeader();
+        TestClusterMember successor = cluster.awaitLeader();
         Set<String> lost = new HashSet<>(replicatedSessions);
         keys(successor).forEach(lost::remove);
         assertThat(lost).as("sessions lost in round %d", round).isEmpty();
@@ -63,7 +63,7 @@ class RepeatedLeaderKillsTest {
    * Returns the sessions in the member's Pound without their last-access time, which changes under
    * traffic.
    */
-  private static List<String> keys(DaemonMember member) {
+  private static List<String> keys(TestClusterMember member) {
     return member.pound("f1").sessions().stream()
         .map(line -> line.substring(0, line.lastIndexOf(' ')))
         .toList();

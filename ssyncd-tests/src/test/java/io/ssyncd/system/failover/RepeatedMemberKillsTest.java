@@ -3,7 +3,7 @@ package io.ssyncd.system.failover;
 import io.ssyncd.system.LoadedClusterFixture;
 import io.ssyncd.system.PauseDurations;
 import io.ssyncd.system.RecoveryAssertions;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
@@ -67,15 +67,15 @@ class RepeatedMemberKillsTest extends LoadedClusterFixture {
   /**
    * Starts client traffic and returns the leader once it has committed some of the new sessions.
    */
-  private DaemonMember startTrafficAndAwaitLeader() {
-    DaemonMember leader = cluster.awaitLeader();
+  private TestClusterMember startTrafficAndAwaitLeader() {
+    TestClusterMember leader = cluster.awaitLeader();
     acknowledged.startCollectingCommittedKeys(cluster);
     clients.start();
     awaitMoreAcknowledged(leader, 0);
     return leader;
   }
 
-  private void awaitMoreAcknowledged(DaemonMember leader, long baseline) {
+  private void awaitMoreAcknowledged(TestClusterMember leader, long baseline) {
     cluster.awaitThat(
         SESSIONS_PER_STEP + " more clients of " + leader.name() + " acknowledged",
         () ->
@@ -89,15 +89,15 @@ class RepeatedMemberKillsTest extends LoadedClusterFixture {
     RecoveryAssertions.assertRecovered(cluster, acknowledged, clients);
   }
 
-  private void killLeader(DaemonMember leader) {
-    List<DaemonMember> followers = cluster.followers();
+  private void killLeader(TestClusterMember leader) {
+    List<TestClusterMember> followers = cluster.followers();
     long killed = System.nanoTime();
     leader.simulatePowerLoss();
     pauses.add(killed, awaitFirstAcknowledgedNanos(followers));
   }
 
-  private void killOneFollower(DaemonMember leader) {
-    DaemonMember follower = cluster.followers().get(0);
+  private void killOneFollower(TestClusterMember leader) {
+    TestClusterMember follower = cluster.followers().get(0);
     long killed = System.nanoTime();
     follower.simulatePowerLoss();
     long before = acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader));
@@ -108,8 +108,8 @@ class RepeatedMemberKillsTest extends LoadedClusterFixture {
     awaitMoreAcknowledged(leader, before);
   }
 
-  private void killBothFollowers(DaemonMember leader) {
-    List<DaemonMember> followers = cluster.followers();
+  private void killBothFollowers(TestClusterMember leader) {
+    List<TestClusterMember> followers = cluster.followers();
     followers.get(0).simulatePowerLoss();
     awaitMoreAcknowledged(
         leader, acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(leader)));

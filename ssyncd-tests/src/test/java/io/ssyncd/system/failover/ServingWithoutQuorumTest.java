@@ -10,8 +10,8 @@ import io.ssyncd.system.keepalived.VipObserver;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -40,7 +40,7 @@ class ServingWithoutQuorumTest {
   @TempDir Path dir;
   private BalancerNetwork network;
   private DaemonCluster cluster;
-  private @Nullable DaemonMember holder;
+  private @Nullable TestClusterMember holder;
 
   @BeforeEach
   void start() throws Exception {
@@ -69,13 +69,13 @@ class ServingWithoutQuorumTest {
     }
   }
 
-  private static Optional<DaemonMember> findInState(String state, List<DaemonMember> of) {
+  private static Optional<TestClusterMember> findInState(String state, List<TestClusterMember> of) {
     return of.stream()
         .filter(one -> one.status().filter(s -> s.path("state").asText().equals(state)).isPresent())
         .findFirst();
   }
 
-  private DaemonMember awaitElected(List<DaemonMember> of) {
+  private TestClusterMember awaitElected(List<TestClusterMember> of) {
     return cluster.await(
         "an elected member that is done with its sinks", () -> findInState("VERIFIED", of));
   }
@@ -84,7 +84,7 @@ class ServingWithoutQuorumTest {
    * Moves the VIP to the elected leader and waits until that leader ingests. Follows further
    * elections, which can occur on a busy machine.
    */
-  private DaemonMember awaitServing() {
+  private TestClusterMember awaitServing() {
     return cluster.await(
         "a leader that has the address and collects",
         () -> {
@@ -93,7 +93,7 @@ class ServingWithoutQuorumTest {
         });
   }
 
-  private void moveVip(DaemonMember to) {
+  private void moveVip(TestClusterMember to) {
     if (to == holder) {
       return;
     }
@@ -113,14 +113,14 @@ class ServingWithoutQuorumTest {
 
   @Test
   void sessionsCreatedDuringQuorumLossReachTheNextLeader() throws Exception {
-    DaemonMember first = awaitServing();
+    TestClusterMember first = awaitServing();
     first.pound("f1").simulateClientRequests("before-", BEFORE);
     cluster.awaitSessionCount("f1", BEFORE);
     List<String> before = first.pound("f1").sessions();
 
-    List<DaemonMember> dead = new ArrayList<>(cluster.members());
-    DaemonMember survivor = dead.remove(first == dead.get(0) ? 1 : 0);
-    dead.forEach(DaemonMember::simulatePowerLoss);
+    List<TestClusterMember> dead = new ArrayList<>(cluster.members());
+    TestClusterMember survivor = dead.remove(first == dead.get(0) ? 1 : 0);
+    dead.forEach(TestClusterMember::simulatePowerLoss);
     moveVip(survivor);
 
     cluster.awaitThat(
@@ -141,7 +141,7 @@ class ServingWithoutQuorumTest {
     // Suspend the survivor so that one of the restarted members wins the election.
     survivor.suspend();
     cluster.startPounds();
-    dead.forEach(DaemonMember::start);
+    dead.forEach(TestClusterMember::start);
     assertThat(awaitElected(dead)).isNotSameAs(survivor);
     survivor.resume();
 

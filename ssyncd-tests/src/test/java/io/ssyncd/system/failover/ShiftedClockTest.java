@@ -9,8 +9,8 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -42,7 +42,7 @@ class ShiftedClockTest {
   @TempDir Path dir;
   private BalancerNetwork network;
   private DaemonCluster cluster;
-  private DaemonMember leader;
+  private TestClusterMember leader;
 
   @BeforeEach
   void start() throws Exception {
@@ -78,7 +78,7 @@ class ShiftedClockTest {
     }
   }
 
-  private static boolean isIngestingLeader(DaemonMember member) {
+  private static boolean isIngestingLeader(TestClusterMember member) {
     return member
         .status()
         .filter(status -> status.path("state").asText().equals("INGESTING"))
@@ -89,7 +89,7 @@ class ShiftedClockTest {
    * Returns the test client's last-seen time in the member's replicated state, in epoch
    * milliseconds.
    */
-  private static double lastSeenMs(DaemonMember member) {
+  private static double lastSeenMs(TestClusterMember member) {
     String shown = member.runCtl("-o", "json", "show", "recent", "T4").assertSuccess().stdout();
     try {
       for (JsonNode item : JSON.readTree(shown).path("items")) {
@@ -103,7 +103,7 @@ class ShiftedClockTest {
     throw new IllegalStateException(member.name() + " holds no entry of " + CLIENT + ": " + shown);
   }
 
-  private static double clockErrorMs(DaemonMember shownBy, DaemonMember of) {
+  private static double clockErrorMs(TestClusterMember shownBy, TestClusterMember of) {
     for (JsonNode member : shownBy.status().orElseThrow().path("members")) {
       if (member.path("name").asText().equals(of.name())) {
         return member.path("clockErrorMs").asDouble(Double.NaN);
@@ -114,7 +114,7 @@ class ShiftedClockTest {
 
   @Test
   void newLeaderConvertsTimestampsToItsOwnClock() throws Exception {
-    for (DaemonMember follower : cluster.followers()) {
+    for (TestClusterMember follower : cluster.followers()) {
       cluster.awaitThat(
           follower.name() + " warns of lb1's clock", () -> follower.hasWarning("clock-offset"));
     }
@@ -124,16 +124,16 @@ class ShiftedClockTest {
     kernel.sendUdpPacketsToSelf(CLIENT, 1);
     long after = System.currentTimeMillis();
     cluster.awaitRecordCount("recent", "T4", 1);
-    DaemonMember follower = cluster.followers().get(0);
+    TestClusterMember follower = cluster.followers().get(0);
     double error =
         cluster.followers().stream().mapToDouble(m -> clockErrorMs(m, leader)).max().orElseThrow();
     assertThat(lastSeenMs(follower)).isGreaterThan(after + AHEAD.toMillis() / 2);
 
     leader.simulatePowerLoss();
-    DaemonMember successor = cluster.awaitLeader();
+    TestClusterMember successor = cluster.awaitLeader();
 
     double slack = TICK_AND_ONE_MS + error;
-    for (DaemonMember member : cluster.runningMembers()) {
+    for (TestClusterMember member : cluster.runningMembers()) {
       cluster.awaitThat(
           member.name() + " has it in " + successor.name() + "'s time",
           () -> lastSeenMs(member) < after + AHEAD.toMillis() / 2);

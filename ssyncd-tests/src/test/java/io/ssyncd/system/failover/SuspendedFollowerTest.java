@@ -9,8 +9,8 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.CommittedSessionKeyCollector;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.SteadyClientTraffic;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -40,8 +40,8 @@ class SuspendedFollowerTest {
                 .addFarm("f1", Farms.LONG_TTL)
                 .build();
         CommittedSessionKeyCollector acknowledged = new CommittedSessionKeyCollector()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
-      DaemonMember follower = cluster.followers().get(0);
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember follower = cluster.followers().get(0);
       acknowledged.startCollectingCommittedKeys(cluster);
       SteadyClientTraffic clients = new SteadyClientTraffic(cluster, "f1", CLIENTS_PER_SECOND);
       clients.start();

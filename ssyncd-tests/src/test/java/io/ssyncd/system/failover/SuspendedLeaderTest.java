@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.system.LoadedClusterFixture;
 import io.ssyncd.system.RecoveryAssertions;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
@@ -40,7 +40,7 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
   @Test
   @Tag("soak")
   @Timeout(value = 2, unit = TimeUnit.HOURS)
-  void deposedLeaderCommitsNoStaleSessionsAfterManySuspensions() {
+  void repeatedlySuspendedLeaderCommitsNoStaleSessions() {
     runRounds(Integer.getInteger("ssyncd.rounds", 50));
   }
 
@@ -52,13 +52,13 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
   }
 
   private void suspendAndResumeLeader(String stale) {
-    DaemonMember oldLeader = cluster.awaitLeader();
+    TestClusterMember oldLeader = cluster.awaitLeader();
     acknowledged.startCollectingCommittedKeys(cluster);
     clients.start();
     cluster.awaitThat(
         "clients acknowledged",
         () -> acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(oldLeader)) >= 50);
-    List<DaemonMember> followers = cluster.followers();
+    List<TestClusterMember> followers = cluster.followers();
 
     long suspended = System.nanoTime();
     oldLeader.suspend();

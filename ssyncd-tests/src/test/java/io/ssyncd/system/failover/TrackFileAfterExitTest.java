@@ -17,7 +17,7 @@ class TrackFileAfterExitTest {
   @TempDir Path dir;
 
   @Test
-  void systemdStopHookKeepsTrackFileThatAlreadyBlocksVip() throws IOException {
+  void systemdStopHookLeavesNegativeTrackValueUnchanged() throws IOException {
     Path ready = Files.writeString(dir.resolve("ready"), "-254\n");
 
     VipCluster.runExecStopPostOnTrackFile(ready);

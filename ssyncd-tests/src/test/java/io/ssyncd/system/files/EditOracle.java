@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.testkit.ControlCall;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.ControlSocketClient;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,7 +38,7 @@ final class EditOracle {
   }
 
   private final FileSetTestCluster sets;
-  private final List<DaemonMember> members;
+  private final List<TestClusterMember> members;
   private final long versionBefore;
   private final List<UserEdit> edits = new ArrayList<>();
 
@@ -78,14 +78,14 @@ final class EditOracle {
   }
 
   /** The versions that were proposed during this round, as a member knows them. */
-  List<JsonNode> newVersions(DaemonMember member) throws IOException {
+  List<JsonNode> newVersions(TestClusterMember member) throws IOException {
     return history(member).stream()
         .filter(version -> versionNumber(version) > versionBefore)
         .toList();
   }
 
   /** The members that warn that the check refuses their edits. */
-  List<DaemonMember> membersWithRefusedEdits() {
+  List<TestClusterMember> membersWithRefusedEdits() {
     return sets.cluster.runningMembers().stream()
         .filter(member -> member.status().filter(EditOracle::reportsRefusedEdits).isPresent())
         .toList();
@@ -100,13 +100,13 @@ final class EditOracle {
    *
    * @param refused members that may have edits on top of the current version
    */
-  void assertConverged(List<DaemonMember> refused) throws IOException {
+  void assertConverged(List<TestClusterMember> refused) throws IOException {
     long current = versionNumber(FileSetTestCluster.status(members.get(0)).path("current"));
     assertNoVersionInProgress(current, refused);
-    List<DaemonMember> clean =
+    List<TestClusterMember> clean =
         members.stream().filter(member -> !refused.contains(member)).toList();
     assertThat(clean).as("members without refused edits").isNotEmpty();
-    for (DaemonMember member : clean.subList(1, clean.size())) {
+    for (TestClusterMember member : clean.subList(1, clean.size())) {
       assertThat(sets.readTree(member))
           .as("the files of %s and %s", member.name(), clean.get(0).name())
           .isEqualTo(sets.readTree(clean.get(0)));
@@ -117,8 +117,8 @@ final class EditOracle {
     assertNoVersionInProgress(current, refused);
   }
 
-  private void assertNoVersionInProgress(long current, List<DaemonMember> refused) {
-    for (DaemonMember member : members) {
+  private void assertNoVersionInProgress(long current, List<TestClusterMember> refused) {
+    for (TestClusterMember member : members) {
       JsonNode status = FileSetTestCluster.status(member);
       boolean atRest =
           status.path("coming").isNull()
@@ -136,7 +136,7 @@ final class EditOracle {
   void assertUncontestedEditsAreLive(List<String> exempt) {
     for (UserEdit edit : lastEdits()) {
       if (!isContested(edit) && !exempt.contains(edit.member())) {
-        for (DaemonMember member : members) {
+        for (TestClusterMember member : members) {
           assertThat(isInPlace(member, edit))
               .as("the uncontested edit [%s] is live on %s", edit, member.name())
               .isTrue();
@@ -146,7 +146,7 @@ final class EditOracle {
   }
 
   /** Asserts that no last write is lost, and returns the outcome of each. */
-  List<Outcome> assertNoWriteIsLost(List<DaemonMember> refused) throws IOException {
+  List<Outcome> assertNoWriteIsLost(List<TestClusterMember> refused) throws IOException {
     List<Outcome> outcomes = new ArrayList<>();
     for (UserEdit edit : lastEdits()) {
       if (edit.isWrite()) {
@@ -156,9 +156,10 @@ final class EditOracle {
     return outcomes;
   }
 
-  private Outcome outcomeOf(UserEdit write, List<DaemonMember> refused) throws IOException {
-    DaemonMember author = sets.cluster.member(write.member());
-    DaemonMember clean = members.stream().filter(each -> !refused.contains(each)).findFirst().get();
+  private Outcome outcomeOf(UserEdit write, List<TestClusterMember> refused) throws IOException {
+    TestClusterMember author = sets.cluster.member(write.member());
+    TestClusterMember clean =
+        members.stream().filter(each -> !refused.contains(each)).findFirst().get();
     if (isInPlace(clean, write)) {
       return Outcome.LIVE;
     }
@@ -170,8 +171,9 @@ final class EditOracle {
     }
     List<String> copies = copiesOf(write);
     assertThat(copies).as("copies of [%s], which is in no version", write).isNotEmpty();
-    for (DaemonMember member : members) {
-      ControlCall.Reply status = member.sendRequest(ControlCall.newRequest("status"));
+    for (TestClusterMember member : members) {
+      ControlSocketClient.Reply status =
+          member.sendRequest(ControlSocketClient.newRequest("status"));
       assertThat(warnings(status.result(), "files-displaced"))
           .as("files-displaced on %s, for [%s]", member.name(), write)
           .containsAnyOf(copies.toArray(String[]::new));
@@ -180,7 +182,7 @@ final class EditOracle {
     return Outcome.PRESERVED;
   }
 
-  private boolean isInPlace(DaemonMember member, UserEdit edit) {
+  private boolean isInPlace(TestClusterMember member, UserEdit edit) {
     return edit.isWrite()
         ? sets.readFile(member, edit.path()).equals(edit.content() + "\n")
         : !Files.exists(sets.fileSetDirectory(member).resolve(edit.path()));
@@ -190,7 +192,7 @@ final class EditOracle {
    * Returns whether a fully reloaded version of this round contained the write. The member no
    * longer has that content, so a diff against such a version shows the content as a removed line.
    */
-  private boolean wasInProvenVersion(DaemonMember member, UserEdit write) throws IOException {
+  private boolean wasInProvenVersion(TestClusterMember member, UserEdit write) throws IOException {
     for (JsonNode version : newVersions(member)) {
       if (version.path("state").asText().equals("proven")) {
         for (JsonNode file : diff(member, versionNumber(version))) {
@@ -210,7 +212,7 @@ final class EditOracle {
    */
   private List<String> copiesOf(UserEdit write) throws IOException {
     List<String> copies = new ArrayList<>();
-    for (DaemonMember member : members) {
+    for (TestClusterMember member : members) {
       Path conflictDirectory = sets.fileSetDirectory(member).resolve(".ssyncd/aside");
       for (Path copy :
           Files.exists(conflictDirectory)
@@ -227,8 +229,9 @@ final class EditOracle {
 
   /** Asserts that {@code status} exits with 0 on every member. */
   void assertHealthy() throws IOException {
-    for (DaemonMember member : members) {
-      ControlCall.Reply status = member.sendRequest(ControlCall.newRequest("status"));
+    for (TestClusterMember member : members) {
+      ControlSocketClient.Reply status =
+          member.sendRequest(ControlSocketClient.newRequest("status"));
       assertThat(status.exitCode())
           .as("exit code of status on %s, with %s", member.name(), status.result().get("warnings"))
           .isZero();
@@ -246,23 +249,23 @@ final class EditOracle {
     return text.toString();
   }
 
-  private static List<JsonNode> history(DaemonMember member) throws IOException {
+  private static List<JsonNode> history(TestClusterMember member) throws IOException {
     JsonNode versions = sendExpectingSuccess(member, request("files-history")).path("versions");
     return StreamSupport.stream(versions.spliterator(), false).toList();
   }
 
-  private static JsonNode diff(DaemonMember member, long version) throws IOException {
+  private static JsonNode diff(TestClusterMember member, long version) throws IOException {
     ObjectNode request = request("files-diff").put("of", Long.toString(version));
     return sendExpectingSuccess(member, request.put("reveal", true)).required("files");
   }
 
   static ObjectNode request(String command) {
-    return ControlCall.newRequest(command).put("set", FileSetTestCluster.SET);
+    return ControlSocketClient.newRequest(command).put("set", FileSetTestCluster.SET);
   }
 
-  private static JsonNode sendExpectingSuccess(DaemonMember member, ObjectNode request)
+  private static JsonNode sendExpectingSuccess(TestClusterMember member, ObjectNode request)
       throws IOException {
-    ControlCall.Reply reply = member.sendRequest(request);
+    ControlSocketClient.Reply reply = member.sendRequest(request);
     assertThat(reply.error()).as("the error of %s on %s", request, member.name()).isNull();
     return reply.result();
   }

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -30,9 +30,9 @@ class FileSetAtomicRolloutTest {
 
   @TempDir static Path dir;
   private static FileSetTestCluster sets;
-  private static List<DaemonMember> members;
+  private static List<TestClusterMember> members;
 
-  private static DaemonMember vipHolder;
+  private static TestClusterMember vipHolder;
 
   /**
    * The contents of the file {@code main} when a test begins. The test replaces them with {@code
@@ -142,8 +142,8 @@ class FileSetAtomicRolloutTest {
    */
   @Test
   void vipHolderNeverLoadsFilesThatAnotherMemberFailedToReload() throws Exception {
-    DaemonMember one = members.get(0);
-    DaemonMember other = members.get(1);
+    TestClusterMember one = members.get(0);
+    TestClusterMember other = members.get(1);
     sets.scriptControl(one).setFlag("hold-reloads");
     sets.scriptControl(other).setFlag("hold-reloads");
     CompletableFuture<ExternalCommand.ExitCodeAndOutput> written =
@@ -208,7 +208,7 @@ class FileSetAtomicRolloutTest {
 
     String won = sets.readFile(members.get(0), "main");
     assertThat(won).isIn("of lb1", "of lb2");
-    DaemonMember loser = members.get(won.equals("of lb1") ? 1 : 0);
+    TestClusterMember loser = members.get(won.equals("of lb1") ? 1 : 0);
     sets.awaitEverywhere("main", won);
     assertThat(members)
         .filteredOn(member -> member.hasWarning("files-aside"))
@@ -232,8 +232,8 @@ class FileSetAtomicRolloutTest {
 
   @Test
   void mergesConcurrentEditsOfDifferentFilesOnTwoMembers() throws Exception {
-    List<DaemonMember> authors = members.subList(0, 2);
-    for (DaemonMember author : authors) {
+    List<TestClusterMember> authors = members.subList(0, 2);
+    for (TestClusterMember author : authors) {
       sets.scriptControl(author).setFlag("hold-checks");
       sets.edit(author, author.name() + ".pem", second);
     }
@@ -242,13 +242,13 @@ class FileSetAtomicRolloutTest {
         () -> authors.stream().allMatch(author -> sets.scriptControl(author).isRunning("checks")));
     authors.forEach(author -> sets.scriptControl(author).releaseBlockedCommands());
 
-    for (DaemonMember author : authors) {
+    for (TestClusterMember author : authors) {
       sets.awaitEverywhere(author.name() + ".pem", second);
     }
     assertThat(members).noneMatch(member -> member.hasWarning("files-displaced"));
 
     // The other tests replace the set with a directory that has only "main".
-    for (DaemonMember author : authors) {
+    for (TestClusterMember author : authors) {
       Files.delete(sets.fileSetDirectory(author).resolve(author.name() + ".pem"));
       sets.awaitEverywhere(author.name() + ".pem", "");
     }
@@ -260,8 +260,8 @@ class FileSetAtomicRolloutTest {
    */
   @Test
   void followUpEditDuringRolloutCausesNoConflict() throws Exception {
-    DaemonMember author = members.get(0);
-    DaemonMember ahead = members.get(1);
+    TestClusterMember author = members.get(0);
+    TestClusterMember ahead = members.get(1);
     sets.scriptControl(ahead).setFlag("hold-checks");
     sets.edit(ahead, "main", "step 1");
     sets.cluster.awaitThat(

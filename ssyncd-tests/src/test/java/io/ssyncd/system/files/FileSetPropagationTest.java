@@ -5,9 +5,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,7 +34,7 @@ class FileSetPropagationTest {
 
   @TempDir static Path dir;
   private static FileSetTestCluster sets;
-  private static List<DaemonMember> members;
+  private static List<TestClusterMember> members;
 
   @BeforeAll
   static void start() throws Exception {
@@ -70,7 +70,7 @@ class FileSetPropagationTest {
    */
   @Test
   void editOnAnyMemberReplicatesToAllAndIsNotRepublished() throws Exception {
-    for (DaemonMember author : members) {
+    for (TestClusterMember author : members) {
       JsonNode before = newestVersion();
       String text = "edited on " + author.name();
       sets.edit(author, "main", text);
@@ -82,7 +82,7 @@ class FileSetPropagationTest {
 
   @Test
   void replicatesOwnersModesAndSymlinksButIgnoresTimestampChanges() throws Exception {
-    DaemonMember author = members.get(1);
+    TestClusterMember author = members.get(1);
     Path keys = Files.createDirectory(sets.fileSetDirectory(author).resolve("keys"));
     Path key = Files.writeString(keys.resolve("shop.pem"), "secret");
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r-----"));
@@ -109,7 +109,7 @@ class FileSetPropagationTest {
 
   @Test
   void replicatesFileDeletionButKeepsEditorBackupFiles() throws Exception {
-    DaemonMember author = members.get(2);
+    TestClusterMember author = members.get(2);
     sets.edit(author, "short-lived", "x");
     sets.awaitEverywhere("short-lived", "x");
     Path own =
@@ -129,8 +129,8 @@ class FileSetPropagationTest {
    * the new files at those paths.
    */
   @Test
-  void validationCommandSeesUnpublishedFilesAtTheirFinalPaths() throws Exception {
-    DaemonMember author = members.get(0);
+  void checkCommandSeesNewFilesAtTheirFinalPaths() throws Exception {
+    TestClusterMember author = members.get(0);
     Files.writeString(sets.fileSetDirectory(author).resolve("new"), "the right one");
     sets.edit(author, "names", sets.path().resolve("new").toString());
     sets.awaitEverywhere("new", "the right one");
@@ -149,7 +149,7 @@ class FileSetPropagationTest {
 
   @Test
   void fileOpenForWritingIsPublishedOnlyAfterItIsClosed() throws Exception {
-    DaemonMember author = members.get(0);
+    TestClusterMember author = members.get(0);
     Path file = sets.fileSetDirectory(author).resolve("slow");
     Path go = dir.resolve("go");
     Process writer =
@@ -182,7 +182,7 @@ class FileSetPropagationTest {
    */
   @Test
   void noChangeIsLostWhenTheInotifyQueueOverflows() throws Exception {
-    DaemonMember author = members.get(1);
+    TestClusterMember author = members.get(1);
     Path many = Files.createDirectory(sets.fileSetDirectory(author).resolve("many"));
     sets.edit(author, "main", "before the flood");
     // The daemon now watches the new directory. Suspend the daemon so that its event queue
@@ -211,7 +211,7 @@ class FileSetPropagationTest {
 
   @Test
   void publishCommandRejectsEscapingSymlinksAndUnknownFileOwners() throws Exception {
-    DaemonMember author = members.get(2);
+    TestClusterMember author = members.get(2);
     SortedMap<String, String> before = sets.readTree(members.get(0));
     Path out = sets.fileSetDirectory(author).resolve("out");
     assertPublishRejected(author, Files.createSymbolicLink(out, Path.of("/etc")), "out");
@@ -229,7 +229,7 @@ class FileSetPropagationTest {
     sets.awaitEverywhere("main", "none of that");
   }
 
-  private static void assertPublishRejected(DaemonMember author, Path file, String named)
+  private static void assertPublishRejected(TestClusterMember author, Path file, String named)
       throws IOException {
     ExternalCommand.ExitCodeAndOutput result = sets.publish(author);
     assertThat(result.exitCode()).as("%s", result).isEqualTo(REFUSED);

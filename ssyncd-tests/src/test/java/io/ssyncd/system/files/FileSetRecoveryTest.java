@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -30,7 +30,7 @@ class FileSetRecoveryTest {
 
   @TempDir static Path dir;
   private static FileSetTestCluster sets;
-  private static List<DaemonMember> members;
+  private static List<TestClusterMember> members;
 
   @BeforeAll
   static void start() throws Exception {
@@ -56,7 +56,7 @@ class FileSetRecoveryTest {
    */
   @Test
   void editIsPublishedAfterDeploymentDeletesTheMetadataDirectory() throws Exception {
-    DaemonMember author = members.get(0);
+    TestClusterMember author = members.get(0);
     ExternalCommand.run(
             List.of("rm", "-r", sets.fileSetDirectory(author).resolve(".ssyncd").toString()))
         .assertSuccess();
@@ -67,10 +67,10 @@ class FileSetRecoveryTest {
   @ParameterizedTest
   @ValueSource(strings = {"rm -r \"$0\"", "truncate -s 20 \"$0\"/*.pack"})
   void rollbackWorksAfterAllMembersLoseTheirStoredFileContents(String loss) throws Exception {
-    DaemonMember author = members.get(0);
+    TestClusterMember author = members.get(0);
     sets.edit(author, "main", "good");
     sets.awaitEverywhere("main", "good");
-    for (DaemonMember member : members) {
+    for (TestClusterMember member : members) {
       Path blobs = member.dataDirectory().resolve("files/blobs");
       ExternalCommand.run(List.of("sh", "-c", loss + " || " + loss, blobs.toString()))
           .assertSuccess();
@@ -89,7 +89,7 @@ class FileSetRecoveryTest {
    */
   @Test
   void editRevertedOnOneMemberCanLaterBePublishedByAnother() throws Exception {
-    DaemonMember first = members.get(0);
+    TestClusterMember first = members.get(0);
     sets.edit(first, "main", "before");
     sets.awaitEverywhere("main", "before");
     sets.scriptControl(members.get(2)).setFlag("refuses");
@@ -110,8 +110,8 @@ class FileSetRecoveryTest {
   }
 
   @Test
-  void publishingACorrectedCopyReplacesRejectedEdit() throws Exception {
-    DaemonMember author = members.get(0);
+  void publishingFromAnotherDirectoryReplacesRejectedEdit() throws Exception {
+    TestClusterMember author = members.get(0);
     sets.edit(author, "main", "right");
     sets.awaitEverywhere("main", "right");
     sets.scriptControl(members.get(2)).setFlag("refuses");
@@ -130,7 +130,7 @@ class FileSetRecoveryTest {
 
   @Test
   void allMembersRollBackIfOneCannotReplaceAnImmutableFile() throws Exception {
-    DaemonMember author = members.get(0);
+    TestClusterMember author = members.get(0);
     sets.edit(author, "main", "changeable");
     sets.awaitEverywhere("main", "changeable");
     Path from = Files.createDirectory(dir.resolve("from"));

@@ -7,12 +7,12 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -115,7 +115,7 @@ final class FileSetTestCluster implements AutoCloseable {
    * Waits until all running members agree on a leader, and returns that leader. Its promotion may
    * be unfinished.
    */
-  DaemonMember awaitLeader() {
+  TestClusterMember awaitLeader() {
     return cluster.await(
         "a leader known to all",
         () -> {
@@ -133,13 +133,13 @@ final class FileSetTestCluster implements AutoCloseable {
   }
 
   /** Waits for a leader and returns all other members. */
-  List<DaemonMember> followers() {
-    DaemonMember leader = awaitLeader();
+  List<TestClusterMember> followers() {
+    TestClusterMember leader = awaitLeader();
     return cluster.members().stream().filter(member -> member != leader).toList();
   }
 
   /** Returns the control for the member's check and reload scripts. */
-  CheckAndReloadControl scriptControl(DaemonMember member) {
+  CheckAndReloadControl scriptControl(TestClusterMember member) {
     return new CheckAndReloadControl(CheckAndReloadControl.controlDirectoryOf(dir, member.name()));
   }
 
@@ -152,23 +152,23 @@ final class FileSetTestCluster implements AutoCloseable {
   }
 
   /** Adds the VIP to the member's network namespace. */
-  void assignVip(DaemonMember member) throws IOException, InterruptedException {
+  void assignVip(TestClusterMember member) throws IOException, InterruptedException {
     network.namespaces().get(cluster.members().indexOf(member)).addLoopbackAddress(VIP);
   }
 
   /** Bind-mounts a file over the path {@code at}, visible only to the given member. */
-  void bindMountOn(DaemonMember member, Path file, Path at)
+  void bindMountOn(TestClusterMember member, Path file, Path at)
       throws IOException, InterruptedException {
     network.namespaces().get(cluster.members().indexOf(member)).createPrivateBindMount(file, at);
   }
 
-  void setConnected(DaemonMember member, boolean connected)
+  void setConnected(TestClusterMember member, boolean connected)
       throws IOException, InterruptedException {
     network.setLinkUp(network.namespaces().get(cluster.members().indexOf(member)), connected);
   }
 
   /** Returns the member's private file set directory, as seen by the test process. */
-  Path fileSetDirectory(DaemonMember member) {
+  Path fileSetDirectory(TestClusterMember member) {
     return dir.resolve(member.name() + "." + SET);
   }
 
@@ -178,7 +178,7 @@ final class FileSetTestCluster implements AutoCloseable {
   }
 
   /** Replaces a file by writing a temporary file and renaming it, as an editor does. */
-  void edit(DaemonMember member, String file, String text) throws IOException {
+  void edit(TestClusterMember member, String file, String text) throws IOException {
     Path temporary = Files.writeString(fileSetDirectory(member).resolve(".#" + file), text);
     Files.move(
         temporary,
@@ -190,7 +190,7 @@ final class FileSetTestCluster implements AutoCloseable {
   /**
    * Publishes the member's files with {@code ssyncdctl files write} and the given extra arguments.
    */
-  ExternalCommand.ExitCodeAndOutput publish(DaemonMember member, String... more) {
+  ExternalCommand.ExitCodeAndOutput publish(TestClusterMember member, String... more) {
     List<String> words = new ArrayList<>(List.of("-o", "json", "files", "write", SET));
     words.addAll(List.of(more));
     return member.runCtl(words.toArray(String[]::new));
@@ -200,7 +200,7 @@ final class FileSetTestCluster implements AutoCloseable {
    * Returns the type, mode, owner and content hash of each entry in the member's file set,
    * excluding {@code .ssyncd}.
    */
-  SortedMap<String, String> readTree(DaemonMember member) {
+  SortedMap<String, String> readTree(TestClusterMember member) {
     try {
       return DirectoryTreeReader.read(fileSetDirectory(member));
     } catch (IOException e) {
@@ -221,7 +221,7 @@ final class FileSetTestCluster implements AutoCloseable {
     cluster.awaitThat(
         file + " is " + text + " on all members, which are equal",
         () -> {
-          List<DaemonMember> running = runningBalancers();
+          List<TestClusterMember> running = runningBalancers();
           return running.stream().allMatch(member -> text.equals(readFile(member, file)))
               && running.stream().map(each -> readTreeWithout(other, each)).distinct().count() == 1
               && running.stream().allMatch(FileSetTestCluster::isQuiescent);
@@ -233,26 +233,26 @@ final class FileSetTestCluster implements AutoCloseable {
    * Returns whether the member is in sync and no version is in progress. A test that blocks a
    * script would otherwise block the wrong version.
    */
-  private static boolean isQuiescent(DaemonMember member) {
+  private static boolean isQuiescent(TestClusterMember member) {
     JsonNode status = status(member);
     return status.path("equal").asBoolean() && status.path("coming").isNull();
   }
 
   /** Returns the contents of the member's conflict copies. */
-  List<String> conflictCopyTexts(DaemonMember member) throws IOException {
+  List<String> conflictCopyTexts(TestClusterMember member) throws IOException {
     Path conflictDirectory = fileSetDirectory(member).resolve(".ssyncd/aside");
     return Files.exists(conflictDirectory)
         ? DirectoryFileListing.readAllContents(conflictDirectory)
         : List.of();
   }
 
-  private SortedMap<String, String> readTreeWithout(String file, DaemonMember member) {
+  private SortedMap<String, String> readTreeWithout(String file, TestClusterMember member) {
     SortedMap<String, String> tree = readTree(member);
     tree.remove(file);
     return tree;
   }
 
-  private List<DaemonMember> runningBalancers() {
+  private List<TestClusterMember> runningBalancers() {
     return cluster.runningMembers().stream()
         .filter(member -> !member.name().startsWith("w"))
         .toList();
@@ -262,7 +262,7 @@ final class FileSetTestCluster implements AutoCloseable {
    * Returns the contents of a file in the member's file set, or an empty string if the file is
    * missing.
    */
-  String readFile(DaemonMember member, String file) {
+  String readFile(TestClusterMember member, String file) {
     try {
       Path there = fileSetDirectory(member).resolve(file);
       return Files.exists(there) ? Files.readString(there) : "";
@@ -275,10 +275,10 @@ final class FileSetTestCluster implements AutoCloseable {
    * Returns the file set's section of {@code files status}, or a missing node if the daemon does
    * not respond.
    */
-  static JsonNode status(DaemonMember member) {
+  static JsonNode status(TestClusterMember member) {
     try {
       return member
-          .sendRequest(ControlCall.newRequest("files-status").put("set", SET))
+          .sendRequest(ControlSocketClient.newRequest("files-status").put("set", SET))
           .result()
           .path("sets")
           .path(0);

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,7 +39,7 @@ class FilesFaultTest {
 
   @TempDir static Path dir;
   private static FileSetTestCluster sets;
-  private static List<DaemonMember> members;
+  private static List<TestClusterMember> members;
 
   /**
    * The contents of the file {@code main} when a test begins. The test replaces them with {@code
@@ -93,8 +93,8 @@ class FilesFaultTest {
   })
   void convergesAfterMemberIsKilledDuringValidationOrReload(String role, String step)
       throws Exception {
-    DaemonMember author = memberWithRole("author");
-    DaemonMember victim = memberWithRole(role);
+    TestClusterMember author = memberWithRole("author");
+    TestClusterMember victim = memberWithRole(role);
     sets.scriptControl(victim).setFlag("hold-" + step);
     sets.edit(author, "main", second);
     sets.cluster.awaitThat(
@@ -114,7 +114,7 @@ class FilesFaultTest {
     assertThat(tree).containsOnlyKeys("main", "kept");
   }
 
-  private static DaemonMember memberWithRole(String role) {
+  private static TestClusterMember memberWithRole(String role) {
     return switch (role) {
       case "leader" -> sets.awaitLeader();
       case "author" -> sets.followers().get(0);
@@ -126,8 +126,8 @@ class FilesFaultTest {
   @ParameterizedTest
   @ValueSource(strings = {"leader", "author", "other"})
   void convergesAfterMemberIsKilledDuringFileTransfer(String role) throws Exception {
-    DaemonMember author = memberWithRole("author");
-    DaemonMember victim = memberWithRole(role);
+    TestClusterMember author = memberWithRole("author");
+    TestClusterMember victim = memberWithRole(role);
     Path blobs =
         (victim == author ? memberWithRole("other") : victim)
             .dataDirectory()
@@ -156,8 +156,8 @@ class FilesFaultTest {
   @ParameterizedTest
   @ValueSource(strings = {"leader", "author", "other"})
   void convergesAfterMemberIsKilledWhileInstallingAVersion(String role) throws Exception {
-    DaemonMember author = memberWithRole("author");
-    DaemonMember victim = memberWithRole(role);
+    TestClusterMember author = memberWithRole("author");
+    TestClusterMember victim = memberWithRole(role);
     Path pipe = sets.fileSetDirectory(victim).resolve(".ssyncd/live.new");
     ExternalCommand.run(List.of("mkfifo", pipe.toString())).assertSuccess();
     sets.edit(author, "main", second);
@@ -185,7 +185,7 @@ class FilesFaultTest {
 
   @Test
   void convergesAfterAllMembersAreKilledDuringReload() throws Exception {
-    DaemonMember author = sets.followers().get(0);
+    TestClusterMember author = sets.followers().get(0);
     members.forEach(member -> setScriptFlag(member, "hold-reloads"));
     sets.edit(author, "main", second);
     sets.cluster.awaitThat(
@@ -197,7 +197,7 @@ class FilesFaultTest {
     sets.awaitEverywhere("main", second);
   }
 
-  private void setScriptFlag(DaemonMember member, String what) {
+  private void setScriptFlag(TestClusterMember member, String what) {
     try {
       sets.scriptControl(member).setFlag(what);
     } catch (IOException e) {
@@ -208,7 +208,7 @@ class FilesFaultTest {
   /** Simulates a disk that is not mounted at boot: the file set's directory exists but is empty. */
   @Test
   void emptiedDirectoryIsPublishedOnlyWithForce() throws Exception {
-    DaemonMember emptied = members.get(1);
+    TestClusterMember emptied = members.get(1);
     emptied.kill();
     deleteAllExcept(sets.fileSetDirectory(emptied), "");
     emptied.start();
@@ -227,7 +227,7 @@ class FilesFaultTest {
         "all are empty, as somebody wanted", () -> members.stream().allMatch(this::isEmpty));
   }
 
-  private boolean isEmpty(DaemonMember member) {
+  private boolean isEmpty(TestClusterMember member) {
     return sets.readTree(member).isEmpty();
   }
 
@@ -247,7 +247,7 @@ class FilesFaultTest {
 
   @Test
   void wipedMemberFetchesTheCurrentVersion() throws Exception {
-    DaemonMember replaced = members.get(2);
+    TestClusterMember replaced = members.get(2);
     replaced.kill();
     replaced.deleteDataDirectory();
     deleteAllExcept(sets.fileSetDirectory(replaced), "");
@@ -262,10 +262,10 @@ class FilesFaultTest {
    */
   @Test
   void reconnectedMemberAdoptsClusterVersionAndKeepsConflictCopy() throws Exception {
-    DaemonMember away = sets.followers().get(0);
+    TestClusterMember away = sets.followers().get(0);
     sets.setConnected(away, false);
     sets.edit(away, "main", "alone");
-    DaemonMember author = sets.followers().get(1);
+    TestClusterMember author = sets.followers().get(1);
     sets.edit(author, "main", "together");
     sets.cluster.awaitThat(
         "the two go on",
@@ -286,8 +286,8 @@ class FilesFaultTest {
   void filesCanBeRestoredButNotPublishedWithoutQuorum() throws Exception {
     // Keep the leader running, because its log accepts the edit and may commit it after the quorum
     // returns.
-    DaemonMember left = sets.awaitLeader();
-    sets.followers().forEach(DaemonMember::kill);
+    TestClusterMember left = sets.awaitLeader();
+    sets.followers().forEach(TestClusterMember::kill);
     sets.edit(left, "main", "broken by hand");
     assertThat(sets.publish(left).exitCode()).isEqualTo(75);
 

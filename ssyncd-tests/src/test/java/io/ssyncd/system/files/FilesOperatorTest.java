@@ -6,9 +6,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.system.JsonSchema;
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -33,8 +33,8 @@ class FilesOperatorTest {
 
   @TempDir Path dir;
   private FileSetTestCluster sets;
-  private DaemonMember one;
-  private DaemonMember other;
+  private TestClusterMember one;
+  private TestClusterMember other;
 
   @BeforeEach
   void start() throws Exception {
@@ -56,7 +56,7 @@ class FilesOperatorTest {
    * manual.
    */
   private static JsonNode runAndCheckSchema(
-      DaemonMember on, int exit, String subcommand, String... words) {
+      TestClusterMember on, int exit, String subcommand, String... words) {
     List<String> all = new ArrayList<>(List.of("-o", "json", "files", subcommand));
     all.addAll(List.of(words));
     ExternalCommand.ExitCodeAndOutput result = on.runCtl(all.toArray(String[]::new));
@@ -127,7 +127,7 @@ class FilesOperatorTest {
     sets.edit(one, "main", "first");
     sets.publish(one).assertSuccess();
     sets.awaitEverywhere("main", "first");
-    for (DaemonMember each : sets.cluster.members()) {
+    for (TestClusterMember each : sets.cluster.members()) {
       each.replaceInConfigFile("collect = by-hand", "collect = auto");
       assertThat(each.runCtl("reload").assertSuccess().stdout()).doesNotContain("restart");
     }

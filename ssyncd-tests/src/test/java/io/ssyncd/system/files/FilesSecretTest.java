@@ -5,8 +5,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,11 +35,11 @@ class FilesSecretTest {
   }
 
   @Test
-  void witnessReloadsChangedFileSetSettingsWithoutRestart() throws Exception {
+  void witnessAcceptsNewFileSetSettingsWithoutRestart() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     try (FileSetTestCluster sets =
         FileSetTestCluster.startWithMembers(dir, List.of("lb1", "lb2", "w1"), "only = [a]")) {
-      DaemonMember witness = sets.cluster.member("w1");
+      TestClusterMember witness = sets.cluster.member("w1");
       witness.replaceInConfigFile("only = [a]", "only = [b]");
       JsonNode result =
           FileSetTestCluster.parseJsonOutput(
@@ -63,9 +63,9 @@ class FilesSecretTest {
     Path unused = Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
     try (FileSetTestCluster sets =
         FileSetTestCluster.startWithMembers(dir, List.of("lb1", "lb2", "w1"))) {
-      DaemonMember one = sets.cluster.member("lb1");
-      DaemonMember other = sets.cluster.member("lb2");
-      DaemonMember witness = sets.cluster.member("w1");
+      TestClusterMember one = sets.cluster.member("lb1");
+      TestClusterMember other = sets.cluster.member("lb2");
+      TestClusterMember witness = sets.cluster.member("w1");
       Path key = Files.writeString(sets.fileSetDirectory(one).resolve("shop.key"), SECRET);
       Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-------"));
       sets.edit(one, "main", "first");
@@ -85,7 +85,7 @@ class FilesSecretTest {
       }
       assertThat(sets.readTree(witness)).isEmpty();
       int found = 0;
-      for (DaemonMember holder : List.of(one, other)) {
+      for (TestClusterMember holder : List.of(one, other)) {
         for (Path file : DirectoryFileListing.listRegularFiles(holder.dataDirectory())) {
           if (containsSecret(file)) {
             found++;
@@ -109,8 +109,8 @@ class FilesSecretTest {
   void transferringLargeFileSetToAMemberCausesNoElection() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     try (FileSetTestCluster sets = FileSetTestCluster.start(dir)) {
-      DaemonMember late = sets.followers().get(1);
-      DaemonMember author = sets.followers().get(0);
+      TestClusterMember late = sets.followers().get(1);
+      TestClusterMember author = sets.followers().get(0);
       late.kill();
       byte[] bytes = new byte[BYTES];
       for (int i = 0; i < FILES; i++) {

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,8 +24,8 @@ class FilesWithheldTest {
   void fileOpenForWritingRaisesWarningWhileOtherFilesReplicate(@TempDir Path dir) throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     try (FileSetTestCluster sets = FileSetTestCluster.startWithoutVip(dir)) {
-      DaemonMember author = sets.cluster.members().get(0);
-      DaemonMember other = sets.cluster.members().get(1);
+      TestClusterMember author = sets.cluster.members().get(0);
+      TestClusterMember other = sets.cluster.members().get(1);
       sets.edit(author, "main", "first");
       sets.publish(author).assertSuccess();
       sets.awaitEverywhere("main", "first");

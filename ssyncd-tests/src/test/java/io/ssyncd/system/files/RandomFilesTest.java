@@ -6,10 +6,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.system.files.RoundPlan.Crash;
 import io.ssyncd.system.files.RoundPlan.Objection;
-import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -99,7 +99,7 @@ class RandomFilesTest {
     oracle = new EditOracle(sets);
 
     // The constant files keep deletes below half of the set, where publishing needs --force.
-    DaemonMember author = sets.cluster.members().get(0);
+    TestClusterMember author = sets.cluster.members().get(0);
     List<String> paths = new ArrayList<>(RoundPlan.FRONTENDS);
     for (String path : RoundPlan.FILES) {
       paths.addAll(List.of(path, "constant/" + paths.size(), "constant/" + (paths.size() + 1)));
@@ -126,7 +126,7 @@ class RandomFilesTest {
   void randomFileEditsAreNeverLostSilently() throws Exception {
     log.info("-Dssyncd.seed={} -Dssyncd.rounds={}", SEED, ROUNDS);
     Random random = new Random(SEED);
-    List<String> names = sets.cluster.members().stream().map(DaemonMember::name).toList();
+    List<String> names = sets.cluster.members().stream().map(TestClusterMember::name).toList();
     long start = System.nanoTime();
     for (int round = 1; round <= ROUNDS; round++) {
       RoundPlan plan = new RoundPlan(round, names, random);
@@ -150,8 +150,8 @@ class RandomFilesTest {
   }
 
   private void applyPlan(RoundPlan plan) throws Exception {
-    DaemonMember victim = sets.cluster.member(plan.victim);
-    DaemonMember survivor = sets.cluster.member(plan.survivor);
+    TestClusterMember victim = sets.cluster.member(plan.victim);
+    TestClusterMember survivor = sets.cluster.member(plan.survivor);
     logEvent("crash " + plan.crash + ", objection " + plan.objection);
     if (plan.objection == Objection.FAILING_RELOAD) {
       logEvent("the next reload on " + survivor.name() + " will fail");
@@ -184,7 +184,7 @@ class RandomFilesTest {
   }
 
   private void edit(UserEdit edit) throws IOException {
-    DaemonMember member = sets.cluster.member(edit.member());
+    TestClusterMember member = sets.cluster.member(edit.member());
     edit.applyTo(sets.fileSetDirectory(member));
     oracle.record(edit);
     logEvent(edit.toString());
@@ -196,7 +196,7 @@ class RandomFilesTest {
    * Applies the edits and kills the victim while it installs a version. The file {@code
    * .ssyncd/journal} exists for the duration of an installation.
    */
-  private void editAndKillDuringInstall(List<RoundPlan.Step> steps, DaemonMember victim)
+  private void editAndKillDuringInstall(List<RoundPlan.Step> steps, TestClusterMember victim)
       throws Exception {
     Path journal = sets.fileSetDirectory(victim).resolve(".ssyncd/journal");
     try (WatchService watcher = journal.getFileSystem().newWatchService()) {
@@ -219,7 +219,7 @@ class RandomFilesTest {
     }
   }
 
-  private void crash(DaemonMember victim, Crash crash) {
+  private void crash(TestClusterMember victim, Crash crash) {
     if (crash == Crash.STOP) {
       logEvent(victim.name() + " stops");
       victim.stop();
@@ -231,7 +231,7 @@ class RandomFilesTest {
     }
   }
 
-  private boolean assertDecidedWithoutVictim(DaemonMember survivor) throws IOException {
+  private boolean assertDecidedWithoutVictim(TestClusterMember survivor) throws IOException {
     if (oracle.membersWithRefusedEdits().isEmpty()) {
       assertThat(oracle.newVersions(survivor))
           .extracting(version -> version.path("state").asText())
@@ -275,10 +275,10 @@ class RandomFilesTest {
    * that the check still rejects.
    */
   private void repairFrontends() throws Exception {
-    List<DaemonMember> refused =
+    List<TestClusterMember> refused =
         eventually(
             () -> {
-              List<DaemonMember> members = oracle.membersWithRefusedEdits();
+              List<TestClusterMember> members = oracle.membersWithRefusedEdits();
               assertQuiescent(members);
               return members;
             });
@@ -297,17 +297,19 @@ class RandomFilesTest {
         .toList();
   }
 
-  private List<EditOracle.Outcome> assertQuiescent(List<DaemonMember> refused) throws IOException {
+  private List<EditOracle.Outcome> assertQuiescent(List<TestClusterMember> refused)
+      throws IOException {
     oracle.assertConverged(refused);
     return oracle.assertNoWriteIsLost(refused);
   }
 
   /** Runs {@code files dismiss} once, on each member in turn from round to round. */
   private void dismissAndAwaitHealthy() throws Exception {
-    List<DaemonMember> members = sets.cluster.members();
-    DaemonMember member = members.get((int) (counts.getOrDefault("rounds", 0L) % members.size()));
+    List<TestClusterMember> members = sets.cluster.members();
+    TestClusterMember member =
+        members.get((int) (counts.getOrDefault("rounds", 0L) % members.size()));
     logEvent("files dismiss on " + member.name());
-    ControlCall.Reply reply = member.sendRequest(EditOracle.request("files-dismiss"));
+    ControlSocketClient.Reply reply = member.sendRequest(EditOracle.request("files-dismiss"));
     assertThat(reply.exitCode()).as("files dismiss: %s", reply).isZero();
     eventually(this::assertHealthy);
   }

@@ -5,9 +5,9 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -47,18 +47,18 @@ class KeepalivedPoundTest {
     }
   }
 
-  private DaemonMember start(String example, String... lines) throws Exception {
+  private TestClusterMember start(String example, String... lines) throws Exception {
     balancers = new VipCluster(dir, example, lines);
     balancers.start();
-    DaemonMember master = balancers.awaitServingLeader();
+    TestClusterMember master = balancers.awaitServingLeader();
     master.pound(VipCluster.FARM).simulateClientRequests("first-", SESSIONS);
     balancers.cluster().awaitRecordCount("http", VipCluster.FARM, SESSIONS);
     return master;
   }
 
-  private DaemonMember awaitFailoverFrom(DaemonMember than, String why) {
+  private TestClusterMember awaitFailoverFrom(TestClusterMember than, String why) {
     long since = System.nanoTime();
-    List<DaemonMember> others = new ArrayList<>(balancers.cluster().members());
+    List<TestClusterMember> others = new ArrayList<>(balancers.cluster().members());
     others.remove(than);
     balancers
         .cluster()
@@ -66,7 +66,7 @@ class KeepalivedPoundTest {
             "the address on another one, " + why,
             () -> !balancers.holdsVip(than) && others.stream().anyMatch(balancers::holdsVip));
     log.info("{}: the address is on another one after {} ms", why, elapsedMs(since));
-    DaemonMember successor = balancers.awaitServingLeader();
+    TestClusterMember successor = balancers.awaitServingLeader();
     log.info("{}: and {} collects after {} ms", why, successor.name(), elapsedMs(since));
     assertThat(successor).isNotSameAs(than);
     assertThat(successor.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
@@ -122,9 +122,9 @@ class KeepalivedPoundTest {
   }
 
   private void assertFailoverOnDeadAndHungPound(String example, String line) throws Exception {
-    DaemonMember first = start(example, line);
+    TestClusterMember first = start(example, line);
     balancers.killPound(first);
-    DaemonMember second = awaitFailoverFrom(first, "a dead Pound");
+    TestClusterMember second = awaitFailoverFrom(first, "a dead Pound");
     balancers.startPound(first);
     balancers.poundHttpListener(second).suspend();
     awaitFailoverFrom(second, "a Pound that hangs");

@@ -7,10 +7,10 @@ import io.ssyncd.system.PauseDurations;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.KeepalivedExample;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -58,11 +58,11 @@ class KeepalivedTest {
     }
   }
 
-  private DaemonMember start(String example, String... lines) throws Exception {
+  private TestClusterMember start(String example, String... lines) throws Exception {
     balancers = new VipCluster(dir, example, lines);
     cluster = balancers.cluster();
     balancers.start();
-    DaemonMember master = balancers.awaitServingLeader();
+    TestClusterMember master = balancers.awaitServingLeader();
     master.pound(VipCluster.FARM).simulateClientRequests("first-", SESSIONS);
     Path table =
         balancers.network().namespaceOf(master).recentTablesDirectory().resolve(VipCluster.TABLE);
@@ -104,7 +104,7 @@ class KeepalivedTest {
   }
 
   private void runStrictGateFailovers(int rounds) throws Exception {
-    DaemonMember master =
+    TestClusterMember master =
         start("vip-follows-leader.conf", "promotion.gate = strict", "promotion.deadline = 60 s");
     VipObserver observer = new VipObserver(balancers);
     observer.expectRecords(
@@ -112,8 +112,8 @@ class KeepalivedTest {
     PauseDurations addresses = new PauseDurations();
     PauseDurations verified = new PauseDurations();
     for (int round = 1; round <= rounds; round++) {
-      DaemonMember dead = master;
-      List<DaemonMember> living = new ArrayList<>(cluster.members());
+      TestClusterMember dead = master;
+      List<TestClusterMember> living = new ArrayList<>(cluster.members());
       living.remove(dead);
       long died = System.nanoTime();
       balancers.crashHost(dead);
@@ -123,7 +123,7 @@ class KeepalivedTest {
           "a balancer that is ready",
           () -> living.stream().filter(one -> VipObserver.readTrackFile(one) == 100).findFirst());
       verified.add(died, System.nanoTime());
-      DaemonMember successor =
+      TestClusterMember successor =
           awaitWhileCheckingVipHolders(
               observer,
               living,
@@ -146,7 +146,10 @@ class KeepalivedTest {
   }
 
   private <T> T awaitWhileCheckingVipHolders(
-      VipObserver observer, List<DaemonMember> living, String what, Supplier<Optional<T>> probe) {
+      VipObserver observer,
+      List<TestClusterMember> living,
+      String what,
+      Supplier<Optional<T>> probe) {
     try {
       return cluster.await(
           what,
@@ -164,8 +167,8 @@ class KeepalivedTest {
    * Returns the only VIP holder if it is the ingesting leader and all three members are in sync,
    * otherwise empty.
    */
-  private Optional<DaemonMember> findStableVipHolder() {
-    List<DaemonMember> holders = balancers.vipHolders(cluster.members());
+  private Optional<TestClusterMember> findStableVipHolder() {
+    List<TestClusterMember> holders = balancers.vipHolders(cluster.members());
     boolean stable =
         holders.size() == 1
             && VipCluster.isIngesting(holders.get(0))
@@ -179,14 +182,14 @@ class KeepalivedTest {
   void leadershipFollowsVipButIgnoresFlapping() throws Exception {
     // The first VIP holder is normally lb1, which has the highest priority, but another member may
     // be faster on a busy machine.
-    DaemonMember first =
+    TestClusterMember first =
         start(
             "leadership-follows-vip.conf",
             "promotion.follow-vip = true",
             "promotion.hold-down = 5 m");
-    List<DaemonMember> others = new ArrayList<>(cluster.members());
+    List<TestClusterMember> others = new ArrayList<>(cluster.members());
     others.remove(first);
-    DaemonMember second = others.get(0);
+    TestClusterMember second = others.get(0);
 
     moveVipTo(second);
     assertThat(balancers.awaitServingLeader()).isSameAs(second);
@@ -210,7 +213,7 @@ class KeepalivedTest {
   }
 
   /** Returns the number of leadership requests in the member's log. */
-  private static long leadershipRequestCount(DaemonMember member) {
+  private static long leadershipRequestCount(TestClusterMember member) {
     return member
         .readDaemonLog()
         .lines()
@@ -222,8 +225,8 @@ class KeepalivedTest {
    * Moves the VIP to the member by changing the VRRP priorities and reloading keepalived, as an
    * operator would.
    */
-  private void moveVipTo(DaemonMember member) {
-    for (DaemonMember each : cluster.members()) {
+  private void moveVipTo(TestClusterMember member) {
+    for (TestClusterMember each : cluster.members()) {
       balancers.configureKeepalived(each, each == member ? 103 : 50);
       balancers.keepalived(each).reload();
     }
@@ -232,7 +235,7 @@ class KeepalivedTest {
         () -> balancers.vipHolders(cluster.members()).equals(List.of(member)));
   }
 
-  private void awaitReportedVipState(DaemonMember member, String vip) {
+  private void awaitReportedVipState(TestClusterMember member, String vip) {
     cluster.awaitThat(
         member.name() + " knows that the address is " + vip,
         () ->
@@ -249,11 +252,11 @@ class KeepalivedTest {
   @Test
   @Tag("long")
   void killedDaemonLosesVipDespiteStaleTrackFile() throws Exception {
-    DaemonMember master = start("vip-follows-leader.conf", "promotion.gate = strict");
+    TestClusterMember master = start("vip-follows-leader.conf", "promotion.gate = strict");
     master.kill();
     cluster.awaitThat("no address on it", () -> !balancers.holdsVip(master));
     assertThat(VipObserver.readTrackFile(master)).as("what kill -9 leaves").isEqualTo(100);
-    DaemonMember successor = balancers.awaitServingLeader();
+    TestClusterMember successor = balancers.awaitServingLeader();
     assertThat(successor).isNotSameAs(master);
     assertThat(successor.pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
     assertThat(balancers.keepalived(master).readLog()).contains("Quorum lost for tracked process");
@@ -262,11 +265,11 @@ class KeepalivedTest {
   @Test
   @Tag("long")
   void vipMovesToNextLeaderAfterDaemonIsKilled() throws Exception {
-    DaemonMember master = start("vip-follows-leader.conf", "promotion.gate = strict");
+    TestClusterMember master = start("vip-follows-leader.conf", "promotion.gate = strict");
     master.kill();
-    List<DaemonMember> others = new ArrayList<>(cluster.members());
+    List<TestClusterMember> others = new ArrayList<>(cluster.members());
     others.remove(master);
-    DaemonMember successor =
+    TestClusterMember successor =
         cluster.await(
             "a balancer that is ready",
             () -> others.stream().filter(one -> VipObserver.readTrackFile(one) == 100).findFirst());

@@ -45,7 +45,7 @@ class PromotionScriptTest {
   }
 
   @Test
-  void failoverScriptOfLegacyPairWorksUnmodifiedInPairMode() throws Exception {
+  void legacyFailoverScriptWorksUnmodifiedInPairMode() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     Farm farm = Farm.ofSpec("f1", Farms.LONG_TTL);
     try (BalancerNetwork network = BalancerNetwork.createWithBalancers(2);

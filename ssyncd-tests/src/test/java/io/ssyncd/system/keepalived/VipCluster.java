@@ -5,11 +5,11 @@ import io.ssyncd.system.PoundHttpSimulator;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.KeepalivedExample;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -36,8 +36,8 @@ public final class VipCluster implements AutoCloseable {
   private final BalancerNetwork network;
   private final DaemonCluster cluster;
   private final KeepalivedExample example;
-  private final Map<DaemonMember, KeepalivedProcess> keepalived = new LinkedHashMap<>();
-  private final Map<DaemonMember, PoundHttpSimulator> http = new LinkedHashMap<>();
+  private final Map<TestClusterMember, KeepalivedProcess> keepalived = new LinkedHashMap<>();
+  private final Map<TestClusterMember, PoundHttpSimulator> http = new LinkedHashMap<>();
 
   /**
    * Configures the cluster without starting it.
@@ -67,7 +67,7 @@ public final class VipCluster implements AutoCloseable {
     }
     KeepalivedExample.configureDaemonsToMonitorVip(spec);
     this.cluster = spec.build();
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       keepalived.put(
           member,
           new KeepalivedProcess(
@@ -83,7 +83,7 @@ public final class VipCluster implements AutoCloseable {
     return network;
   }
 
-  KeepalivedProcess keepalived(DaemonMember member) {
+  KeepalivedProcess keepalived(TestClusterMember member) {
     return keepalived.get(member);
   }
 
@@ -104,14 +104,14 @@ public final class VipCluster implements AutoCloseable {
    * VRRP priority.
    */
   public void start() throws IOException {
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       http.put(
           member,
           new PoundHttpSimulator(
-              member.host(), KeepalivedExample.createPoundSimulatorJavaSymlink(member)));
+              member.host(), KeepalivedExample.createJavaSymlinkForSimulator(member)));
     }
     cluster.startPounds().start();
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       configureKeepalived(
           member, KeepalivedExample.EXAMPLE_PRIORITY - cluster.members().indexOf(member));
       keepalived(member).start();
@@ -122,12 +122,12 @@ public final class VipCluster implements AutoCloseable {
    * Writes the member's keepalived configuration with the given VRRP priority. It takes effect at
    * the next start or reload.
    */
-  void configureKeepalived(DaemonMember member, int priority) {
+  void configureKeepalived(TestClusterMember member, int priority) {
     keepalived(member).writeConfigFile(example.buildConfigText(member, priority));
   }
 
   /** Returns whether the VIP is configured in the member's network namespace. */
-  boolean holdsVip(DaemonMember member) {
+  boolean holdsVip(TestClusterMember member) {
     try {
       Path tables =
           Path.of(
@@ -142,7 +142,7 @@ public final class VipCluster implements AutoCloseable {
   }
 
   /** Returns the given members that hold the VIP. */
-  List<DaemonMember> vipHolders(List<DaemonMember> of) {
+  List<TestClusterMember> vipHolders(List<TestClusterMember> of) {
     return of.stream().filter(this::holdsVip).toList();
   }
 
@@ -150,23 +150,23 @@ public final class VipCluster implements AutoCloseable {
    * Waits until exactly one balancer holds the VIP and is the ingesting leader, and returns that
    * balancer.
    */
-  public DaemonMember awaitServingLeader() {
+  public TestClusterMember awaitServingLeader() {
     return cluster.await(
         "one balancer that holds the address, and leads, and collects",
         () -> {
-          List<DaemonMember> holders = vipHolders(cluster.members());
+          List<TestClusterMember> holders = vipHolders(cluster.members());
           return holders.size() == 1 && isIngesting(holders.get(0))
               ? Optional.of(holders.get(0))
               : Optional.empty();
         });
   }
 
-  public static boolean isIngesting(DaemonMember member) {
+  public static boolean isIngesting(TestClusterMember member) {
     return member.status().filter(s -> s.path("state").asText().equals("INGESTING")).isPresent();
   }
 
   /** Returns the client addresses in the member's xt_recent table. */
-  List<String> recentAddresses(DaemonMember member) {
+  List<String> recentAddresses(TestClusterMember member) {
     try {
       return Files.readAllLines(network.namespaceOf(member).recentTablesDirectory().resolve(TABLE))
           .stream()
@@ -178,18 +178,18 @@ public final class VipCluster implements AutoCloseable {
   }
 
   /** Returns the simulator of the HTTP listener of the member's Pound. */
-  PoundHttpSimulator poundHttpListener(DaemonMember member) {
+  PoundHttpSimulator poundHttpListener(TestClusterMember member) {
     return http.get(member);
   }
 
   /** Kills the member's simulated Pound and its HTTP listener. */
-  void killPound(DaemonMember member) throws InterruptedException {
+  void killPound(TestClusterMember member) throws InterruptedException {
     poundHttpListener(member).close();
     member.pound(FARM).kill();
   }
 
   /** Starts the member's simulated Pound and its HTTP listener. */
-  void startPound(DaemonMember member) throws IOException {
+  void startPound(TestClusterMember member) throws IOException {
     member.pound(FARM).start();
     poundHttpListener(member).start();
   }
@@ -198,7 +198,7 @@ public final class VipCluster implements AutoCloseable {
    * Runs the ExecStopPost command of deploy/systemd/ssyncd.service, as systemd does after the
    * member's daemon exits.
    */
-  void runExecStopPost(DaemonMember member) throws IOException {
+  void runExecStopPost(TestClusterMember member) throws IOException {
     runExecStopPostOnTrackFile(member.keepalivedTrackFile());
   }
 
@@ -219,7 +219,7 @@ public final class VipCluster implements AutoCloseable {
    * Simulates a host crash: kills the daemon, Pound and keepalived at once, and disconnects the
    * host's network.
    */
-  public void crashHost(DaemonMember member) throws Exception {
+  public void crashHost(TestClusterMember member) throws Exception {
     List<String> kill = new ArrayList<>(List.of("kill", "-9"));
     kill.add(Long.toString(member.daemonProcess().pid()));
     kill.add(Long.toString(member.pound(FARM).process().pid()));
@@ -235,7 +235,7 @@ public final class VipCluster implements AutoCloseable {
    * Simulates a reboot: restarts all of the member's processes with empty xt_recent tables, no VIP
    * and no files from /run.
    */
-  public void bootHost(DaemonMember member) throws Exception {
+  public void bootHost(TestClusterMember member) throws Exception {
     member.simulatePowerLoss();
     keepalived(member).kill();
     NetworkNamespace host = network.namespaceOf(member);

@@ -1,6 +1,6 @@
 package io.ssyncd.system.keepalived;
 
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -15,8 +15,8 @@ import java.util.concurrent.TimeUnit;
  */
 final class VipMovementRecorder implements AutoCloseable {
   private final VipCluster balancers;
-  private final List<DaemonMember> origin;
-  private final Map<DaemonMember, Integer> arrivalsBefore = new HashMap<>();
+  private final List<TestClusterMember> origin;
+  private final Map<TestClusterMember, Integer> arrivalsBefore = new HashMap<>();
   private final ScheduledExecutorService sampler = Executors.newSingleThreadScheduledExecutor();
   private final long startNanos = System.nanoTime();
   private long sampledMs;
@@ -36,7 +36,7 @@ final class VipMovementRecorder implements AutoCloseable {
   /** Returns a member's name for each time that it became MASTER. */
   List<String> newVipHolderNames() {
     List<String> names = new ArrayList<>();
-    for (DaemonMember member : balancers.cluster().members()) {
+    for (TestClusterMember member : balancers.cluster().members()) {
       for (int i = arrivalsBefore.get(member); i < countMasterTransitions(member); i++) {
         names.add(member.name());
       }
@@ -44,16 +44,16 @@ final class VipMovementRecorder implements AutoCloseable {
     return names;
   }
 
-  private int countMasterTransitions(DaemonMember member) {
+  private int countMasterTransitions(TestClusterMember member) {
     return balancers.keepalived(member).readLog().split("Entering MASTER STATE", -1).length - 1;
   }
 
-  private List<DaemonMember> holders() {
+  private List<TestClusterMember> holders() {
     return balancers.vipHolders(balancers.cluster().members());
   }
 
   private synchronized void sample() {
-    List<DaemonMember> holders = holders();
+    List<TestClusterMember> holders = holders();
     long nowMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
     unheldMs += holders.isEmpty() ? nowMs - sampledMs : 0;
     sampledMs = nowMs;

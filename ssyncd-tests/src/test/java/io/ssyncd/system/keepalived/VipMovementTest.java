@@ -6,10 +6,10 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.KeepalivedExample;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -46,7 +46,7 @@ class VipMovementTest {
   private String setup;
 
   private interface Action {
-    void on(DaemonMember leader) throws Exception;
+    void on(TestClusterMember leader) throws Exception;
   }
 
   @BeforeEach
@@ -89,8 +89,8 @@ class VipMovementTest {
   }
 
   /** Waits until one member serves and no member has had a warning about the VIP for a while. */
-  private DaemonMember awaitStableVipHolder() {
-    DaemonMember unused = balancers.awaitServingLeader();
+  private TestClusterMember awaitStableVipHolder() {
+    TestClusterMember unused = balancers.awaitServingLeader();
     await()
         .atMost(DaemonCluster.TIMEOUT)
         .during(Duration.ofMillis(1500))
@@ -106,12 +106,12 @@ class VipMovementTest {
   }
 
   /** Returns the standby with the lowest VRRP priority. */
-  private DaemonMember lowestPriorityStandby(DaemonMember leader) {
-    List<DaemonMember> members = cluster.members();
+  private TestClusterMember lowestPriorityStandby(TestClusterMember leader) {
+    List<TestClusterMember> members = cluster.members();
     return members.get(members.get(2) == leader ? 1 : 2);
   }
 
-  private void switchTo(DaemonMember member) {
+  private void switchTo(TestClusterMember member) {
     member.runCtl("switch", "master").assertSuccess();
   }
 
@@ -119,9 +119,10 @@ class VipMovementTest {
    * Runs an action on the leader and waits for another member to serve. Returns the names of the
    * members that acquired the VIP meanwhile.
    */
-  private List<String> recordVipMoves(String what, DaemonMember leader, Action action)
+  private List<String> recordVipMoves(String what, TestClusterMember leader, Action action)
       throws Exception {
-    List<DaemonMember> others = cluster.members().stream().filter(each -> each != leader).toList();
+    List<TestClusterMember> others =
+        cluster.members().stream().filter(each -> each != leader).toList();
     try (VipMovementRecorder path = new VipMovementRecorder(balancers)) {
       action.on(leader);
       cluster.awaitThat(
@@ -136,8 +137,8 @@ class VipMovementTest {
    * Runs an action on the leader and asserts that the VIP moves only once, to the new leader.
    * Returns the previous leader.
    */
-  private DaemonMember assertVipMovesDirectly(String what, Action action) throws Exception {
-    DaemonMember leader = awaitStableVipHolder();
+  private TestClusterMember assertVipMovesDirectly(String what, Action action) throws Exception {
+    TestClusterMember leader = awaitStableVipHolder();
     List<String> arrivals = recordVipMoves(what, leader, action);
     assertThat(arrivals).as(what).containsExactly(balancers.awaitServingLeader().name());
     return leader;
@@ -148,7 +149,7 @@ class VipMovementTest {
   void vipMovesDirectlyToNewLeaderOnLeadershipTransferOrShutdown() throws Exception {
     start("priority", true);
     assertVipMovesDirectly("switch", leader -> switchTo(lowestPriorityStandby(leader)));
-    assertVipMovesDirectly("SIGTERM", DaemonMember::stop);
+    assertVipMovesDirectly("SIGTERM", TestClusterMember::stop);
   }
 
   @ParameterizedTest
@@ -162,7 +163,7 @@ class VipMovementTest {
             "maintenance on", leader -> leader.runCtl("maintenance", "on").assertSuccess())
         .runCtl("maintenance", "off")
         .assertSuccess();
-    assertVipMovesDirectly("SIGTERM", DaemonMember::stop).start();
+    assertVipMovesDirectly("SIGTERM", TestClusterMember::stop).start();
     balancers.startPound(assertVipMovesDirectly("a dead Pound", balancers::killPound));
     assertVipMovesDirectly("drain", leader -> leader.runCtl("drain").assertSuccess());
   }
@@ -174,19 +175,19 @@ class VipMovementTest {
     start(gate, true);
     for (int round = 0; round < ROUNDS; round++) {
       assertPauseKeepsVip(awaitStableVipHolder());
-      DaemonMember hung = awaitStableVipHolder();
-      assertThat(recordVipMoves("a hang", hung, DaemonMember::suspend)).isNotEmpty();
+      TestClusterMember hung = awaitStableVipHolder();
+      assertThat(recordVipMoves("a hang", hung, TestClusterMember::suspend)).isNotEmpty();
       cluster.awaitThat("the hung member has lost the VIP", () -> !balancers.holdsVip(hung));
       hung.resume();
     }
   }
 
-  private void assertPauseKeepsVip(DaemonMember leader) throws Exception {
+  private void assertPauseKeepsVip(TestClusterMember leader) throws Exception {
     try (VipMovementRecorder path = new VipMovementRecorder(balancers)) {
       leader.suspend();
       TimeUnit.SECONDS.sleep(1); // This sleep is the injected pause, not a wait for a condition.
       leader.resume();
-      DaemonMember next = awaitStableVipHolder();
+      TestClusterMember next = awaitStableVipHolder();
       log.info("{}, a pause on {}: {}", setup, leader.name(), path);
       assertThat(path.newVipHolderNames()).isEmpty();
       assertThat(next).isSameAs(leader);
@@ -197,8 +198,8 @@ class VipMovementTest {
   @Tag("share-7")
   void leaderKeepsVipIfAllDaemonsHang() throws Exception {
     start("strict", true);
-    DaemonMember leader = awaitStableVipHolder();
-    cluster.members().forEach(DaemonMember::suspend);
+    TestClusterMember leader = awaitStableVipHolder();
+    cluster.members().forEach(TestClusterMember::suspend);
     cluster.awaitThat(
         "every check has failed",
         () ->
@@ -209,7 +210,7 @@ class VipMovementTest {
     await()
         .during(Duration.ofSeconds(2))
         .until(() -> balancers.vipHolders(cluster.members()).equals(List.of(leader)));
-    cluster.members().forEach(DaemonMember::resume);
+    cluster.members().forEach(TestClusterMember::resume);
   }
 
   @ParameterizedTest
@@ -218,7 +219,7 @@ class VipMovementTest {
   void vipAndLeadershipConvergeOnOneMemberAfterACrash(String gate) throws Exception {
     start(gate, true);
     for (int round = 0; round < ROUNDS; round++) {
-      DaemonMember dead = awaitStableVipHolder();
+      TestClusterMember dead = awaitStableVipHolder();
       assertThat(recordVipMoves("a crash", dead, balancers::crashHost)).isNotEmpty();
       balancers.bootHost(dead);
       assertThat(awaitStableVipHolder().pound(VipCluster.FARM).sessions()).hasSize(SESSIONS);
@@ -229,7 +230,7 @@ class VipMovementTest {
   @Tag("share-7")
   void standbyWarnsIfKeepalivedOrNetworkInterfaceIsDown() throws Exception {
     start("strict", true);
-    DaemonMember standby = lowestPriorityStandby(awaitStableVipHolder());
+    TestClusterMember standby = lowestPriorityStandby(awaitStableVipHolder());
     KeepalivedProcess keepalived = balancers.keepalived(standby);
     NetworkNamespace host = balancers.network().namespaceOf(standby);
     assertVipRefusedUntilRepair(
@@ -244,7 +245,7 @@ class VipMovementTest {
   }
 
   private void assertVipRefusedUntilRepair(
-      DaemonMember member, String what, Action fault, Action repair) throws Exception {
+      TestClusterMember member, String what, Action fault, Action repair) throws Exception {
     long start = System.nanoTime();
     fault.on(member);
     cluster.awaitThat(what + " is noticed", () -> member.hasWarning("vip-refused"));

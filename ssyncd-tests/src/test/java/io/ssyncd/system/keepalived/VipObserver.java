@@ -2,7 +2,7 @@ package io.ssyncd.system.keepalived;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,8 +37,8 @@ public final class VipObserver {
    * Records a violation for each given member that holds the VIP, lacks expected records and does
    * not report being degraded.
    */
-  void checkVipHolders(List<DaemonMember> living) {
-    for (DaemonMember member : living) {
+  void checkVipHolders(List<TestClusterMember> living) {
+    for (TestClusterMember member : living) {
       if (balancers.holdsVip(member)) {
         checkCount++;
         // The leader deletes no records in this test, so a record that is missing now was also
@@ -65,7 +65,7 @@ public final class VipObserver {
    * Returns whether the track file reports the degraded state, in which a member may serve after
    * its promotion deadline or without a quorum.
    */
-  private static boolean reportsDegraded(DaemonMember member) {
+  private static boolean reportsDegraded(TestClusterMember member) {
     return readTrackFile(member) == 50;
   }
 
@@ -73,7 +73,7 @@ public final class VipObserver {
    * Returns the value in the member's keepalived track file, or 0 if the file is missing or
    * invalid.
    */
-  public static int readTrackFile(DaemonMember member) {
+  public static int readTrackFile(TestClusterMember member) {
     Path file = member.keepalivedTrackFile();
     try {
       return Integer.parseInt(Files.readString(file).strip());

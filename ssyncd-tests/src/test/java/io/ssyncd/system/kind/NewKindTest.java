@@ -6,8 +6,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -58,11 +58,11 @@ class NewKindTest {
     return spec.build();
   }
 
-  private Path file(DaemonMember of) {
+  private Path file(TestClusterMember of) {
     return dir.resolve("lines-" + of.name()).resolve("cellar");
   }
 
-  private String lines(DaemonMember of) {
+  private String lines(TestClusterMember of) {
     try {
       return Files.exists(file(of)) ? Files.readString(file(of)) : "";
     } catch (IOException e) {
@@ -73,9 +73,9 @@ class NewKindTest {
   @Test
   void recordKindFromAPluginReplicatesAndWorksWithSsyncdctl() throws Exception {
     try (DaemonCluster cluster = cluster()) {
-      DaemonMember leader = cluster.start().awaitLeader();
-      DaemonMember follower = cluster.member(leader.name().equals("lb1") ? "lb2" : "lb1");
-      DaemonMember witness = cluster.member("w1");
+      TestClusterMember leader = cluster.start().awaitLeader();
+      TestClusterMember follower = cluster.member(leader.name().equals("lb1") ? "lb2" : "lb1");
+      TestClusterMember witness = cluster.member("w1");
       assertThat(leader.status().orElseThrow().path("sessions").has("custom")).isFalse();
 
       Files.writeString(file(leader), LINES);
@@ -104,7 +104,7 @@ class NewKindTest {
     }
   }
 
-  private static void assertShownBySsyncdctl(DaemonMember by) throws IOException {
+  private static void assertShownBySsyncdctl(TestClusterMember by) throws IOException {
     assertThat(by.runCtl("show", "custom").assertSuccess().stdout())
         .isEqualTo("# cellar\n alice: 10.0.0.1\n bob: 10.0.0.2\n\n");
     assertThat(by.runCtl("count", "custom").assertSuccess().stdout()).isEqualTo("# cellar: 2\n\n");
@@ -117,8 +117,8 @@ class NewKindTest {
   }
 
   private void assertWrittenByNewLeader(DaemonCluster cluster) throws IOException {
-    DaemonMember leader = cluster.awaitLeader();
-    DaemonMember next = cluster.member(leader.name().equals("lb1") ? "lb2" : "lb1");
+    TestClusterMember leader = cluster.awaitLeader();
+    TestClusterMember next = cluster.member(leader.name().equals("lb1") ? "lb2" : "lb1");
     Files.delete(file(next));
     leader.kill();
     cluster.awaitThat("the file is there again", () -> lines(next).equals("alice 10.0.0.1\n"));

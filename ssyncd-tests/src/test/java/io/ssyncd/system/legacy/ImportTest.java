@@ -8,9 +8,9 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.system.standby.BackgroundImport;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.LegacyMasterSimulator;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -35,7 +35,7 @@ class ImportTest {
 
   @TempDir static Path dir;
   private static DaemonCluster cluster;
-  private static DaemonMember leader;
+  private static TestClusterMember leader;
 
   @BeforeAll
   static void start() {
@@ -90,7 +90,7 @@ class ImportTest {
   }
 
   @Test
-  void continuousImportKeepsSessionsWhenLegacyMasterFlushesFarmOrDies() throws Exception {
+  void importedSessionsSurviveLegacyMasterFailures() throws Exception {
     try (LegacyMasterSimulator legacyMaster = LegacyMasterSimulator.listenOn("127.0.0.1")) {
       long now = System.currentTimeMillis() / 1000;
       for (int i = 0; i < 50; i++) {
@@ -162,7 +162,7 @@ class ImportTest {
 
   @Test
   void importOnFollowerFailsAndNamesTheLeader() {
-    DaemonMember follower = cluster.followers().get(0);
+    TestClusterMember follower = cluster.followers().get(0);
     ExternalCommand.ExitCodeAndOutput result = follower.runCtl("import", "127.0.0.1:1");
     assertThat(result.exitCode()).isEqualTo(75);
     assertThat(result.stderr()).contains("leader is " + leader.name());

@@ -6,11 +6,11 @@ import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.SimulatorSessionType;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.LegacyMasterSimulator;
 import io.ssyncd.testkit.ProtocolCaptures;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -42,8 +42,8 @@ class LegacyControlSocketSystemTest {
 
   @TempDir static Path dir;
   private static DaemonCluster cluster;
-  private static DaemonMember leader;
-  private static DaemonMember follower;
+  private static TestClusterMember leader;
+  private static TestClusterMember follower;
 
   /** A captured legacy request and its response. */
   private record Exchange(String command, byte[] request, String response) {}
@@ -109,16 +109,17 @@ class LegacyControlSocketSystemTest {
     return all;
   }
 
-  private static String sendRequest(DaemonMember member, byte[] request) throws IOException {
+  private static String sendRequest(TestClusterMember member, byte[] request) throws IOException {
     Path socket = dir.resolve(member.name() + ".old");
-    return new String(ControlCall.sendRaw(socket, request, TIMEOUT), StandardCharsets.ISO_8859_1);
+    return new String(
+        ControlSocketClient.sendRaw(socket, request, TIMEOUT), StandardCharsets.ISO_8859_1);
   }
 
   /**
    * Sends write commands to a follower, because the leader is ingesting from its Pound. All other
    * commands go to the leader.
    */
-  private static DaemonMember targetMember(Exchange exchange) {
+  private static TestClusterMember targetMember(Exchange exchange) {
     return exchange.command().startsWith("write") ? follower : leader;
   }
 
@@ -144,7 +145,7 @@ class LegacyControlSocketSystemTest {
     assertThat(sendRequest(leader, HexFormat.of().parseHex("efab0709000c025431")))
         .isEqualTo("table doesn't exist");
 
-    DaemonMember last = follower;
+    TestClusterMember last = follower;
     assertThat(sendRequest(last, HexFormat.of().parseHex("efab07060012"))).isEmpty();
     cluster.awaitThat("it quits", () -> !last.isAlive());
     assertThat(dir.resolve(last.name() + ".old")).doesNotExist();

@@ -7,11 +7,11 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.system.standby.BackgroundImport;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.LegacyBackupSimulator;
 import io.ssyncd.testkit.LegacyMasterSimulator;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -136,7 +136,7 @@ class MigrationTest {
   }
 
   private void run(Runbook.Line line) {
-    DaemonMember member = cluster.member(line.host());
+    TestClusterMember member = cluster.member(line.host());
     String command = line.command();
     Supplier<Integer> simulated = simulatedCommands.get(line.host() + " " + command);
     if (simulated != null) {

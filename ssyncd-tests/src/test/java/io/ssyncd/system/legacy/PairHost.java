@@ -2,7 +2,7 @@ package io.ssyncd.system.legacy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.PoundSimulatorProcess;
@@ -133,7 +133,8 @@ public final class PairHost implements AutoCloseable {
 
   private Optional<JsonNode> query(String command) {
     try {
-      return Optional.of(ControlCall.send(socket, ControlCall.newRequest(command)).result());
+      return Optional.of(
+          ControlSocketClient.send(socket, ControlSocketClient.newRequest(command)).result());
     } catch (IOException absent) {
       return Optional.empty();
     }

@@ -8,8 +8,8 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -39,12 +39,12 @@ class ChangingMembersTest {
             .setMemberNames("lb1", "lb2", "lb3", "lb4")
             .addFarm("f1", Farms.ONE_SERVICE);
     for (String name : FIRST) {
-      spec.overrideMemberListInConfigOf(name, FIRST);
+      spec.overrideConfiguredMembers(name, FIRST);
     }
-    return spec.overrideMemberListInConfigOf("lb4", "lb4", "lb2");
+    return spec.overrideConfiguredMembers("lb4", "lb4", "lb2");
   }
 
-  private static Optional<JsonNode> warning(DaemonMember member, String code) {
+  private static Optional<JsonNode> warning(TestClusterMember member, String code) {
     return member
         .status()
         .flatMap(
@@ -54,7 +54,7 @@ class ChangingMembersTest {
                     .findFirst());
   }
 
-  private static List<String> voters(DaemonMember queried) {
+  private static List<String> voters(TestClusterMember queried) {
     return queried
         .status()
         .map(
@@ -69,10 +69,10 @@ class ChangingMembersTest {
   @Test
   void newNodeJoinsAndCatchesUpOnlyAfterMemberAddCommand() throws IOException {
     try (DaemonCluster cluster = specWithThreeOfFourMembers().build()) {
-      DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start(FIRST).awaitLeader();
       leader.pound("f1").simulateClientRequests("client-", 1000);
       cluster.awaitSessionCount("f1", 1000);
-      DaemonMember fourth = cluster.member("lb4").start();
+      TestClusterMember fourth = cluster.member("lb4").start();
       String text =
           cluster
               .await("lb4 says that it is no member", () -> warning(fourth, "not-a-member"))
@@ -85,11 +85,11 @@ class ChangingMembersTest {
       assertThat(fourth.runCtl("member", "add", "lb4", fourth.raftHostAndPort()).exitCode())
           .isEqualTo(75);
 
-      DaemonMember queried = cluster.member("lb1");
+      TestClusterMember queried = cluster.member("lb1");
       queried.runCtl("member", "add", "lb4", fourth.raftHostAndPort()).assertSuccess();
 
       cluster.awaitSessionCount("f1", 1000);
-      for (DaemonMember member : cluster.members()) {
+      for (TestClusterMember member : cluster.members()) {
         cluster.awaitThat(
             member.name() + " knows four voters",
             () -> voters(member).equals(List.of("lb1", "lb2", "lb3", "lb4")));
@@ -115,7 +115,7 @@ class ChangingMembersTest {
    * logged and receives no data.
    */
   private static void assertNonMemberIsLoggedAndIgnored(
-      DaemonCluster cluster, DaemonMember leader, DaemonMember nonMember) {
+      DaemonCluster cluster, TestClusterMember leader, TestClusterMember nonMember) {
     final String term = leader.status().orElseThrow().path("term").asText();
     cluster.awaitThat(
         "the member that it knows names it",
@@ -130,7 +130,7 @@ class ChangingMembersTest {
     assertThat(leader.status().orElseThrow().path("term").asText()).isEqualTo(term);
   }
 
-  private static void assertMemberListFits80Columns(DaemonMember queried) throws IOException {
+  private static void assertMemberListFits80Columns(TestClusterMember queried) throws IOException {
     String table = queried.runCtl("members").assertSuccess().stdout();
     assertThat(table.lines()).hasSize(5).allSatisfy(line -> assertThat(line).hasSizeLessThan(81));
     assertThat(table).contains("MEMBER").contains("leader").contains("lb4");
@@ -143,10 +143,10 @@ class ChangingMembersTest {
   @Test
   void replacingAMemberUnderLoadLosesNoAcknowledgedSessions() {
     try (DaemonCluster cluster = specWithThreeOfFourMembers().build()) {
-      DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start(FIRST).awaitLeader();
       leader.pound("f1").simulateClientRequests("before-", 500);
       cluster.awaitSessionCount("f1", 500);
-      DaemonMember dead = cluster.followers().get(0);
+      TestClusterMember dead = cluster.followers().get(0);
       dead.kill();
       leader.pound("f1").simulateClientRequests("dead-", 500);
       leader.runCtl("member", "remove", dead.name()).assertSuccess();
@@ -161,7 +161,9 @@ class ChangingMembersTest {
       cluster.awaitThat("the cluster is healthy", () -> leader.runCtl("status").exitCode() == 0);
       // Verify that the replaced member votes: it must form a quorum with the leader after the
       // other follower is killed.
-      cluster.followers().stream().filter(one -> !one.equals(dead)).forEach(DaemonMember::kill);
+      cluster.followers().stream()
+          .filter(one -> !one.equals(dead))
+          .forEach(TestClusterMember::kill);
       leader.pound("f1").simulateClientRequests("with-it-", 100);
       cluster.awaitSessionCount("f1", 2100);
     }
@@ -170,10 +172,10 @@ class ChangingMembersTest {
   @Test
   void removesRunningLeaderAndRejectsInvalidMembershipChanges() {
     try (DaemonCluster cluster = specWithThreeOfFourMembers().build()) {
-      DaemonMember oldLeader = cluster.startPounds().start(FIRST).awaitLeader();
+      TestClusterMember oldLeader = cluster.startPounds().start(FIRST).awaitLeader();
       oldLeader.pound("f1").simulateClientRequests("client-", 300);
       cluster.awaitSessionCount("f1", 300);
-      DaemonMember queried = cluster.followers().get(0);
+      TestClusterMember queried = cluster.followers().get(0);
       assertInvalidUsageIsRejected(queried, cluster.member("lb4"));
 
       queried.runCtl("member", "remove", oldLeader.name()).assertSuccess();
@@ -196,13 +198,13 @@ class ChangingMembersTest {
                       .isPresent());
       final String term = queried.status().orElseThrow().path("term").asText();
       oldLeader.kill();
-      DaemonMember successor = cluster.awaitLeader();
+      TestClusterMember successor = cluster.awaitLeader();
       successor.pound("f1").simulateClientRequests("after-", 100);
       cluster.awaitSessionCount("f1", 400);
       assertThat(queried.status().orElseThrow().path("term").asText()).isEqualTo(term);
       assertThat(successor.hasWarning("two-nodes")).isTrue();
 
-      DaemonMember follower = cluster.followers().get(0);
+      TestClusterMember follower = cluster.followers().get(0);
       follower.kill();
       ExternalCommand.ExitCodeAndOutput refused =
           successor.runCtl("member", "remove", follower.name());
@@ -211,7 +213,8 @@ class ChangingMembersTest {
     }
   }
 
-  private static void assertInvalidUsageIsRejected(DaemonMember queried, DaemonMember unknown) {
+  private static void assertInvalidUsageIsRejected(
+      TestClusterMember queried, TestClusterMember unknown) {
     assertThat(queried.runCtl("member").exitCode()).isEqualTo(64);
     assertThat(queried.runCtl("member", "add", "lb4").exitCode()).isEqualTo(64);
     assertThat(queried.runCtl("member", "add", "lb4", "nowhere").exitCode()).isEqualTo(64);

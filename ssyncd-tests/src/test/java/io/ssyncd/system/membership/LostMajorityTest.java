@@ -8,7 +8,7 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -29,10 +29,10 @@ class LostMajorityTest {
   void leaderPausesReplicationUntilQuorumReturns() {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").simulateClientRequests("before-", 100);
       cluster.awaitSessionCount("f1", 100);
-      List<DaemonMember> followers = cluster.followers();
+      List<TestClusterMember> followers = cluster.followers();
 
       followers.forEach(follower -> follower.daemonProcess().suspend());
       try {
@@ -61,7 +61,7 @@ class LostMajorityTest {
         followers.forEach(follower -> follower.daemonProcess().resume());
       }
 
-      DaemonMember next = cluster.awaitLeader();
+      TestClusterMember next = cluster.awaitLeader();
       if (next != leader) {
         leader.runCtl("switch", "master").assertSuccess();
         assertThat(cluster.awaitLeader()).isSameAs(leader);

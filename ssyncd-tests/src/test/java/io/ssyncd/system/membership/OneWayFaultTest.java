@@ -9,8 +9,8 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -38,9 +38,9 @@ class OneWayFaultTest {
   @TempDir Path dir;
   private BalancerNetwork network;
   private DaemonCluster cluster;
-  private DaemonMember leader;
-  private DaemonMember follower;
-  private DaemonMember other;
+  private TestClusterMember leader;
+  private TestClusterMember follower;
+  private TestClusterMember other;
   private String port;
   private long term;
 
@@ -110,7 +110,7 @@ class OneWayFaultTest {
     unblock(follower);
     assertThat(term(leader)).isEqualTo(term);
 
-    DaemonMember blockedLeader = leader;
+    TestClusterMember blockedLeader = leader;
     block(blockedLeader, "output", toPort + " drop");
     cluster.awaitThat("another member leads", () -> isLeader(follower) || isLeader(other));
     cluster.awaitThat(
@@ -121,7 +121,7 @@ class OneWayFaultTest {
     assertThat(term(leader)).isEqualTo(term);
   }
 
-  private void assertLeaderSurvivesRule(DaemonMember member, String hook, String rule)
+  private void assertLeaderSurvivesRule(TestClusterMember member, String hook, String rule)
       throws Exception {
     block(member, hook, rule);
     assertLeaderStays();
@@ -131,7 +131,7 @@ class OneWayFaultTest {
 
   private void recordRoles() {
     leader = cluster.members().stream().filter(OneWayFaultTest::isLeader).findFirst().orElseThrow();
-    List<DaemonMember> followers = new ArrayList<>(cluster.members());
+    List<TestClusterMember> followers = new ArrayList<>(cluster.members());
     followers.remove(leader);
     follower = followers.get(0);
     other = followers.get(1);
@@ -139,19 +139,19 @@ class OneWayFaultTest {
     term = term(leader);
   }
 
-  private void block(DaemonMember member, String hook, String rule) throws Exception {
+  private void block(TestClusterMember member, String hook, String rule) throws Exception {
     log.info("{} gets the {} rule: {}", member.name(), hook, rule);
     String table = "table ip fault { chain rules { type filter hook %s priority 0; %s; }; }";
     network.namespaceOf(member).run("nft", table.formatted(hook, rule));
   }
 
-  private void unblock(DaemonMember member) throws Exception {
+  private void unblock(TestClusterMember member) throws Exception {
     network.namespaceOf(member).run("nft", "delete table ip fault");
     awaitRecovery();
   }
 
   private void awaitRecovery() {
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       cluster.awaitThat(
           member.name() + " has a quorum and no network warning",
           () -> hasQuorum(member) && reachesAll(member) && !member.hasWarning("inbound-blocked"));
@@ -166,28 +166,28 @@ class OneWayFaultTest {
         .until(() -> isLeader(leader));
   }
 
-  private static boolean isLeader(DaemonMember member) {
+  private static boolean isLeader(TestClusterMember member) {
     return hasQuorum(member) && status(member).path("role").asText().equals("leader");
   }
 
-  private static boolean hasQuorum(DaemonMember member) {
+  private static boolean hasQuorum(TestClusterMember member) {
     return member.status().filter(status -> status.path("quorum").asBoolean()).isPresent();
   }
 
-  private static boolean reachesAll(DaemonMember member) {
+  private static boolean reachesAll(TestClusterMember member) {
     return status(member).path("members").findValues("reachable").stream()
         .allMatch(JsonNode::asBoolean);
   }
 
-  private static long term(DaemonMember member) {
+  private static long term(TestClusterMember member) {
     return status(member).required("term").asLong();
   }
 
-  private static String warnings(DaemonMember member) {
+  private static String warnings(TestClusterMember member) {
     return status(member).path("warnings").toString();
   }
 
-  private static JsonNode status(DaemonMember member) {
+  private static JsonNode status(TestClusterMember member) {
     return member.status().orElseThrow();
   }
 }

@@ -10,9 +10,9 @@ import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.CommittedSessionKeyCollector;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.SteadyClientTraffic;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -43,8 +43,8 @@ class PartitionTest {
   private static BalancerNetwork network;
   private static DaemonCluster cluster;
   private static SteadyClientTraffic clients;
-  private DaemonMember leader;
-  private List<DaemonMember> followers;
+  private TestClusterMember leader;
+  private List<TestClusterMember> followers;
 
   @BeforeAll
   static void start() throws Exception {
@@ -85,7 +85,7 @@ class PartitionTest {
   }
 
   /** Waits until {@link #SOME} more sessions of the member's clients have been committed. */
-  private void awaitAcknowledged(DaemonMember member) {
+  private void awaitAcknowledged(TestClusterMember member) {
     long before = acknowledged.countKeysWithPrefix(clients.currentSessionKeyPrefix(member));
     cluster.awaitThat(
         SOME + " more clients of " + member.name() + " acknowledged",
@@ -94,7 +94,7 @@ class PartitionTest {
                 >= before + SOME);
   }
 
-  private DaemonMember awaitSuccessor() {
+  private TestClusterMember awaitSuccessor() {
     return cluster.await(
         "clients of another leader acknowledged",
         () ->
@@ -108,7 +108,7 @@ class PartitionTest {
                 .findFirst());
   }
 
-  private static boolean isIngesting(DaemonMember member) {
+  private static boolean isIngesting(TestClusterMember member) {
     return member.status().filter(s -> s.path("state").asText().equals("INGESTING")).isPresent();
   }
 
@@ -124,7 +124,7 @@ class PartitionTest {
         "it says that it has no quorum", () -> leader.runCtl("status").exitCode() == 2);
     clients.stopTrafficTo(leader);
     leader.pound("f1").simulateClientRequests("alone-", SOME);
-    DaemonMember successor = awaitSuccessor();
+    TestClusterMember successor = awaitSuccessor();
     assertThat(acknowledged.countKeysWithPrefix("alone-")).isZero();
 
     network.reconnectToNetwork(leader);
@@ -146,12 +146,12 @@ class PartitionTest {
 
   @Test
   void leaderIsReplacedWhenItsOutgoingPacketsAreDropped() throws Exception {
-    for (DaemonMember follower : followers) {
+    for (TestClusterMember follower : followers) {
       network.dropPackets(leader, follower);
     }
     awaitSuccessor();
     cluster.awaitThat("the mute leader does not ingest any more", () -> !isIngesting(leader));
-    for (DaemonMember follower : followers) {
+    for (TestClusterMember follower : followers) {
       network.stopDroppingPackets(leader, follower);
     }
     RecoveryAssertions.assertRecovered(cluster, acknowledged, clients);

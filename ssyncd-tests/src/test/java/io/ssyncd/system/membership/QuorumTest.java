@@ -9,8 +9,8 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -31,15 +31,15 @@ class QuorumTest {
   @TempDir Path dir;
 
   @Test
-  void lastSurvivingMemberReportsQuorumLossAndCanRestoreSessionsToPound() throws IOException {
+  void manualSessionRestoreWorksAfterQuorumLoss() throws IOException {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").simulateClientRequests("client-", 100);
       cluster.awaitSessionCount("f1", 100);
       List<String> sessions = leader.pound("f1").sessions();
-      DaemonMember survivor = cluster.followers().get(0);
-      DaemonMember other = cluster.followers().get(1);
+      TestClusterMember survivor = cluster.followers().get(0);
+      TestClusterMember other = cluster.followers().get(1);
       cluster.awaitThat("status says healthy", () -> survivor.runCtl("status").exitCode() == 0);
 
       other.kill();

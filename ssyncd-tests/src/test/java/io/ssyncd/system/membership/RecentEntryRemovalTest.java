@@ -9,8 +9,8 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -39,7 +39,7 @@ class RecentEntryRemovalTest {
   @TempDir static Path dir;
   private static BalancerNetwork network;
   private static DaemonCluster cluster;
-  private DaemonMember leader;
+  private TestClusterMember leader;
 
   @BeforeAll
   static void start() throws Exception {
@@ -111,7 +111,7 @@ class RecentEntryRemovalTest {
     writeToBannedTable(leader, "-" + CLIENT);
 
     assertClientStaysAbsent("BANNED", time);
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       assertThat(isDropped(member, 8001)).as("on %s", member.name()).isFalse();
     }
   }
@@ -124,7 +124,7 @@ class RecentEntryRemovalTest {
     knock(4108);
 
     assertClientStaysAbsent("OPEN", time);
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       assertThat(isDropped(member, 2222)).as("on %s", member.name()).isTrue();
     }
   }
@@ -134,11 +134,11 @@ class RecentEntryRemovalTest {
    * only from the Raft log.
    */
   @Test
-  void ipBanStaysLiftedWhenFormerLeaderRejoinsWithStaleKernelTable() throws Exception {
+  void rejoiningFormerLeaderDoesNotRestoreDeletedIpBan() throws Exception {
     writeToBannedTable(leader, "+" + CLIENT);
     awaitEverywhere("BANNED", true);
     leader.kill();
-    DaemonMember successor = cluster.awaitLeader();
+    TestClusterMember successor = cluster.awaitLeader();
     writeToBannedTable(successor, "-" + CLIENT);
     cluster.awaitRecordCount("recent", "BANNED", 0);
     assertThat(containsClient(leader, "BANNED")).isTrue();
@@ -174,7 +174,7 @@ class RecentEntryRemovalTest {
                 .allMatch(member -> containsClient(member, table) == present));
   }
 
-  private static boolean containsClient(DaemonMember member, String table) {
+  private static boolean containsClient(TestClusterMember member, String table) {
     try {
       Path rows = network.namespaceOf(member).recentTablesDirectory().resolve(table);
       return Files.readString(rows).contains("src=" + CLIENT + " ");
@@ -183,7 +183,8 @@ class RecentEntryRemovalTest {
     }
   }
 
-  private static void writeToBannedTable(DaemonMember member, String command) throws IOException {
+  private static void writeToBannedTable(TestClusterMember member, String command)
+      throws IOException {
     Files.writeString(
         network.namespaceOf(member).recentTablesDirectory().resolve("BANNED"), command + "\n");
   }
@@ -196,7 +197,7 @@ class RecentEntryRemovalTest {
    * Returns whether the firewall drops connections to the port. Nothing listens on the port, so an
    * allowed connection is refused immediately and a dropped connection times out.
    */
-  private static boolean isDropped(DaemonMember member, int port) throws Exception {
+  private static boolean isDropped(TestClusterMember member, int port) throws Exception {
     String output =
         network
             .namespaceOf(member)

@@ -8,7 +8,7 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -32,13 +32,13 @@ class SmallClustersTest {
             .setMemberNames("lb1", "lb2")
             .addFarm("f1", Farms.ONE_SERVICE)
             .build()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       assertThat(leader.hasWarning("two-nodes")).isTrue();
       leader.pound("f1").simulateClientRequests("client-", 100);
       cluster.awaitSessionCount("f1", 100);
       final List<String> sessions = leader.pound("f1").sessions();
       cluster.awaitThat("two nodes are healthy", () -> leader.runCtl("status").exitCode() == 0);
-      DaemonMember survivor = cluster.followers().get(0);
+      TestClusterMember survivor = cluster.followers().get(0);
       leader.kill();
       cluster.awaitThat("no quorum", () -> survivor.runCtl("status").exitCode() == 2);
 
@@ -67,8 +67,8 @@ class SmallClustersTest {
             .build()) {
       cluster.member("lb1").pound("f1").start();
       cluster.member("lb2").pound("f1").start();
-      DaemonMember leader = cluster.start().awaitLeader();
-      DaemonMember witness = cluster.member("w1");
+      TestClusterMember leader = cluster.start().awaitLeader();
+      TestClusterMember witness = cluster.member("w1");
       assertThat(leader).isNotSameAs(witness);
       assertThat(witness.status().orElseThrow().path("role").asText()).isEqualTo("witness");
       assertThat(witness.runCtl("show", "mode").stdout()).isEqualTo("backup\n");
@@ -80,7 +80,7 @@ class SmallClustersTest {
       cluster.awaitSessionCount("f1", 50);
 
       leader.kill();
-      DaemonMember successor = cluster.awaitLeader();
+      TestClusterMember successor = cluster.awaitLeader();
       assertThat(successor).isNotSameAs(witness);
       assertThat(successor.hasWarning("two-nodes")).isFalse();
       cluster.awaitSessionCount("f1", 50);

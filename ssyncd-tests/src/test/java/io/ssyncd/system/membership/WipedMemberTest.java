@@ -7,8 +7,8 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,12 +41,12 @@ class WipedMemberTest {
             .useProductionElectionTimeout()
             .addFarm("f1", Farms.ONE_SERVICE)
             .build()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       for (int held = 20_000; held <= SESSIONS; held += 20_000) {
         leader.pound("f1").simulateClientRequests("upto-" + held + "-", 20_000);
         cluster.awaitSessionCount("f1", held);
       }
-      DaemonMember emptied = cluster.followers().get(0);
+      TestClusterMember emptied = cluster.followers().get(0);
       final JsonNode before = cluster.awaitReplicatedStateConvergence();
       emptied.kill();
       emptied.deleteDataDirectory();
@@ -80,10 +80,10 @@ class WipedMemberTest {
             .addConfigLine("cluster.durability = fsync")
             .addFarm("f1", Farms.ONE_SERVICE)
             .build()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").simulateClientRequests("client-", SOME);
       cluster.awaitSessionCount("f1", SOME);
-      DaemonMember damaged = cluster.followers().get(0);
+      TestClusterMember damaged = cluster.followers().get(0);
       damaged.kill();
       final Path log = deleteLogAndSnapshots(damaged);
 
@@ -112,16 +112,16 @@ class WipedMemberTest {
             .addConfigLine("cluster.durability = fsync")
             .addFarm("f1", Farms.ONE_SERVICE)
             .build()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").simulateClientRequests("client-", SOME);
       cluster.awaitSessionCount("f1", SOME);
-      DaemonMember emptied = cluster.followers().get(0);
+      TestClusterMember emptied = cluster.followers().get(0);
       emptied.kill();
       emptied.deleteDataDirectory();
       emptied.start();
       cluster.awaitSessionCount("f1", SOME);
 
-      cluster.followers().stream().filter(one -> one != emptied).forEach(DaemonMember::kill);
+      cluster.followers().stream().filter(one -> one != emptied).forEach(TestClusterMember::kill);
       leader.pound("f1").simulateClientRequests("with-it-", SOME);
       cluster.awaitSessionCount("f1", 2 * SOME);
     }
@@ -131,7 +131,7 @@ class WipedMemberTest {
    * Deletes the member's Raft log segments and snapshots, and returns the directory that contained
    * them.
    */
-  private static Path deleteLogAndSnapshots(DaemonMember member) throws IOException {
+  private static Path deleteLogAndSnapshots(TestClusterMember member) throws IOException {
     List<Path> lost;
     try (Stream<Path> files = Files.walk(member.dataDirectory())) {
       lost =

@@ -1,6 +1,6 @@
 package io.ssyncd.system.nft;
 
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -35,7 +35,7 @@ final class NftExample {
    * Returns whether the member's keepalived track file reports that all records have been restored.
    * A missing file means not ready.
    */
-  static boolean isReady(DaemonMember member) {
+  static boolean isReady(TestClusterMember member) {
     try {
       return Files.readString(member.keepalivedTrackFile()).strip().equals("100");
     } catch (NoSuchFileException e) {

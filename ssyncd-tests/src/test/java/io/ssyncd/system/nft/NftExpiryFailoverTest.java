@@ -7,9 +7,9 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.L4Farm;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -83,7 +83,7 @@ class NftExpiryFailoverTest {
       }
       farm.assignVip(first);
       cluster.start();
-      DaemonMember leader = cluster.awaitLeader();
+      TestClusterMember leader = cluster.awaitLeader();
       List<String> idle = L4Farm.clientAddresses(MANY, 0);
       L4Farm.loadNftRules(first, writeElementsScript(idle));
       List<String> busy = L4Farm.clientAddresses(0, 200);
@@ -95,7 +95,7 @@ class NftExpiryFailoverTest {
 
       leader.kill();
       farm.releaseVip(first);
-      DaemonMember next = cluster.member("lb2");
+      TestClusterMember next = cluster.member("lb2");
       cluster.awaitThat("the next may take the address", () -> NftExample.isReady(next));
 
       Collections.shuffle(idle, random);

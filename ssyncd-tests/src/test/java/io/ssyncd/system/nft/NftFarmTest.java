@@ -7,9 +7,9 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.L4Farm;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -140,7 +140,7 @@ class NftFarmTest {
             .addConfigLine("promotion.deadline = 1 s")
             .addConfigLine(LONG_HOLD_DOWN);
     try (DaemonCluster cluster = spec.build()) {
-      DaemonMember standby = cluster.member("lb2");
+      TestClusterMember standby = cluster.member("lb2");
       cluster.start("lb2", "w1");
       cluster.awaitThat(
           "the standby leads, and says why the address is not to come",
@@ -159,7 +159,7 @@ class NftFarmTest {
     }
   }
 
-  private static String trackFileReason(DaemonMember member) {
+  private static String trackFileReason(TestClusterMember member) {
     return member.status().map(s -> s.path("keepalived").path("trackWhy").asText()).orElse("");
   }
 
@@ -238,8 +238,8 @@ class NftFarmTest {
     assertThat(before.values().stream().collect(Collectors.groupingBy(each -> each)))
         .hasSize(2)
         .allSatisfy((backend, its) -> assertThat(its).hasSizeGreaterThan(before.size() / 4));
-    DaemonMember last = cluster.member(from);
-    DaemonMember next = cluster.member(to);
+    TestClusterMember last = cluster.member(from);
+    TestClusterMember next = cluster.member(to);
     long began = System.nanoTime();
     last.kill();
     farm.releaseVip(network.namespaceOf(last));

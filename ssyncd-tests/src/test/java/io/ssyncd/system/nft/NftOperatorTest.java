@@ -10,10 +10,10 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.L4Farm;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -40,8 +40,8 @@ class NftOperatorTest {
   @TempDir static Path dir;
   private static BalancerNetwork network;
   private static DaemonCluster cluster;
-  private static DaemonMember leader;
-  private static DaemonMember follower;
+  private static TestClusterMember leader;
+  private static TestClusterMember follower;
 
   @BeforeAll
   static void start() throws Exception {
@@ -119,7 +119,7 @@ class NftOperatorTest {
   void allMembersWarnWhenOneStandbyLosesItsNftablesRules() throws Exception {
     network.namespaceOf(follower).run("nft", "flush table inet shop");
     try {
-      for (DaemonMember member : cluster.members()) {
+      for (TestClusterMember member : cluster.members()) {
         cluster.awaitThat(
             member.name() + " reports it",
             () ->
@@ -132,7 +132,7 @@ class NftOperatorTest {
     } finally {
       L4Farm.loadNftRules(network.namespaceOf(follower), NftExample.RULES);
     }
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       cluster.awaitThat(
           member.name() + " is healthy", () -> member.runCtl("health").exitCode() == 0);
     }
@@ -217,7 +217,7 @@ class NftOperatorTest {
     assertThat(follower.hasWarning("not-written")).isFalse();
   }
 
-  private static boolean kernelHasClient(DaemonMember member, String client) {
+  private static boolean kernelHasClient(TestClusterMember member, String client) {
     try {
       return network.namespaceOf(member).run("nft", "list ruleset").contains(client + " expires");
     } catch (IOException e) {

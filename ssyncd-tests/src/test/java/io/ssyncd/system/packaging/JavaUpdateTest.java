@@ -6,9 +6,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.Proxy;
@@ -67,7 +67,7 @@ class JavaUpdateTest {
             .setMemberEnvironmentVariable("lb1", "WATCHDOG_USEC", "30000000")
             .setMemberEnvironmentVariable("lb1", "WATCHDOG_PID", "1");
     try (DaemonCluster cluster = spec.build()) {
-      DaemonMember member = cluster.member("lb1").start();
+      TestClusterMember member = cluster.member("lb1").start();
       cluster.awaitThat("lb1 has started", () -> member.status().isPresent());
 
       ExternalCommand.run(List.of("rm", "-r", jdk.toString())).assertSuccess();

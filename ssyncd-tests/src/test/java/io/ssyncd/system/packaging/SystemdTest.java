@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.SystemdSocket;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -33,11 +33,11 @@ class SystemdTest {
       cluster.start("lb1");
       assertThat(systemd.receive()).contains("STATUS=starting").doesNotContain("READY=1");
       assertThat(systemd.receiveUntilDatagramContains("READY=1")).contains("WATCHDOG=1");
-      DaemonMember lonely = cluster.member("lb1");
+      TestClusterMember lonely = cluster.member("lb1");
       assertThat(lonely.status().orElseThrow().path("quorum").asBoolean()).isFalse();
 
       cluster.start("lb2", "lb3");
-      DaemonMember leader = cluster.awaitLeader();
+      TestClusterMember leader = cluster.awaitLeader();
       String does =
           leader == lonely ? "Leader, in state INGESTING" : "Follower of " + leader.name();
       assertThat(systemd.receiveUntilDatagramContains("STATUS=" + does)).doesNotContain("READY=1");

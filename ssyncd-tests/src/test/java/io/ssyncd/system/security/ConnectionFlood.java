@@ -1,7 +1,7 @@
 package io.ssyncd.system.security;
 
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -37,7 +37,7 @@ final class ConnectionFlood implements AutoCloseable {
     this.payload = payload;
   }
 
-  static ConnectionFlood start(List<DaemonMember> members, String from, byte[] payload) {
+  static ConnectionFlood start(List<TestClusterMember> members, String from, byte[] payload) {
     ConnectionFlood flood = new ConnectionFlood(from, payload);
     var unused =
         flood.thread.scheduleAtFixedRate(
@@ -45,7 +45,7 @@ final class ConnectionFlood implements AutoCloseable {
     return flood;
   }
 
-  private void connect(DaemonMember to) {
+  private void connect(TestClusterMember to) {
     if (made.get() >= MAX_CONNECTIONS) {
       thread.shutdown();
       return;

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.DaemonProcess;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -31,7 +31,7 @@ class DataDirectoryPermissionsTest {
   @Test
   void dataFilesArePrivateDespiteUmaskZeroAndWorldReadableDirectory() throws Exception {
     try (DaemonCluster cluster = ClusterSpec.inDirectory(dir).setMemberNames("lb1").build()) {
-      DaemonMember member = cluster.members().get(0);
+      TestClusterMember member = cluster.members().get(0);
       Files.createDirectories(member.dataDirectory());
       Files.setAttribute(member.dataDirectory(), "unix:mode", 0755);
       Path log = dir.resolve("open.log");

@@ -6,7 +6,7 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
@@ -53,10 +53,10 @@ class FloodedClusterTest {
       spec.addConfigLine("cluster.allow = [\"" + ELSEWHERE + "\"]");
     }
     try (DaemonCluster cluster = spec.build()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").simulateClientRequests("client-", SESSIONS);
       cluster.awaitSessionCount("f1", SESSIONS);
-      DaemonMember restarted = cluster.followers().get(0);
+      TestClusterMember restarted = cluster.followers().get(0);
       try (ConnectionFlood flood =
           ConnectionFlood.start(cluster.members(), ELSEWHERE, tls ? TLS : PLAIN)) {
         cluster.awaitThat("the flood is there", () -> flood.connectionCount() > 1000);

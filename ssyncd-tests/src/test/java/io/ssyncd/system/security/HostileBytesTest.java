@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.system.ListeningSockets;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -44,7 +44,7 @@ class HostileBytesTest {
 
   @TempDir static Path dir;
   private static DaemonCluster cluster;
-  private static DaemonMember leader;
+  private static TestClusterMember leader;
   private static long term;
 
   @BeforeAll
@@ -73,7 +73,7 @@ class HostileBytesTest {
   /** These six bytes crashed the C++ ssyncd. */
   @Test
   void survivesTruncatedLegacyFrameOnRaftPort() throws IOException {
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       for (int i = 0; i < 20; i++) {
         send(member, new byte[] {(byte) 0xef, (byte) 0xab, 6, 5, 0, 2});
       }
@@ -84,7 +84,7 @@ class HostileBytesTest {
   void survivesRandomBytesOnRaftPort() throws IOException {
     log.info("-Dssyncd.seed={}", SEED);
     Random random = new Random(SEED);
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       for (int i = 0; i < 20; i++) {
         byte[] noise = new byte[random.nextInt(1, 100_000)];
         random.nextBytes(noise);
@@ -111,7 +111,7 @@ class HostileBytesTest {
       assertThat(leader.runCtl("start", "http", "f8").assertSuccess().stdout())
           .contains("http farm");
       cluster.awaitReplicatedStateConvergence();
-      DaemonMember back = cluster.followers().get(0);
+      TestClusterMember back = cluster.followers().get(0);
       back.kill();
       back.start();
       cluster.awaitReplicatedStateConvergence();
@@ -156,7 +156,7 @@ class HostileBytesTest {
             ("[".repeat(50_000) + "\n").getBytes(StandardCharsets.UTF_8))) {
       String response =
           new String(
-              ControlCall.sendRaw(leader.controlSocket(), request, RESPONSE_TIMEOUT),
+              ControlSocketClient.sendRaw(leader.controlSocket(), request, RESPONSE_TIMEOUT),
               StandardCharsets.UTF_8);
 
       assertThat(response).contains("\"exit\":64").contains("\"error\":");
@@ -172,8 +172,8 @@ class HostileBytesTest {
   }
 
   @Test
-  void controlSocketIsPrivateAndMembersListenOnlyOnConfiguredAddress() throws IOException {
-    for (DaemonMember member : cluster.members()) {
+  void daemonSocketsAreNotNeedlesslyExposed() throws IOException {
+    for (TestClusterMember member : cluster.members()) {
       assertThat(Files.getPosixFilePermissions(member.controlSocket()).toString())
           .doesNotContain("OTHERS");
       assertThat(Files.getPosixFilePermissions(member.controlSocket().getParent()).toString())
@@ -184,7 +184,7 @@ class HostileBytesTest {
     }
   }
 
-  private static void send(DaemonMember member, byte[] bytes) throws IOException {
+  private static void send(TestClusterMember member, byte[] bytes) throws IOException {
     connectAndSend(member, bytes).close();
   }
 
@@ -192,7 +192,7 @@ class HostileBytesTest {
    * Connects to the Raft port from the member's own address, as another local user could, and sends
    * the bytes. Returns the open socket.
    */
-  private static Socket connectAndSend(DaemonMember member, byte[] bytes) throws IOException {
+  private static Socket connectAndSend(TestClusterMember member, byte[] bytes) throws IOException {
     Socket socket = new Socket();
     socket.bind(new InetSocketAddress(member.host().address(), 0));
     socket.connect(new InetSocketAddress(member.host().address(), Host.PORT), CONNECT_MS);
@@ -204,7 +204,7 @@ class HostileBytesTest {
     return socket;
   }
 
-  private static long termOf(DaemonMember member) {
+  private static long termOf(TestClusterMember member) {
     return member.status().orElseThrow().path("term").asLong();
   }
 }

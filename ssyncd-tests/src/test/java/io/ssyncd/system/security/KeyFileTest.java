@@ -6,8 +6,8 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -29,18 +29,18 @@ class KeyFileTest {
   @TempDir Path dir;
 
   @Test
-  void sharedKeyCanBeEnabledByRollingRestartWithTheLeaderLast() throws IOException {
+  void rollingRestartCanEnableSharedKey() throws IOException {
     Path key = Files.writeString(dir.resolve("cluster.key"), "0123456789abcdef".repeat(4));
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-------"));
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").simulateClientRequests("client-", SESSIONS);
       cluster.awaitSessionCount("f1", SESSIONS);
 
-      List<DaemonMember> order = new ArrayList<>(cluster.followers());
+      List<TestClusterMember> order = new ArrayList<>(cluster.followers());
       order.add(leader);
-      for (DaemonMember member : order) {
+      for (TestClusterMember member : order) {
         Files.writeString(
             member.configFile(),
             Files.readString(member.configFile()) + "ssyncd.cluster.key-file = \"" + key + "\"\n");
@@ -50,7 +50,7 @@ class KeyFileTest {
         cluster.awaitThat(member.name() + " answers", () -> member.status().isPresent());
       }
 
-      DaemonMember next = cluster.awaitLeader();
+      TestClusterMember next = cluster.awaitLeader();
       cluster.awaitSessionCount("f1", SESSIONS);
       next.pound("f1").simulateClientRequests("after-", SESSIONS);
       cluster.awaitSessionCount("f1", 2 * SESSIONS);
@@ -70,7 +70,7 @@ class KeyFileTest {
     }
   }
 
-  private static ExternalCommand.ExitCodeAndOutput checkConfig(DaemonMember member) {
+  private static ExternalCommand.ExitCodeAndOutput checkConfig(TestClusterMember member) {
     return ExternalCommand.run(
         List.of(
             UnpackedDistribution.currentBuild().ssyncdPath().toString(),

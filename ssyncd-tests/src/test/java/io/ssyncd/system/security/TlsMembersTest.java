@@ -7,8 +7,8 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -36,10 +36,10 @@ class TlsMembersTest {
         ClusterSpec.inDirectory(dir)
             .enableTls()
             .setMemberNames("lb1", "lb2", "lb3", "lb4")
-            .overrideMemberListInConfigOf("lb4", "lb4", "lb2")
+            .overrideConfiguredMembers("lb4", "lb4", "lb2")
             .addFarm("f1", Farms.ONE_SERVICE);
     for (String name : FIRST) {
-      spec.overrideMemberListInConfigOf(name, FIRST);
+      spec.overrideConfiguredMembers(name, FIRST);
     }
     try (DaemonCluster cluster = spec.build()) {
       for (String end : List.of(".crt", ".key")) {
@@ -47,18 +47,18 @@ class TlsMembersTest {
         // one later.
         Files.delete(dir.resolve("tls/lb4" + end));
       }
-      DaemonMember leader = cluster.startPounds().start(FIRST).awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start(FIRST).awaitLeader();
       leader.pound("f1").simulateClientRequests("client-", SESSIONS);
       cluster.awaitSessionCount("f1", SESSIONS);
 
-      DaemonMember fourth = cluster.member("lb4");
+      TestClusterMember fourth = cluster.member("lb4");
       issueCertificate(fourth);
       leader.runCtl("member", "add", "lb4", fourth.raftHostAndPort()).assertSuccess();
       fourth.start();
       cluster.awaitSessionCount("f1", SESSIONS);
       cluster.awaitThat("four vote", () -> countReachableVoters(leader) == 4);
 
-      DaemonMember dead =
+      TestClusterMember dead =
           cluster.followers().stream().filter(m -> m != fourth).findFirst().orElseThrow();
       dead.kill();
       leader.runCtl("member", "remove", dead.name()).assertSuccess();
@@ -73,7 +73,7 @@ class TlsMembersTest {
     }
   }
 
-  private static long countReachableVoters(DaemonMember queried) {
+  private static long countReachableVoters(TestClusterMember queried) {
     long voters = 0;
     for (JsonNode member : queried.status().orElseThrow().path("members")) {
       voters += member.path("voter").asBoolean() && member.path("reachable").asBoolean() ? 1 : 0;
@@ -85,7 +85,7 @@ class TlsMembersTest {
    * Issues a certificate in the CA's directory and copies it to the member, as the documentation
    * describes.
    */
-  private void issueCertificate(DaemonMember member) throws IOException {
+  private void issueCertificate(TestClusterMember member) throws IOException {
     Path made = dir.resolve("made-for-" + member.name());
     ExternalCommand.run(
             List.of(

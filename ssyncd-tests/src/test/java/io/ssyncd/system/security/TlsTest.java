@@ -7,9 +7,9 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -38,7 +38,7 @@ class TlsTest {
   void clusterRequiresTlsAndSurvivesCertificateRenewalAndFailover() throws IOException {
     try (DaemonCluster cluster = spec().addFarm("f1", Farms.ONE_SERVICE).build()) {
       cluster.startPounds().start();
-      DaemonMember leader = cluster.awaitLeader();
+      TestClusterMember leader = cluster.awaitLeader();
       leader.pound("f1").simulateClientRequests("client-", SESSIONS);
       cluster.awaitSessionCount("f1", SESSIONS);
       assertThat(leader.runCtl("health").exitCode()).isZero();
@@ -48,12 +48,12 @@ class TlsTest {
       assertRenewedCertificateIsLoaded(cluster, cluster.followers().get(0));
 
       leader.kill();
-      DaemonMember successor = cluster.awaitLeader();
+      TestClusterMember successor = cluster.awaitLeader();
       assertThat(successor.pound("f1").sessions()).isEqualTo(before);
     }
   }
 
-  private static void assertPlainTextPeerIsRejected(DaemonCluster cluster, DaemonMember member)
+  private static void assertPlainTextPeerIsRejected(DaemonCluster cluster, TestClusterMember member)
       throws IOException {
     try (Socket socket = new Socket()) {
       // Connect from the member's own address, because the daemon rejects connections from
@@ -76,7 +76,7 @@ class TlsTest {
                         + " failed: the peer uses plain text.*"));
   }
 
-  private void assertRenewedCertificateIsLoaded(DaemonCluster cluster, DaemonMember member)
+  private void assertRenewedCertificateIsLoaded(DaemonCluster cluster, TestClusterMember member)
       throws IOException {
     runTlsCommand("member", member.name(), "--dir", tlsDir().toString(), "--out", dir + "/new")
         .assertSuccess();
@@ -100,7 +100,7 @@ class TlsTest {
     try (DaemonCluster cluster = spec().build()) {
       runTlsCommand("init", "--cluster", "test", "--member", "lb3", "--dir", dir + "/strange")
           .assertSuccess();
-      DaemonMember untrusted = cluster.member("lb3");
+      TestClusterMember untrusted = cluster.member("lb3");
       untrusted.replaceInConfigFile(tlsDir().toString(), dir.resolve("strange").toString());
       cluster.start();
 
@@ -129,7 +129,7 @@ class TlsTest {
   @Test
   void startupRejectsCertificateOfAnotherMember() {
     try (DaemonCluster cluster = spec().setMemberNames("lb1", "lb2").build()) {
-      DaemonMember member = cluster.member("lb1");
+      TestClusterMember member = cluster.member("lb1");
       member.replaceInConfigFile("/lb1.crt", "/lb2.crt");
       member.replaceInConfigFile("/lb1.key", "/lb2.key");
 

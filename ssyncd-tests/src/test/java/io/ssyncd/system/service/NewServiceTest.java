@@ -3,7 +3,7 @@ package io.ssyncd.system.service;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -50,16 +50,16 @@ class NewServiceTest {
    * Asks a member to propose a name. The request file is renamed into place, so that the plug-in
    * never reads a partial file.
    */
-  private static void proposeName(DaemonMember by, String name) throws IOException {
+  private static void proposeName(TestClusterMember by, String name) throws IOException {
     Path temporary = Files.writeString(file(by, "new"), name);
     Files.move(temporary, file(by, "add"), StandardCopyOption.ATOMIC_MOVE);
   }
 
-  private static Path file(DaemonMember of, String name) {
+  private static Path file(TestClusterMember of, String name) {
     return of.directory().resolve("names").resolve(name);
   }
 
-  private static String text(DaemonMember of, String name) {
+  private static String text(TestClusterMember of, String name) {
     try {
       return Files.exists(file(of, name)) ? Files.readString(file(of, name)) : "";
     } catch (IOException e) {
@@ -76,7 +76,7 @@ class NewServiceTest {
   @Test
   void pluginStateMachineReplicatesAndSurvivesSnapshotAndRestart() throws Exception {
     try (DaemonCluster cluster = cluster()) {
-      DaemonMember leader = cluster.start().awaitLeader();
+      TestClusterMember leader = cluster.start().awaitLeader();
       cluster.awaitThat("it knows who leads", () -> !text(leader, "leads").isEmpty());
       proposeName(leader, "anna");
       awaitFileOnAllMembers(cluster, "all", "[anna]");
@@ -88,7 +88,7 @@ class NewServiceTest {
       awaitFileOnAllMembers(cluster, "snapshots", "[anna]");
 
       cluster.killAll();
-      for (DaemonMember member : cluster.members()) {
+      for (TestClusterMember member : cluster.members()) {
         Files.delete(file(member, "all"));
       }
       cluster.start().awaitLeader();

@@ -1,8 +1,8 @@
 package io.ssyncd.system.soak;
 
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -33,7 +33,7 @@ final class SoakFaultInjector {
   private final SplittableRandom random;
   private final List<ScheduledAction> due = new ArrayList<>();
   private final Map<SoakFault, Integer> done = new EnumMap<>(SoakFault.class);
-  private Optional<DaemonMember> suspended = Optional.empty();
+  private Optional<TestClusterMember> suspended = Optional.empty();
   private final List<CompletableFuture<ExternalCommand.ExitCodeAndOutput>> transfers =
       new ArrayList<>();
 
@@ -44,18 +44,18 @@ final class SoakFaultInjector {
   }
 
   /** Returns the member whose daemon is never killed or restarted. */
-  DaemonMember longLivedMember() {
+  TestClusterMember longLivedMember() {
     return cluster.members().get(cluster.members().size() - 1);
   }
 
   /** Injects the next random fault, given the cluster's current leader. */
-  void injectFault(DaemonMember leader) {
+  void injectFault(TestClusterMember leader) {
     SoakFault fault = SoakFault.values()[random.nextInt(SoakFault.values().length)];
     int draw = random.nextInt(Integer.MAX_VALUE);
     if (fault == SoakFault.KILL_LEADER && leader == longLivedMember()) {
       fault = SoakFault.TRANSFER;
     }
-    DaemonMember victim = chooseVictim(fault, leader, draw);
+    TestClusterMember victim = chooseVictim(fault, leader, draw);
     log.info("{} {}, led by {}", fault, victim.name(), leader.name());
     monitor.setPhase(fault + " " + victim.name());
     done.merge(fault, 1, Integer::sum);
@@ -64,7 +64,7 @@ final class SoakFaultInjector {
         victim.kill();
         // Killing a daemon can make its Pound stop sending session events. Eventually that would
         // affect every Pound.
-        cluster.ensureEachFarmSendsSessionEvents(victim);
+        cluster.restartPoundIfFarmSendsNoEvents(victim);
         schedule(DEAD, victim::start);
       }
       case SUSPEND -> {
@@ -91,7 +91,7 @@ final class SoakFaultInjector {
     }
   }
 
-  private static ExternalCommand.ExitCodeAndOutput transferLeadershipTo(DaemonMember to) {
+  private static ExternalCommand.ExitCodeAndOutput transferLeadershipTo(TestClusterMember to) {
     ExternalCommand.ExitCodeAndOutput result = to.runCtl("switch", "master");
     if (result.exitCode() != 0) {
       log.info("switch master at {}: {} {}", to.name(), result.exitCode(), result.stderr().strip());
@@ -99,8 +99,8 @@ final class SoakFaultInjector {
     return result;
   }
 
-  private DaemonMember chooseVictim(SoakFault fault, DaemonMember leader, int draw) {
-    List<DaemonMember> candidates =
+  private TestClusterMember chooseVictim(SoakFault fault, TestClusterMember leader, int draw) {
+    List<TestClusterMember> candidates =
         cluster.members().stream()
             .filter(
                 member ->
@@ -115,7 +115,7 @@ final class SoakFaultInjector {
     return candidates.get(draw % candidates.size());
   }
 
-  private void resume(DaemonMember victim) {
+  private void resume(TestClusterMember victim) {
     victim.daemonProcess().resume();
     suspended = Optional.empty();
   }
@@ -124,11 +124,11 @@ final class SoakFaultInjector {
    * Returns whether this injector has suspended the member's daemon. The member's Pounds may then
    * block, as would any request to them other than for counters.
    */
-  boolean isSuspended(DaemonMember member) {
+  boolean isSuspended(TestClusterMember member) {
     return suspended.filter(member::equals).isPresent();
   }
 
-  private void startWhenDead(DaemonMember member) {
+  private void startWhenDead(TestClusterMember member) {
     if (member.isAlive()) {
       schedule(Duration.ofMillis(100), () -> startWhenDead(member));
     } else {

@@ -1,9 +1,9 @@
 package io.ssyncd.system.soak;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.testkit.ControlCall;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;
@@ -62,7 +62,7 @@ final class SoakMonitor implements AutoCloseable {
     this.farm = farm;
     this.committedAt = System.nanoTime();
     this.ingestingAtNanos = committedAt;
-    List<DaemonMember> members = cluster.members();
+    List<TestClusterMember> members = cluster.members();
     this.threads = Executors.newScheduledThreadPool(members.size());
     this.polls =
         members.stream()
@@ -78,10 +78,11 @@ final class SoakMonitor implements AutoCloseable {
     return new SoakMonitor(cluster, farm);
   }
 
-  private void poll(DaemonMember member) {
+  private void poll(TestClusterMember member) {
     try {
       JsonNode request =
-          ControlCall.send(member.controlSocket(), ControlCall.newRequest("status"), TIMEOUT)
+          ControlSocketClient.send(
+                  member.controlSocket(), ControlSocketClient.newRequest("status"), TIMEOUT)
               .result();
       observe(member.name(), request, System.nanoTime());
     } catch (IOException unreachable) {

@@ -1,7 +1,7 @@
 package io.ssyncd.system.soak;
 
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -79,7 +79,7 @@ final class SoakResourceUsage {
    * Records the resource usage of a daemon. Records nothing if the process exits during the
    * measurement.
    */
-  void sample(DaemonMember member, long pid, long seconds, boolean leads, int sessions) {
+  void sample(TestClusterMember member, long pid, long seconds, boolean leads, int sessions) {
     try {
       if (!leads) {
         ExternalCommand.run(List.of("jcmd", Long.toString(pid), "GC.run")).assertSuccess();

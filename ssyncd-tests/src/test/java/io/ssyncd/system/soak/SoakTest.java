@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
@@ -125,7 +125,7 @@ class SoakTest {
    */
   private boolean tick() {
     faults.tick();
-    Optional<DaemonMember> leader = leader();
+    Optional<TestClusterMember> leader = leader();
     leader.filter(member -> !faults.isSuspended(member)).ifPresent(traffic::tick);
     boolean recovered = faults.isIdle() && monitor.allMembersFollowLeader(cluster.members().size());
     long late = System.nanoTime() - nextFault;
@@ -149,7 +149,7 @@ class SoakTest {
    * Before each fault, asserts that the leader's Pound has all earlier marker sessions, and creates
    * new ones. A later call injects the fault once the new markers are committed.
    */
-  private void injectFaultAfterMarkersCommit(DaemonMember leader) {
+  private void injectFaultAfterMarkersCommit(TestClusterMember leader) {
     if (!marking) {
       assertThat(traffic.missingMarkers(leader)).as("marks missing at " + leader.name()).isEmpty();
       traffic.createMarkerSessions(leader);
@@ -165,7 +165,7 @@ class SoakTest {
     nextSample += SAMPLE_EVERY.toNanos();
     long seconds = Duration.ofNanos(System.nanoTime() - start).toSeconds();
     String leader = monitor.leader().orElse("");
-    record Taken(DaemonMember member, long pid) {}
+    record Taken(TestClusterMember member, long pid) {}
     var processes =
         cluster.members().stream().map(m -> new Taken(m, m.daemonProcess().pid())).toList();
     sampling =
@@ -181,11 +181,11 @@ class SoakTest {
                             sessionCount(one.member, SoakTraffic.FARM))));
   }
 
-  private Optional<DaemonMember> leader() {
-    return monitor.leader().map(cluster::member).filter(DaemonMember::isAlive);
+  private Optional<TestClusterMember> leader() {
+    return monitor.leader().map(cluster::member).filter(TestClusterMember::isAlive);
   }
 
-  private int sessionCount(DaemonMember member, String farm) {
+  private int sessionCount(TestClusterMember member, String farm) {
     return monitor.status(member.name()).map(status -> sessionCount(status, farm)).orElse(0);
   }
 
@@ -205,7 +205,7 @@ class SoakTest {
   }
 
   private void assertNothingIsLost() {
-    DaemonMember leader = cluster.awaitLeader();
+    TestClusterMember leader = cluster.awaitLeader();
     cluster.awaitThat(
         "all tables are equal, and hold what the leader's Pound does; what expired as well",
         () -> {

@@ -1,6 +1,6 @@
 package io.ssyncd.system.soak;
 
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.HashSet;
@@ -41,7 +41,7 @@ final class SoakTraffic {
    */
   private static final Duration SWEEP = Duration.ofSeconds(5);
 
-  private @Nullable DaemonMember target;
+  private @Nullable TestClusterMember target;
   private long roundEnds;
   private long nextSweep = System.nanoTime();
   private int rounds;
@@ -52,7 +52,7 @@ final class SoakTraffic {
    * Starts the next round of requests if the current round is over or the leader has changed. Also
    * triggers Pound's session expiry when it is due.
    */
-  void tick(DaemonMember leader) {
+  void tick(TestClusterMember leader) {
     long now = System.nanoTime();
     if (now - nextSweep >= 0) {
       nextSweep = now + SWEEP.toNanos();
@@ -84,7 +84,7 @@ final class SoakTraffic {
    * Stops the member's traffic by replacing the running rate command with the smallest possible
    * one, a single request.
    */
-  private static void stop(DaemonMember member) {
+  private static void stop(TestClusterMember member) {
     member.pound(FARM).runSimulatorCommand("rate 1 1 last- 1");
   }
 
@@ -92,7 +92,7 @@ final class SoakTraffic {
    * Creates the next batch of marker sessions in the leader's Pound, or repeats the previous batch
    * if it was not confirmed.
    */
-  void createMarkerSessions(DaemonMember leader) {
+  void createMarkerSessions(TestClusterMember leader) {
     for (int i = 0; i < MARKERS_PER_BATCH; i++) {
       leader.pound(MARKER_FARM).runSimulatorCommand("request 0/0 " + key(acknowledged + i));
     }
@@ -125,7 +125,7 @@ final class SoakTraffic {
    * Returns the hexadecimal keys of the committed marker sessions that are missing from the
    * member's Pound.
    */
-  Set<String> missingMarkers(DaemonMember member) {
+  Set<String> missingMarkers(TestClusterMember member) {
     Set<String> missing = new HashSet<>();
     for (int i = 0; i < acknowledged; i++) {
       missing.add(hex(key(i)));

@@ -1,6 +1,6 @@
 package io.ssyncd.system.standby;
 
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -35,7 +35,7 @@ public final class BackgroundImport implements AutoCloseable {
     reader.start();
   }
 
-  public static BackgroundImport start(DaemonMember on, String master) {
+  public static BackgroundImport start(TestClusterMember on, String master) {
     List<String> command = new ArrayList<>(on.host().commandPrefix());
     command.add(UnpackedDistribution.currentBuild().ssyncdctlPath().toString());
     command.addAll(

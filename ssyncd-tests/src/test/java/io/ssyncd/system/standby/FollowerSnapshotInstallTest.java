@@ -6,7 +6,7 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.DirectoryStream;
@@ -45,8 +45,8 @@ class FollowerSnapshotInstallTest {
   @TempDir Path dir;
   private final SplittableRandom random = new SplittableRandom(SEED);
   private DaemonCluster cluster;
-  private DaemonMember leader;
-  private DaemonMember laggingMember;
+  private TestClusterMember leader;
+  private TestClusterMember laggingMember;
   private int held;
 
   @BeforeEach
@@ -87,7 +87,7 @@ class FollowerSnapshotInstallTest {
                 newestSnapshotIndex(one).isPresent() && !Files.exists(file(one, "ssyncd-1.log")));
   }
 
-  private static Path file(DaemonMember member, String name) {
+  private static Path file(TestClusterMember member, String name) {
     try (var files = Files.walk(member.dataDirectory())) {
       return files
           .filter(file -> file.getFileName().toString().equals(name))
@@ -102,7 +102,7 @@ class FollowerSnapshotInstallTest {
   /**
    * Returns the index of the member's newest Raft snapshot file, even if that file is incomplete.
    */
-  private static OptionalLong newestSnapshotIndex(DaemonMember member) {
+  private static OptionalLong newestSnapshotIndex(TestClusterMember member) {
     Path log = file(member, "ssyncd.meta").getParent();
     long newest = 0;
     try (DirectoryStream<Path> files = Files.newDirectoryStream(log, "ssyncd-*.snapshot")) {
@@ -157,7 +157,7 @@ class FollowerSnapshotInstallTest {
   void memberCatchesUpAfterLeaderIsKilledWhileSendingSnapshot() {
     awaitSnapshotSince(System.currentTimeMillis());
     leader.kill();
-    DaemonMember successor = cluster.awaitLeader();
+    TestClusterMember successor = cluster.awaitLeader();
     leader.start();
     leader = successor;
     cluster.awaitSessionCount("f1", held);

@@ -7,7 +7,7 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -27,7 +27,7 @@ class FollowerTest {
 
   @TempDir static Path dir;
   private static DaemonCluster cluster;
-  private static DaemonMember leader;
+  private static TestClusterMember leader;
 
   @BeforeAll
   static void start() {
@@ -42,7 +42,7 @@ class FollowerTest {
 
   @Test
   void followerCatchesUpOn10000SessionsMissedWhileDown() {
-    DaemonMember follower = cluster.followers().get(0);
+    TestClusterMember follower = cluster.followers().get(0);
     int before = leader.pound("f1").sessions().size();
     follower.kill();
 
@@ -58,7 +58,7 @@ class FollowerTest {
 
   @Test
   void restartedFollowerKeepsItsState() {
-    DaemonMember follower = cluster.followers().get(1);
+    TestClusterMember follower = cluster.followers().get(1);
     int held = leader.pound("f1").sessions().size();
     leader.pound("f1").simulateClientRequests("restart-", 100);
     cluster.awaitSessionCount("f1", held + 100);
@@ -76,7 +76,7 @@ class FollowerTest {
 
   @Test
   void writeCommandRestoresAllSessionsToFollowerPound() {
-    DaemonMember follower = cluster.followers().get(0);
+    TestClusterMember follower = cluster.followers().get(0);
     leader.pound("f1").simulateClientRequests("write-", 500);
     int all = leader.pound("f1").sessions().size();
     cluster.awaitSessionCount("f1", all);

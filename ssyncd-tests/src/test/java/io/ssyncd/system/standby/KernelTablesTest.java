@@ -9,9 +9,9 @@ import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -44,7 +44,7 @@ class KernelTablesTest {
   @TempDir static Path dir;
   private static BalancerNetwork network;
   private static DaemonCluster cluster;
-  private DaemonMember leader;
+  private TestClusterMember leader;
 
   @BeforeAll
   static void start() throws Exception {
@@ -105,7 +105,7 @@ class KernelTablesTest {
 
     leader.kill();
 
-    DaemonMember successor = cluster.awaitLeader();
+    TestClusterMember successor = cluster.awaitLeader();
     NetworkNamespace successorKernel = network.namespaceOf(successor);
     assertThat(addresses(successorKernel, "T4")).containsExactlyInAnyOrderElementsOf(v4);
     assertThat(addresses(successorKernel, "T6"))
@@ -121,7 +121,7 @@ class KernelTablesTest {
     Files.writeString(
         network.namespaceOf(leader).recentTablesDirectory().resolve("T4"), "+203.0.113.1");
     cluster.awaitRecordCount("recent", "T4", 1);
-    DaemonMember follower = cluster.followers().get(0);
+    TestClusterMember follower = cluster.followers().get(0);
     NetworkNamespace kernel = network.namespaceOf(follower);
     Files.writeString(kernel.recentTablesDirectory().resolve("T4"), "+192.0.2.99");
     Files.writeString(kernel.recentTablesDirectory().resolve("T6"), "+2001:db8::99");
@@ -145,7 +145,7 @@ class KernelTablesTest {
           "+203.0.113." + i + "\n");
     }
     cluster.awaitRecordCount("recent", "T4", MANY);
-    DaemonMember follower = cluster.followers().get(0);
+    TestClusterMember follower = cluster.followers().get(0);
     follower.runCtl("write", "recent").assertSuccess();
     Path table = network.namespaceOf(follower).recentTablesDirectory().resolve("T4");
     Files.writeString(table, "-203.0.113.7\n");
@@ -187,7 +187,7 @@ class KernelTablesTest {
   @Test
   @Order(Integer.MAX_VALUE)
   void writeCommandReportsMissingKernelTableAndWritesTheOthers() throws Exception {
-    DaemonMember follower = cluster.followers().get(0);
+    TestClusterMember follower = cluster.followers().get(0);
     network.namespaceOf(leader).createRecentTable("OnlyHere", false);
     Files.writeString(
         network.namespaceOf(leader).recentTablesDirectory().resolve("OnlyHere"), "+203.0.113.1");
@@ -218,7 +218,7 @@ class KernelTablesTest {
     kernel.addLoopbackAddress("198.51.100.7");
     kernel.sendUdpPacketsToSelf("198.51.100.7", 5);
     cluster.awaitRecordCount("recent", "T4", 1);
-    DaemonMember follower = cluster.followers().get(0);
+    TestClusterMember follower = cluster.followers().get(0);
     follower.runCtl("write", "recent").assertSuccess();
 
     ExternalCommand.ExitCodeAndOutput result =
@@ -239,13 +239,13 @@ class KernelTablesTest {
     assertThat(hitCount(follower)).isEqualTo(1);
 
     leader.kill();
-    DaemonMember successor = cluster.awaitLeader();
+    TestClusterMember successor = cluster.awaitLeader();
     cluster.awaitRecordCount("recent", "T4", 1);
     assertThat(hitCount(successor)).isEqualTo(1);
   }
 
   /** Returns the number of packet timestamps in the only replicated xt_recent entry. */
-  private static int hitCount(DaemonMember member) throws IOException {
+  private static int hitCount(TestClusterMember member) throws IOException {
     JsonNode shown =
         JSON.readTree(member.runCtl("-o", "json", "show", "recent").assertSuccess().stdout());
     return shown.findValue("stampsMs").size();

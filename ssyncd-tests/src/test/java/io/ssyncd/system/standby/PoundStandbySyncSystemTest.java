@@ -8,7 +8,7 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -28,7 +28,7 @@ class PoundStandbySyncSystemTest {
 
   @TempDir Path dir;
 
-  private static JsonNode standbySyncStatus(DaemonMember member) {
+  private static JsonNode standbySyncStatus(TestClusterMember member) {
     JsonNode all = member.status().orElseThrow().path("materialise").path("sinks");
     return all.path(0);
   }
@@ -41,9 +41,9 @@ class PoundStandbySyncSystemTest {
             .addConfigLine("http.farms.f1.materialise = continuous")
             .addConfigLine("http.materialise-interval = 5 s");
     try (DaemonCluster cluster = spec.build()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
-      DaemonMember idle = cluster.followers().get(0);
-      DaemonMember followerWithTraffic = cluster.followers().get(1);
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember idle = cluster.followers().get(0);
+      TestClusterMember followerWithTraffic = cluster.followers().get(1);
       leader.pound("f1").simulateClientRequests("first-", FIRST);
       cluster.awaitThat("an idle Pound has them", () -> idle.pound("f1").sessionCount() >= FIRST);
       cluster.awaitThat(
@@ -53,7 +53,7 @@ class PoundStandbySyncSystemTest {
       leader.pound("f1").simulateClientRequests("more-", MORE);
       int all = FIRST + FOLLOWER_SESSIONS + MORE;
       cluster.awaitSessionCount("f1", all);
-      for (DaemonMember member : cluster.members()) {
+      for (TestClusterMember member : cluster.members()) {
         cluster.awaitThat("every Pound has all", () -> member.pound("f1").sessionCount() >= all);
       }
       assertThat(followerWithTraffic.hasWarning("not-kept-current")).isFalse();
@@ -77,8 +77,8 @@ class PoundStandbySyncSystemTest {
   void followerRefillsItsRestartedPoundEvenIfClusterIsIdle() {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).addFarm("f1", Farms.LONG_TTL).build()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
-      DaemonMember idle = cluster.followers().get(0);
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember idle = cluster.followers().get(0);
       leader.pound("f1").simulateClientRequests("first-", FIRST);
       cluster.awaitSessionCount("f1", FIRST);
       cluster.awaitThat("an idle Pound has them", () -> idle.pound("f1").sessionCount() >= FIRST);

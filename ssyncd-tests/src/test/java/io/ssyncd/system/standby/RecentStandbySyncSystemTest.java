@@ -10,8 +10,8 @@ import io.ssyncd.system.WriteReportJson;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -38,7 +38,7 @@ class RecentStandbySyncSystemTest {
   @TempDir Path dir;
   private BalancerNetwork network;
   private DaemonCluster cluster;
-  private DaemonMember leader;
+  private TestClusterMember leader;
 
   @BeforeEach
   void start() throws Exception {
@@ -70,7 +70,7 @@ class RecentStandbySyncSystemTest {
   }
 
   @Test
-  void followersKeepKernelTablesCurrentSoFailoverNeedsNoWrites() throws Exception {
+  void followersKeepTheirXtRecentTablesUpToDate() throws Exception {
     NetworkNamespace kernel = network.namespaceOf(leader);
     kernel.addLoopbackAddress("198.51.100.7");
     kernel.sendUdpPacketsToSelf("198.51.100.7", 2);
@@ -85,7 +85,7 @@ class RecentStandbySyncSystemTest {
     awaitInEveryKernel(MANY + 1 - 20);
     assertThat(addresses(kernel, "T4")).contains("198.51.100.7").doesNotContain("203.0.113.1");
 
-    DaemonMember follower = cluster.followers().get(0);
+    TestClusterMember follower = cluster.followers().get(0);
     writeToRecentTable(network.namespaceOf(follower), "+192.0.2.99");
     // Retry, because standby sync's once-a-minute scan may restore the deleted entry before the dry
     // run sees it.
@@ -118,7 +118,7 @@ class RecentStandbySyncSystemTest {
         () -> addresses(network.namespaceOf(leader), "T4").contains("203.0.113.200"));
   }
 
-  private Optional<JsonNode> deleteEntryAndDryRun(DaemonMember follower, String address) {
+  private Optional<JsonNode> deleteEntryAndDryRun(TestClusterMember follower, String address) {
     try {
       writeToRecentTable(network.namespaceOf(follower), "-" + address);
       JsonNode dry =
@@ -141,7 +141,7 @@ class RecentStandbySyncSystemTest {
                             .equals(new TreeSet<>(addresses(network.namespaceOf(leader), "T4")))));
   }
 
-  private static int lag(DaemonMember member) {
+  private static int lag(TestClusterMember member) {
     JsonNode standbySync = member.status().orElseThrow().path("materialise");
     return standbySync.path("sinks").path(0).path("lagEntries").asInt(-1);
   }

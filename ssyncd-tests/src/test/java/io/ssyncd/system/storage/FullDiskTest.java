@@ -6,8 +6,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -46,7 +46,7 @@ class FullDiskTest {
     ClusterSpec spec = ClusterSpec.inDirectory(dir).setMemberNames("lb1");
     try (DaemonCluster cluster =
         spec.addConfigLine("cluster.min-free = " + BOUND_MIB + " MiB").build()) {
-      DaemonMember member = cluster.members().get(0);
+      TestClusterMember member = cluster.members().get(0);
       data = Files.createDirectories(member.dataDirectory());
       assumeTrue(
           run("mount", "-t", "tmpfs", "-o", "size=" + DISK_MIB + "m", "tmpfs", data.toString()),
@@ -78,7 +78,7 @@ class FullDiskTest {
     }
   }
 
-  private void assertReportsDiskFull(DaemonMember member) {
+  private void assertReportsDiskFull(TestClusterMember member) {
     assertThat(member.runCtl("health").exitCode()).isEqualTo(NO_QUORUM);
     ExternalCommand.ExitCodeAndOutput status = member.runCtl("status");
     assertThat(status.exitCode()).isEqualTo(NO_QUORUM);

@@ -6,7 +6,7 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
@@ -39,7 +39,7 @@ class ManySessionsTest {
             .addFarm("f1", Farms.ONE_SERVICE)
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "-Xmx2500m")
             .build()) {
-      DaemonMember node = cluster.startPounds().start().awaitLeader();
+      TestClusterMember node = cluster.startPounds().start().awaitLeader();
       for (int held = STEP; held <= SESSIONS; held += STEP) {
         node.pound("f1").simulateClientRequests("upto-" + held + "-", STEP);
         cluster.awaitSessionCount("f1", held);

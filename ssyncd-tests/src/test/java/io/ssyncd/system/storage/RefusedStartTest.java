@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.DaemonProcess;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -38,7 +38,7 @@ class RefusedStartTest {
 
   @Test
   void reportsUnknownSettingWithFileAndLine() throws IOException {
-    DaemonMember member = singleMember(spec().addConfigLine("http.soket-dir = /tmp"));
+    TestClusterMember member = singleMember(spec().addConfigLine("http.soket-dir = /tmp"));
 
     assertThat(startAndAwaitExit(member)).isEqualTo(CONFIGURATION);
     assertThat(member.readDaemonLog())
@@ -48,7 +48,7 @@ class RefusedStartTest {
 
   @Test
   void checkOptionReportsAllConfigurationErrorsWithoutStarting() throws IOException {
-    DaemonMember member =
+    TestClusterMember member =
         singleMember(
             spec()
                 .addConfigLine("nodes = lb1")
@@ -76,7 +76,7 @@ class RefusedStartTest {
 
   @Test
   void rejectsNonLoopbackAddressWithoutExplicitTlsSetting() {
-    DaemonMember member = singleMember(spec());
+    TestClusterMember member = singleMember(spec());
     member.replaceInConfigFile("tls { enabled = false }", "");
     member.replaceInConfigFile(member.host().address(), "192.0.2.1");
 
@@ -85,9 +85,9 @@ class RefusedStartTest {
   }
 
   @Test
-  void daemonExitsWithTempfailIfListenAddressIsUnavailable() {
+  void unavailableListenAddressCausesRetryableExitCode() {
     for (String host : List.of("192.0.2.1", "no-such-host.invalid")) {
-      DaemonMember member = singleMember(spec());
+      TestClusterMember member = singleMember(spec());
       member.replaceInConfigFile(member.host().address(), host);
 
       assertThat(startAndAwaitExit(member)).isEqualTo(TRY_AGAIN);
@@ -97,7 +97,7 @@ class RefusedStartTest {
 
   @Test
   void rejectsControlSocketPathThatIsADirectory() throws IOException {
-    DaemonMember member = singleMember(spec());
+    TestClusterMember member = singleMember(spec());
     Files.createDirectories(member.controlSocket());
 
     assertThat(startAndAwaitExit(member)).isEqualTo(CONFIGURATION);
@@ -106,7 +106,7 @@ class RefusedStartTest {
 
   @Test
   void rejectsDataDirectoryPathThatIsAFile() throws IOException {
-    DaemonMember member = singleMember(spec());
+    TestClusterMember member = singleMember(spec());
     Files.writeString(member.dataDirectory(), "not a directory");
 
     assertThat(startAndAwaitExit(member)).isEqualTo(CONFIGURATION);
@@ -115,8 +115,8 @@ class RefusedStartTest {
   }
 
   @Test
-  void daemonExitsWithTempfailOnDataDirectoryReadError() throws IOException {
-    DaemonMember member = singleMember(spec());
+  void dataDirectoryIoErrorCausesRetryableExitCode() throws IOException {
+    TestClusterMember member = singleMember(spec());
     Files.createDirectories(member.dataDirectory());
     // Reading /proc/self/mem from offset 0 always fails with an I/O error.
     Path unused =
@@ -134,16 +134,16 @@ class RefusedStartTest {
         "cluster.key-file = \"%s\"",
         "cluster.tls { enabled = true, certificate = \"%1$s\", key = \"%1$s\", ca = \"%1$s\" }"
       })
-  void daemonExitsWithTempfailOnIncludeOrKeyFileReadError(String line) throws IOException {
+  void configIoErrorCausesRetryableExitCode(String line) throws IOException {
     Path file = Files.createSymbolicLink(dir.resolve("unreadable.conf"), Path.of("/proc/self/mem"));
-    DaemonMember member = singleMember(spec().addConfigLine(line.formatted(file)));
+    TestClusterMember member = singleMember(spec().addConfigLine(line.formatted(file)));
 
     assertThat(startAndAwaitExit(member)).isEqualTo(TRY_AGAIN);
     assertThat(member.readDaemonLog()).contains("unreadable.conf", "Input/output error");
   }
 
   @Test
-  void daemonExitsWithTempfailOnConfigurationFileReadError() throws IOException {
+  void configFileIoErrorCausesRetryableExitCode() throws IOException {
     Path config = Files.createSymbolicLink(dir.resolve("ssyncd.conf"), Path.of("/proc/self/mem"));
 
     assertThat(startAndAwaitExit(config, dir.resolve("output"))).isEqualTo(TRY_AGAIN);
@@ -153,7 +153,7 @@ class RefusedStartTest {
   @Test
   void secondDaemonOnSameDataDirectoryExitsAndFirstKeepsRunning() throws IOException {
     try (DaemonCluster cluster = spec().build()) {
-      DaemonMember first = cluster.start().awaitLeader();
+      TestClusterMember first = cluster.start().awaitLeader();
       Path copy = dir.resolve("second.conf");
       Files.writeString(
           copy,
@@ -169,8 +169,8 @@ class RefusedStartTest {
   }
 
   @Test
-  void daemonExitsWithTempfailIfControlSocketIsInUse() throws IOException {
-    DaemonMember member = singleMember(spec());
+  void occupiedControlSocketCausesRetryableExitCode() throws IOException {
+    TestClusterMember member = singleMember(spec());
     Files.createDirectories(member.controlSocket().getParent());
     try (ServerSocketChannel other = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
       other.bind(UnixDomainSocketAddress.of(member.controlSocket()));
@@ -182,7 +182,7 @@ class RefusedStartTest {
 
   @Test
   void rejectsFarmNameThatIsTooLongForPound() {
-    DaemonMember member =
+    TestClusterMember member =
         singleMember(spec().addConfigLine("http.farms." + "f".repeat(200) + " {}"));
 
     assertThat(startAndAwaitExit(member)).isEqualTo(CONFIGURATION);
@@ -193,13 +193,13 @@ class RefusedStartTest {
     return ClusterSpec.inDirectory(dir).setMemberNames("lb1");
   }
 
-  private static DaemonMember singleMember(ClusterSpec spec) {
+  private static TestClusterMember singleMember(ClusterSpec spec) {
     try (DaemonCluster cluster = spec.build()) {
       return cluster.members().get(0);
     }
   }
 
-  private static int startAndAwaitExit(DaemonMember member) {
+  private static int startAndAwaitExit(TestClusterMember member) {
     try (member) {
       return member.start().daemonProcess().awaitExit();
     }
@@ -211,7 +211,7 @@ class RefusedStartTest {
     }
   }
 
-  private static int lineOf(DaemonMember member, String text) throws IOException {
+  private static int lineOf(TestClusterMember member, String text) throws IOException {
     List<String> lines = Files.readAllLines(member.configFile());
     for (int i = 0; i < lines.size(); i++) {
       if (lines.get(i).contains(text)) {

@@ -1,6 +1,6 @@
 package io.ssyncd.system.storage;
 
-import static io.ssyncd.testkit.ControlCall.newRequest;
+import static io.ssyncd.testkit.ControlSocketClient.newRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -12,15 +12,15 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
+import io.ssyncd.testkit.release.ControlSocketRequests;
+import io.ssyncd.testkit.release.DirectoryTreeLister;
 import io.ssyncd.testkit.release.EarlierReleases;
+import io.ssyncd.testkit.release.LocalRecordStore;
 import io.ssyncd.testkit.release.OptionalReplicationFeature;
-import io.ssyncd.testkit.release.RecordStore;
 import io.ssyncd.testkit.release.ReleaseTestbed;
-import io.ssyncd.testkit.release.TestbedRequests;
-import io.ssyncd.testkit.release.TreeListing;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -66,7 +66,7 @@ class ReleasedClusterTest {
     JsonNode held = released.expected().path("sessions");
     try (NetworkNamespace network = NetworkNamespace.create();
         DaemonCluster cluster = firstReleaseCluster(network, released)) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
 
       assertThat(cluster.awaitReplicatedStateConvergence().path("sessions")).isEqualTo(held);
       leader.runCtl("digest").assertSuccess();
@@ -92,18 +92,18 @@ class ReleasedClusterTest {
     try (ReleaseTestbed testbed =
         ReleaseTestbed.createFromSavedState(dir, released.directory(), WITHOUT_TRAFFIC)) {
       DaemonCluster cluster = testbed.cluster().startPounds().start();
-      DaemonMember leader = awaitPromotion(cluster);
+      TestClusterMember leader = awaitPromotion(cluster);
 
       assertRecords(testbed, expected.required("records"));
       assertWrittenToPoundAndKernel(testbed, leader, expected.required("records"));
       assertDataset(testbed, leader, expected);
       assertFileHistory(testbed, leader, expected);
-      TestbedRequests.sendExpectingSuccess(leader, newRequest("digest"));
+      ControlSocketRequests.sendExpectingSuccess(leader, newRequest("digest"));
 
       // Clear all records first, because a restore keeps records that were used after the snapshot
       // was saved.
-      for (RecordStore store : testbed.recordStores()) {
-        TestbedRequests.sendExpectingSuccess(
+      for (LocalRecordStore store : testbed.recordStores()) {
+        ControlSocketRequests.sendExpectingSuccess(
             leader, newRequest("clear").put("kind", store.recordKind()));
       }
       leader
@@ -117,7 +117,7 @@ class ReleasedClusterTest {
    * Waits until a leader has restored the replicated records to its Pound and kernel, and returns
    * that leader.
    */
-  private static DaemonMember awaitPromotion(DaemonCluster cluster) {
+  private static TestClusterMember awaitPromotion(DaemonCluster cluster) {
     return cluster.await(
         "a leader in state VERIFIED that all members follow",
         () ->
@@ -134,10 +134,10 @@ class ReleasedClusterTest {
 
   private static void assertRecords(ReleaseTestbed testbed, JsonNode expected) {
     testbed.cluster().awaitReplicatedStateConvergence();
-    for (DaemonMember member : testbed.cluster().members()) {
-      for (RecordStore store : testbed.recordStores()) {
+    for (TestClusterMember member : testbed.cluster().members()) {
+      for (LocalRecordStore store : testbed.recordStores()) {
         List<JsonNode> records = ofKind(expected, store);
-        assertThat(TestbedRequests.fetchReplicatedRecords(member, store.recordKind()))
+        assertThat(ControlSocketRequests.fetchReplicatedRecords(member, store.recordKind()))
             .as("%s records on %s", store.recordKind(), member.name())
             .map(item -> withFieldsOf(records, item))
             .containsExactlyInAnyOrderElementsOf(records);
@@ -146,8 +146,8 @@ class ReleasedClusterTest {
   }
 
   private static void assertWrittenToPoundAndKernel(
-      ReleaseTestbed testbed, DaemonMember leader, JsonNode expected) {
-    for (RecordStore store : testbed.recordStores()) {
+      ReleaseTestbed testbed, TestClusterMember leader, JsonNode expected) {
+    for (LocalRecordStore store : testbed.recordStores()) {
       assertThat(store.readRecordsFromPoundOrKernel(leader))
           .as("%s records that the leader %s wrote", store.recordKind(), leader.name())
           .containsExactlyInAnyOrderElementsOf(
@@ -156,16 +156,16 @@ class ReleasedClusterTest {
   }
 
   /** Checks every stored dataset snapshot, then replicates a new snapshot on top of them. */
-  private static void assertDataset(ReleaseTestbed testbed, DaemonMember leader, JsonNode expected)
-      throws IOException {
+  private static void assertDataset(
+      ReleaseTestbed testbed, TestClusterMember leader, JsonNode expected) throws IOException {
     List<JsonNode> generations = list(expected.required("generations"));
     Map<String, SortedMap<String, String>> trees = trees(expected.required("datasetTrees"));
     String newest = generations.get(generations.size() - 1).path("name").asText();
     testbed.awaitDatasetSnapshotReplicated(leader, newest);
-    assertThat(TreeListing.describeFilesByPath(testbed.datasetDirectory(leader)))
+    assertThat(DirectoryTreeLister.describeFilesByPath(testbed.datasetDirectory(leader)))
         .isEqualTo(trees.get(newest));
-    for (DaemonMember member : testbed.cluster().members()) {
-      JsonNode status = TestbedRequests.fetchDatasetStatus(member);
+    for (TestClusterMember member : testbed.cluster().members()) {
+      JsonNode status = ControlSocketRequests.fetchDatasetStatus(member);
       assertThat(status.path("generations"))
           .as("catalogue on %s", member.name())
           .map(generation -> withFieldsOf(generations, generation))
@@ -179,27 +179,28 @@ class ReleasedClusterTest {
     Files.writeString(
         testbed.datasetDirectory(leader).resolve("upgraded"), "written by this build");
     String next =
-        TestbedRequests.sendExpectingSuccess(
+        ControlSocketRequests.sendExpectingSuccess(
                 leader, newRequest("data-snapshot").put("set", ReleaseTestbed.DATASET))
             .result()
             .path("generation")
             .asText();
     testbed.awaitDatasetSnapshotReplicated(leader, next);
-    for (DaemonMember member : testbed.cluster().members()) {
+    for (TestClusterMember member : testbed.cluster().members()) {
       assertThat(testbed.listFilesOfDatasetSnapshots(member, Set.of(next)))
-          .containsEntry(next, TreeListing.describeFilesByPath(testbed.datasetDirectory(leader)));
+          .containsEntry(
+              next, DirectoryTreeLister.describeFilesByPath(testbed.datasetDirectory(leader)));
     }
   }
 
   /** Checks the history and the live files, then restores every version, oldest first. */
   private static void assertFileHistory(
-      ReleaseTestbed testbed, DaemonMember leader, JsonNode expected) {
+      ReleaseTestbed testbed, TestClusterMember leader, JsonNode expected) {
     List<JsonNode> versions = list(expected.required("fileVersions"));
     Map<String, SortedMap<String, String>> trees = trees(expected.required("fileTrees"));
     JsonNode live = versions.get(0).path("number");
     assertLiveFiles(testbed, live.asLong(), trees.get(live.asText()));
-    for (DaemonMember member : testbed.cluster().members()) {
-      assertThat(TestbedRequests.fetchFileSetVersions(member))
+    for (TestClusterMember member : testbed.cluster().members()) {
+      assertThat(ControlSocketRequests.fetchFileSetVersions(member))
           .as("file history on %s", member.name())
           .map(version -> withFieldsOf(versions, version))
           .isEqualTo(versions);
@@ -212,7 +213,7 @@ class ReleasedClusterTest {
               newRequest("files-restore")
                   .put("set", ReleaseTestbed.FILE_SET)
                   .put("number", Long.valueOf(number));
-          JsonNode restored = TestbedRequests.sendExpectingSuccess(leader, restore).result();
+          JsonNode restored = ControlSocketRequests.sendExpectingSuccess(leader, restore).result();
           assertLiveFiles(testbed, restored.path("number").asLong(), tree);
         });
   }
@@ -220,8 +221,8 @@ class ReleasedClusterTest {
   private static void assertLiveFiles(
       ReleaseTestbed testbed, long version, Map<String, String> tree) {
     testbed.awaitFileSetVersionInstalled(version);
-    for (DaemonMember member : testbed.cluster().members()) {
-      assertThat(TreeListing.describeFilesByPath(testbed.fileSetDirectory(member)))
+    for (TestClusterMember member : testbed.cluster().members()) {
+      assertThat(DirectoryTreeLister.describeFilesByPath(testbed.fileSetDirectory(member)))
           .as("files of version %d on %s", version, member.name())
           .isEqualTo(tree);
     }
@@ -236,7 +237,7 @@ class ReleasedClusterTest {
     return ((ObjectNode) item).retain(names);
   }
 
-  private static List<JsonNode> ofKind(JsonNode records, RecordStore store) {
+  private static List<JsonNode> ofKind(JsonNode records, LocalRecordStore store) {
     List<JsonNode> ofKind =
         list(records).stream()
             .filter(item -> item.path("kind").asText().equals(store.recordKind()))
@@ -273,7 +274,7 @@ class ReleasedClusterTest {
           "cluster.members.n%d.address = \"%s:%d\"".formatted(i, address, FIRST_PORT + i - 1));
     }
     DaemonCluster cluster = spec.onHosts(hosts).build();
-    for (DaemonMember member : cluster.members()) {
+    for (TestClusterMember member : cluster.members()) {
       Files.move(released.member(member.name()), member.dataDirectory());
     }
     return cluster;

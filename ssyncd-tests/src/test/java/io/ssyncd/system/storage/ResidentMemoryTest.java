@@ -6,7 +6,7 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
+import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -32,14 +32,14 @@ class ResidentMemoryTest {
             .addFarm("f1", Farms.THREE_SERVICES)
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "")
             .build()) {
-      DaemonMember leader = cluster.startPounds().start().awaitLeader();
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").simulateClientRequests("client-", SESSIONS);
       cluster.awaitSessionCount("f1", SESSIONS);
-      DaemonMember follower = cluster.followers().get(0);
+      TestClusterMember follower = cluster.followers().get(0);
       follower.runCtl("write", "http").assertSuccess();
       assertThat(follower.pound("f1").sessions()).hasSize(SESSIONS);
 
-      for (DaemonMember member : cluster.members()) {
+      for (TestClusterMember member : cluster.members()) {
         log.info(
             "{}: {} MB resident, {} MB at most",
             member == leader ? "leader" : member == follower ? "follower that wrote" : "follower",

@@ -7,8 +7,8 @@ import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.DaemonMember;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -50,7 +50,7 @@ class SnapshotKillsTest {
             .addConfigLine("cluster.durability = fsync")
             .addFarm("f1", Farms.LONG_TTL)
             .build();
-    DaemonMember leader = cluster.startPounds().start().awaitLeader();
+    TestClusterMember leader = cluster.startPounds().start().awaitLeader();
     for (int held = 10_000; held <= SESSIONS; held += 10_000) {
       leader.pound("f1").simulateClientRequests("upto-" + held + "-", 10_000);
       cluster.awaitSessionCount("f1", held);
@@ -67,7 +67,7 @@ class SnapshotKillsTest {
    * sessions, so its state does not change.
    */
   private static void assertRestorable(Path file) {
-    DaemonMember by = cluster.followers().get(0);
+    TestClusterMember by = cluster.followers().get(0);
     assertThat(by.runCtl("snapshot", "restore", file.toString()).assertSuccess().stderr())
         .contains("restored " + SESSIONS + " HTTP sessions");
     cluster.awaitLeader();
@@ -80,7 +80,8 @@ class SnapshotKillsTest {
    *
    * @return whether the kill interrupted the command
    */
-  private boolean killDuringCommand(DaemonMember member, BooleanSupplier begun, String... words) {
+  private boolean killDuringCommand(
+      TestClusterMember member, BooleanSupplier begun, String... words) {
     CompletableFuture<ExternalCommand.ExitCodeAndOutput> command =
         supplyAsync(() -> member.runCtl(words));
     cluster.awaitThat("it begins, or is done", () -> command.isDone() || begun.getAsBoolean());
@@ -111,7 +112,7 @@ class SnapshotKillsTest {
     cluster.followers().get(0).runCtl("snapshot", "save", existingFile.toString()).assertSuccess();
     int interruptedCount = 0;
     for (int kill = 1; kill <= KILLS; kill++) {
-      DaemonMember by = cluster.followers().get(0);
+      TestClusterMember by = cluster.followers().get(0);
       Path fresh = dir.resolve("fresh" + kill + ".saved");
       Path target = kill % 2 == 0 ? existingFile : fresh;
       interruptedCount +=
@@ -140,8 +141,8 @@ class SnapshotKillsTest {
     cluster.followers().get(1).runCtl("snapshot", "save", file.toString()).assertSuccess();
     int interruptedCount = 0;
     for (int kill = 1; kill <= KILLS; kill++) {
-      DaemonMember by = kill % 2 == 0 ? cluster.awaitLeader() : cluster.followers().get(0);
-      DaemonMember observer =
+      TestClusterMember by = kill % 2 == 0 ? cluster.awaitLeader() : cluster.followers().get(0);
+      TestClusterMember observer =
           cluster.runningMembers().stream().filter(one -> one != by).findFirst().orElseThrow();
       boolean broken =
           killDuringCommand(
@@ -152,7 +153,7 @@ class SnapshotKillsTest {
               file.toString());
       interruptedCount += broken ? 1 : 0;
       by.start();
-      DaemonMember leader = cluster.awaitLeader();
+      TestClusterMember leader = cluster.awaitLeader();
       cluster.awaitSessionCount("f1", SESSIONS);
       if (leader.hasWarning("restore-unfinished")) {
         assertThat(broken).isTrue();

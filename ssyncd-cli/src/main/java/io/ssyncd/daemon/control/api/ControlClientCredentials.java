@@ -89,7 +89,7 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
    */
   public void requirePermissionToAddSessions(SyncNode node) throws NotPermittedException {
     if (SecretRedactor.alwaysRedacting(node::isSecret, RecordJsonConverter.forNode(node), this)
-        .containsKeyForbiddenToClient(node.table())) {
+        .containsSecretsHiddenFromClient(node.table())) {
       throw new NotPermittedException(
           "some session keys in this cluster may be passwords, so only "
               + SECRET_READERS_TEXT

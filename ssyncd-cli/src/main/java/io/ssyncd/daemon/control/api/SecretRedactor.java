@@ -140,7 +140,7 @@ public final class SecretRedactor {
    * Returns whether the key is secret and the client is not authorized to learn it, even
    * indirectly.
    */
-  public boolean isKeyForbiddenToClient(SessionKey key) {
+  public boolean mustHideKeyFromClient(SessionKey key) {
     return !maySeeSecrets && secret.test(key);
   }
 
@@ -163,7 +163,7 @@ public final class SecretRedactor {
     // Set "skipped" for every key that the client may not see, even if the key does not match the
     // search. The client sees this flag in the response, so setting it only on a match would
     // confirm that the client had guessed a secret key.
-    if ((searchTextEqualsKey || !skipped) && isKeyForbiddenToClient(key)) {
+    if ((searchTextEqualsKey || !skipped) && mustHideKeyFromClient(key)) {
       skipped = true;
       return false;
     }
@@ -191,13 +191,13 @@ public final class SecretRedactor {
    * key. A checksum keeps the same alias until the daemon restarts.
    */
   public UnaryOperator<String> createDigestRedactor(TableView table) {
-    return containsKeyForbiddenToClient(table)
+    return containsSecretsHiddenFromClient(table)
         ? digest -> KeyName.of(Bytes.utf8(digest))
         : digest -> digest;
   }
 
   /** Returns whether the replicated state contains secret keys that this client may not learn. */
-  boolean containsKeyForbiddenToClient(TableView table) {
+  boolean containsSecretsHiddenFromClient(TableView table) {
     return !maySeeSecrets
         && table.counts().keySet().stream()
             .anyMatch(scope -> hasForbiddenKeyInFarmOrTable(scope, table));
@@ -213,7 +213,7 @@ public final class SecretRedactor {
         scope.kind().isProxy() ? table.groups(scope).keySet() : table.records(scope);
     for (SessionRecord record : samples) {
       if (checkedServices.add(json.poundServiceFieldsFromKey(record.key()))
-          && isKeyForbiddenToClient(record.key())) {
+          && mustHideKeyFromClient(record.key())) {
         return true;
       }
     }

@@ -44,7 +44,7 @@ public final class DrainHandler implements ControlHandler {
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     boolean force = request.path("force").asBoolean();
     PlannedHandover handOver = new PlannedHandover(node, extraHandoverTime, request);
-    Optional<String> obstacle = reasonStoppingIsUnsafe(node.status());
+    Optional<String> obstacle = explainWhyUnsafeToStop(node.status());
     if (obstacle.isPresent() && !force) {
       throw new LogUnavailableException(obstacle.get());
     }
@@ -80,7 +80,7 @@ public final class DrainHandler implements ControlHandler {
   }
 
   /** Returns the reason why stopping this member is unsafe, or empty if stopping is safe. */
-  private static Optional<String> reasonStoppingIsUnsafe(NodeStatus status) {
+  private static Optional<String> explainWhyUnsafeToStop(NodeStatus status) {
     List<MemberStatus> others =
         status.members().stream()
             .filter(member -> !member.name().equals(status.node()))

@@ -4,11 +4,11 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.LeadershipTransferDecision;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.MemberStatus;
 import io.ssyncd.node.SyncNode;
-import io.ssyncd.node.TransferCheck;
 import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
 import java.time.Duration;
@@ -71,9 +71,9 @@ final class PlannedHandover {
   void transferLeadership(@Nullable String member, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(timeoutSeconds);
-    TransferCheck check = node.checkLeadershipTransfer(member);
-    while (check.verdict() != TransferCheck.Verdict.PROCEED && !force) {
-      if (check.verdict() == TransferCheck.Verdict.REFUSE) {
+    LeadershipTransferDecision check = node.checkLeadershipTransfer(member);
+    while (check.verdict() != LeadershipTransferDecision.Verdict.PROCEED && !force) {
+      if (check.verdict() == LeadershipTransferDecision.Verdict.REFUSE) {
         throw new LogUnavailableException(
             check.reason()
                 + ". Leadership was not transferred. Follow the advice of ssyncdctl status on "
@@ -92,7 +92,8 @@ final class PlannedHandover {
       TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL.toMillis());
       check = node.checkLeadershipTransfer(member);
     }
-    overriddenReason = check.verdict() == TransferCheck.Verdict.PROCEED ? null : check.reason();
+    overriddenReason =
+        check.verdict() == LeadershipTransferDecision.Verdict.PROCEED ? null : check.reason();
     reply.sendProgress("transferring leadership");
     ClusterResponseWaiter.awaitLeadershipTransfer(
         node.transfer(check.target()), extraHandoverTime, reply);

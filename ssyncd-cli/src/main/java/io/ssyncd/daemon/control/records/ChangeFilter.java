@@ -65,7 +65,7 @@ record ChangeFilter(
   /** Returns whether a change to a single record matches this filter. */
   boolean matchesRecordChange(String operation, SessionKey key) {
     return matchesOperation(operation)
-        && matchesRecordSource(key.kind(), key.scopeName())
+        && matchesKindAndName(key.kind(), key.scopeName())
         && (searchTerm.isEmpty() || searchTerm.get().matchesRecord(key));
   }
 
@@ -77,14 +77,14 @@ record ChangeFilter(
    *     affected
    */
   boolean matchesBulkChange(String operation, Kind changedKind, @Nullable String farmOrTableName) {
-    return matchesOperation(operation) && matchesRecordSource(changedKind, farmOrTableName);
+    return matchesOperation(operation) && matchesKindAndName(changedKind, farmOrTableName);
   }
 
   /**
    * Returns whether a change that affects all records, such as a snapshot restore, matches this
    * filter.
    */
-  boolean matchesChangeToAllRecords(String operation) {
+  boolean matchesGlobalChange(String operation) {
     return matchesOperation(operation);
   }
 
@@ -92,7 +92,7 @@ record ChangeFilter(
     return operations.isEmpty() || operations.contains(operation);
   }
 
-  private boolean matchesRecordSource(Kind changedKind, @Nullable String farmOrTableName) {
+  private boolean matchesKindAndName(Kind changedKind, @Nullable String farmOrTableName) {
     return (kind.isEmpty() || kind.get() == changedKind)
         && (scope.isEmpty() || farmOrTableName == null || scope.get().equals(farmOrTableName));
   }

@@ -72,7 +72,7 @@ public final class PairModeWriteHandler implements ControlHandler {
       report = node.write(withStaleReplicaAllowed(writeRequest)).get();
     }
     return report.result() == Result.NOT_WHILE_INGESTING
-        ? ignoreRefusalIfAlreadyInSync(writeRequest, report)
+        ? reportSuccessIfAlreadyInSync(writeRequest, report)
         : report;
   }
 
@@ -104,7 +104,7 @@ public final class PairModeWriteHandler implements ControlHandler {
         writeRequest.force());
   }
 
-  private static WriteRequest toDryRunWithoutForce(WriteRequest request) {
+  private static WriteRequest toDryRun(WriteRequest request) {
     return new WriteRequest(
         request.kinds(),
         request.scope(),
@@ -113,10 +113,10 @@ public final class PairModeWriteHandler implements ControlHandler {
         /* force= */ false);
   }
 
-  private WriteReport ignoreRefusalIfAlreadyInSync(
+  private WriteReport reportSuccessIfAlreadyInSync(
       WriteRequest writeRequest, WriteReport refusalReport)
       throws InterruptedException, ExecutionException {
-    WriteReport dry = node.write(toDryRunWithoutForce(writeRequest)).get();
+    WriteReport dry = node.write(toDryRun(writeRequest)).get();
     boolean same =
         dry.result() == Result.OK
             && dry.scopes().stream().mapToLong(ScopeReport::applied).sum() == 0;

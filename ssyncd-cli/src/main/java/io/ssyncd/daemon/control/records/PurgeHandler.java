@@ -45,7 +45,7 @@ public final class PurgeHandler implements ControlHandler {
     PurgeReport report =
         node.purge(parseRecordFilter(request, System.currentTimeMillis(), redactor), dryRun);
     String key = request.path("key").asText();
-    if (report.purged().isEmpty() && SearchTerm.looksLikeSecretKeyAlias(key)) {
+    if (report.purged().isEmpty() && SearchTerm.looksLikeRedactedSessionKey(key)) {
       reply.sendError(
           ExitCode.NOT_FOUND,
           "no session has the name "

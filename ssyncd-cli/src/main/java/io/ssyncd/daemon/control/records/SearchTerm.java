@@ -49,7 +49,7 @@ final class SearchTerm {
     this.latin1 = decodeBackslashEscapes(text, StandardCharsets.ISO_8859_1);
     Matcher named = NAME.matcher(text);
     this.name = named.matches() ? named.group(1) : null;
-    this.aliasOnly = looksLikeSecretKeyAlias(text);
+    this.aliasOnly = looksLikeRedactedSessionKey(text);
     this.address = normalizeIpAddress(text);
   }
 
@@ -70,7 +70,7 @@ final class SearchTerm {
   /**
    * Returns whether the text has the form of a {@code hidden-...} alias of a secret session key.
    */
-  static boolean looksLikeSecretKeyAlias(String text) {
+  static boolean looksLikeRedactedSessionKey(String text) {
     return text.startsWith(ALIAS_PREFIX) && NAME.matcher(text).matches();
   }
 

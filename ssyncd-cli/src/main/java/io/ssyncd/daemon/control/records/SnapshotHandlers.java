@@ -49,7 +49,7 @@ public final class SnapshotHandlers {
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     OutputStream to = new BufferedOutputStream(new ReplyOutputStream(reply), CHUNK_BYTES);
-    Optional<SavedTable> saved = node.save(to, redactor::isKeyForbiddenToClient);
+    Optional<SavedTable> saved = node.save(to, redactor::mustHideKeyFromClient);
     if (saved.isEmpty()) {
       throw new NotPermittedException(
           "the snapshot would contain session keys that may be passwords, so only "

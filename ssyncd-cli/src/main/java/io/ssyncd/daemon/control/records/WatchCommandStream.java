@@ -184,7 +184,7 @@ final class WatchCommandStream implements TableListener {
 
   private List<ObjectNode> toJsonItems(QueuedStateChange queuedChange) {
     if (queuedChange.isSnapshotRestore()) {
-      return filter.matchesChangeToAllRecords("restored")
+      return filter.matchesGlobalChange("restored")
           ? List.of(newChangeItem("restored"))
           : List.of();
     }

@@ -95,7 +95,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
         }
       }
     } finally {
-      clearWaitingForClient();
+      stopClientWaitTimer();
       readingRequest = false;
     }
     sendError(ExitCode.USAGE, "the request exceeds the limit of " + maxBytes + " bytes");
@@ -121,7 +121,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
    * Returns whether this connection carries an endless response, such as {@code ssyncdctl watch},
    * that the daemon may end to make room for a newer client.
    */
-  boolean isEvictableAtConnectionLimit() {
+  boolean isEvictable() {
     return evictionCallback != null && !evicted;
   }
 
@@ -129,7 +129,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
    * Returns whether the daemon has ended this connection's response to make room for a newer
    * client. Such a connection stays open only until its own client has been notified.
    */
-  boolean wasEvictedAtConnectionLimit() {
+  boolean wasEvicted() {
     return evicted;
   }
 
@@ -177,7 +177,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
       try {
         return channel.read(ByteBuffer.wrap(to, offset, length));
       } finally {
-        clearWaitingForClient();
+        stopClientWaitTimer();
       }
     }
   }
@@ -220,7 +220,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
         channel.write(out);
       }
     } finally {
-      clearWaitingForClient();
+      stopClientWaitTimer();
     }
   }
 
@@ -230,7 +230,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
     waitingSince = System.nanoTime() | 1;
   }
 
-  private void clearWaitingForClient() {
+  private void stopClientWaitTimer() {
     waitingSince = 0;
   }
 

@@ -242,8 +242,7 @@ public final class ControlSocket implements AutoCloseable {
   }
 
   private boolean isConnectionCountWithinLimit() {
-    return open.stream().filter(one -> !one.wasEvictedAtConnectionLimit()).count()
-        <= MAX_CONNECTIONS;
+    return open.stream().filter(one -> !one.wasEvicted()).count() <= MAX_CONNECTIONS;
   }
 
   /**
@@ -253,7 +252,7 @@ public final class ControlSocket implements AutoCloseable {
   private boolean closeOldestStreamingConnection() {
     synchronized (open) {
       Optional<ControlConnection> oldest =
-          open.stream().filter(ControlConnection::isEvictableAtConnectionLimit).findFirst();
+          open.stream().filter(ControlConnection::isEvictable).findFirst();
       oldest.ifPresent(ControlConnection::evictToMakeRoomForNewClient);
       return oldest.isPresent();
     }

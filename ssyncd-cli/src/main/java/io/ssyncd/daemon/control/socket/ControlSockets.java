@@ -79,11 +79,11 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
   public synchronized void reconfigure(Settings.Control next) throws IOException {
     mainSocket.updatePermissions(next.mode(), next.group());
     control = next;
-    reconfigureRoleSocket(ControlAccessRole.VIEWERS, next.viewers());
-    reconfigureRoleSocket(ControlAccessRole.SECRETS, next.secrets());
+    reconfigureSocketForRole(ControlAccessRole.VIEWERS, next.viewers());
+    reconfigureSocketForRole(ControlAccessRole.SECRETS, next.secrets());
   }
 
-  private void reconfigureRoleSocket(ControlAccessRole role, Optional<String> group)
+  private void reconfigureSocketForRole(ControlAccessRole role, Optional<String> group)
       throws IOException {
     ControlSocket socket = roleSockets.get(role);
     if (socket != null && group.isPresent()) {

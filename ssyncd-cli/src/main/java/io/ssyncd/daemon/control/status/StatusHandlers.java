@@ -35,7 +35,7 @@ public final class StatusHandlers {
   public Map<String, ControlHandler> handlersByName() {
     return Map.of(
         "status", this::handleStatus,
-        "mode", (request, reply) -> replyWithMasterOrBackupMode(reply),
+        "mode", (request, reply) -> replyWithLegacyRoleName(reply),
         "members", (request, reply) -> handleMembers(reply));
   }
 
@@ -58,7 +58,7 @@ public final class StatusHandlers {
     reply.sendResult(StatusJson.exitCode(status), document);
   }
 
-  private void replyWithMasterOrBackupMode(ControlResponse reply) throws IOException {
+  private void replyWithLegacyRoleName(ControlResponse reply) throws IOException {
     NodeStatus status = node.status();
     // Report "master" only for a leader that is not a witness. A witness only votes and serves no
     // clients. If it wins an election, it hands leadership over to a balancer.

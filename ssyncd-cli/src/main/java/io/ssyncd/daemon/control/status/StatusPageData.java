@@ -18,7 +18,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.MemberDetails;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.Redaction;
+import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.node.warning.WarningGroups;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
@@ -194,7 +194,8 @@ public final class StatusPageData {
     for (int group = 0; group < groups.size(); group++) {
       for (Warning warning : groups.get(group)) {
         warnings.add(
-            WarningsJson.encode(Redaction.redactForStatusPage(warning)).put("group", group));
+            WarningsJson.encode(ClientDataRedactor.redactForStatusPage(warning))
+                .put("group", group));
       }
     }
     return warnings;

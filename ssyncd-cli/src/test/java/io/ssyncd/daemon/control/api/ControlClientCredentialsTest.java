@@ -11,8 +11,8 @@ import io.ssyncd.daemon.control.ControlClientProcess;
 import io.ssyncd.daemon.control.ControlDispatcher;
 import io.ssyncd.daemon.control.TestFarm;
 import io.ssyncd.daemon.control.socket.ControlSockets;
-import io.ssyncd.daemon.data.NoDatasetsHandler;
-import io.ssyncd.daemon.files.NoFileSetsHandler;
+import io.ssyncd.daemon.data.DatasetsNotConfiguredHandler;
+import io.ssyncd.daemon.files.FileSetsNotConfiguredHandler;
 import io.ssyncd.daemon.legacy.LegacyCompatibilityServices;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsFile;
@@ -93,8 +93,8 @@ class ControlClientCredentialsTest {
             .start(dir.resolve("data"));
     dispatcher = new ControlDispatcher(node, () -> {});
     dispatcher.register(new LegacyCompatibilityServices(settings, node).handlersByName());
-    dispatcher.register(NoFileSetsHandler.handlersByName());
-    dispatcher.register(NoDatasetsHandler.handlersByName());
+    dispatcher.register(FileSetsNotConfiguredHandler.handlersByName());
+    dispatcher.register(DatasetsNotConfiguredHandler.handlersByName());
     // The real reload handler needs a configuration file, so this test registers a stub.
     dispatcher.register(
         Map.of("reload", (request, reply) -> reply.sendResult(ExitCode.OK, request)));
@@ -149,7 +149,7 @@ class ControlClientCredentialsTest {
 
   /** A viewer with the full state digest could use it to verify guesses of secret session keys. */
   @Test
-  void readOnlyUserSeesTruncatedStateHashWhenSessionKeysAreSecret() throws Exception {
+  void truncatesDigestForReadOnlyUserIfSessionKeysAreSecret() throws Exception {
     List<String> request = List.of("{\"verb\":\"status\"}");
     Process viewer = CLIENT_PROCESSES.get(GROUPS.size());
     passwords = false;

@@ -35,7 +35,7 @@ class PurgeHandlerTest {
   }
 
   @Test
-  void reportsNoSkippedSecretsIfNoSessionKeyWasSearched() {
+  void doesNotWarnAboutSecretKeysUnlessSearchSkipsThem() {
     for (ObjectNode request :
         new ObjectNode[] {
           request().put("olderThanSeconds", 0), request().put("key", "abc").put("scope", "f3")

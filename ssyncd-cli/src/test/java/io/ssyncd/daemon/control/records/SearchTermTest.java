@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 
 class SearchTermTest {
   @Test
-  void matchesKeyInTheEscapedFormThatShowPrints() {
+  void matchesEscapedAndNonAsciiKeys() {
     assertThat(searchTerm("client").matchesRecord(http(text("client")))).isTrue();
     assertThat(searchTerm("Client").matchesRecord(http(text("client")))).isFalse();
     assertThat(searchTerm("zoë").matchesRecord(http(text("zoë")))).isTrue();

@@ -59,7 +59,7 @@ class BackendSessionCounterTest {
   }
 
   @Test
-  void countsAllSessionsOfOneBackendInOneRow() {
+  void groupsSessionCountsByBackend() {
     batch(
         new Mutation.Put(FakeLocalRecordView.session(FakeLocalRecordView.WEB, "a", 1)),
         new Mutation.Put(FakeLocalRecordView.sessionByPosition(0, "b", 1)),

@@ -70,7 +70,7 @@ class StatusPageDataTest {
   }
 
   @Test
-  void pageShowsHealthAndWarningsButOmitsStateDigestAndClientAddresses() {
+  void publicPageShowsHealthButOmitsSensitiveData() {
     ObjectNode overview =
         StatusPageData.toJsonForPublicStatusPage(
             status(new TreeMap<>(), new Warning("pound-unreachable", "no socket")));

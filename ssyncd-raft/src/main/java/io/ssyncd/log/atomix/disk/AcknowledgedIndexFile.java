@@ -22,12 +22,12 @@ public final class AcknowledgedIndexFile implements AutoCloseable {
 
   private static final int BYTES = 2 * Long.BYTES + 1;
 
-  private final SlotFile file;
+  private final AtomicValueFile file;
   private long term;
   private long index;
   private boolean durable;
 
-  private AcknowledgedIndexFile(SlotFile file) throws LogRefusedException {
+  private AcknowledgedIndexFile(AtomicValueFile file) throws LogRefusedException {
     this.file = file;
     ByteBuffer record = ByteBuffer.wrap(file.currentValue());
     if (record.remaining() != BYTES) {
@@ -44,7 +44,8 @@ public final class AcknowledgedIndexFile implements AutoCloseable {
    * @throws LogRefusedException if the file is corrupt
    */
   public static AcknowledgedIndexFile open(Path directory) throws LogRefusedException {
-    return new AcknowledgedIndexFile(SlotFile.open(directory.resolve(FILE), encodeInitialState()));
+    return new AcknowledgedIndexFile(
+        AtomicValueFile.open(directory.resolve(FILE), encodeInitialState()));
   }
 
   /**
@@ -80,7 +81,7 @@ public final class AcknowledgedIndexFile implements AutoCloseable {
           toTerm,
           toIndex,
           isLogSynced,
-          isLogSynced ? SlotFile.SlotSyncPolicy.SYNCED : SlotFile.SlotSyncPolicy.BUFFERED);
+          isLogSynced ? AtomicValueFile.FsyncPolicy.SYNCED : AtomicValueFile.FsyncPolicy.BUFFERED);
     }
   }
 
@@ -89,12 +90,12 @@ public final class AcknowledgedIndexFile implements AutoCloseable {
    */
   public synchronized void lowerAcknowledgedIndex(long toIndex) throws IOException {
     if (toIndex < index) {
-      write(term, toIndex, durable, SlotFile.SlotSyncPolicy.SYNCED);
+      write(term, toIndex, durable, AtomicValueFile.FsyncPolicy.SYNCED);
     }
   }
 
   private void write(
-      long newTerm, long newIndex, boolean isLogSynced, SlotFile.SlotSyncPolicy syncPolicy)
+      long newTerm, long newIndex, boolean isLogSynced, AtomicValueFile.FsyncPolicy syncPolicy)
       throws IOException {
     file.write(encode(newTerm, newIndex, isLogSynced), syncPolicy);
     term = newTerm;

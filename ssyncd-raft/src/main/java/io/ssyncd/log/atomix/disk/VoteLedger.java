@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
  * too. Atomix's own record is not enough, because Atomix forgets its vote as soon as it learns of a
  * leader.
  *
- * <p>Each vote is written to both slots of a {@link SlotFile}, so that one corrupt slot cannot lose
- * it.
+ * <p>Each vote is written to both slots of a {@link AtomicValueFile}, so that one corrupt slot
+ * cannot lose it.
  *
  * <p>Thread-safe.
  */
@@ -22,11 +22,11 @@ public final class VoteLedger implements AutoCloseable {
   /** The name of the file in the log directory that stores the last vote. */
   public static final String FILE = "votes";
 
-  private final SlotFile file;
+  private final AtomicValueFile file;
   private long term;
   private String candidate;
 
-  private VoteLedger(SlotFile file) throws LogRefusedException {
+  private VoteLedger(AtomicValueFile file) throws LogRefusedException {
     this.file = file;
     ByteBuffer record = ByteBuffer.wrap(file.currentValue());
     if (record.remaining() < Long.BYTES) {
@@ -42,7 +42,7 @@ public final class VoteLedger implements AutoCloseable {
    * @throws LogRefusedException if the file is corrupt
    */
   public static VoteLedger open(Path directory) throws LogRefusedException {
-    return new VoteLedger(SlotFile.open(directory.resolve(FILE), encode(0, "")));
+    return new VoteLedger(AtomicValueFile.open(directory.resolve(FILE), encode(0, "")));
   }
 
   /** Returns the term of the last vote, or 0 if this member has never voted. */
@@ -73,8 +73,8 @@ public final class VoteLedger implements AutoCloseable {
       return false;
     }
     byte[] record = encode(inTerm, forCandidate);
-    file.write(record, SlotFile.SlotSyncPolicy.SYNCED);
-    file.write(record, SlotFile.SlotSyncPolicy.SYNCED);
+    file.write(record, AtomicValueFile.FsyncPolicy.SYNCED);
+    file.write(record, AtomicValueFile.FsyncPolicy.SYNCED);
     term = inTerm;
     candidate = forCandidate;
     return true;

@@ -2,8 +2,8 @@ package io.ssyncd.log.atomix.guard;
 
 import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.impl.RaftContext;
-import io.ssyncd.log.atomix.base.LostContactTimer;
-import io.ssyncd.log.atomix.base.RequestTimeout;
+import io.ssyncd.log.atomix.base.PeerTimeoutDetector;
+import io.ssyncd.log.atomix.base.RaftRequestTimeout;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
@@ -32,7 +32,7 @@ public final class CheckQuorum {
   private final RaftContext context;
   private final BooleanSupplier majorityResponds;
   private final Duration stepDownTimeout;
-  private final LostContactTimer contactTimer;
+  private final PeerTimeoutDetector contactTimer;
 
   /**
    * Creates the periodic quorum check.
@@ -46,8 +46,8 @@ public final class CheckQuorum {
     this.majorityResponds = majorityResponds;
     Duration timeout = context.getElectionTimeout();
     this.stepDownTimeout =
-        RequestTimeout.forElectionTimeout(timeout).multipliedBy(REQUEST_TIMEOUTS);
-    this.contactTimer = new LostContactTimer(stepDownTimeout, timeout, now);
+        RaftRequestTimeout.forElectionTimeout(timeout).multipliedBy(REQUEST_TIMEOUTS);
+    this.contactTimer = new PeerTimeoutDetector(stepDownTimeout, timeout, now);
   }
 
   public void stepDownIfQuorumLost(long now) {

@@ -72,7 +72,7 @@ public final class CommitIndexNotifier {
     for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
       MemberId name = member.getMember().memberId();
       if (sentCommitIndexes.getOrDefault(name, 0L) < index && membersInFlight.add(name)) {
-        request = request == null ? buildEmptyAppend(index) : request;
+        request = request == null ? buildEmptyAppendRequest(index) : request;
         sentCommitIndexes.put(name, index);
         var unused =
             send.apply(name, request)
@@ -98,7 +98,7 @@ public final class CommitIndexNotifier {
    * correct because a leader advances the commit index only to entries of its own term (Raft paper,
    * section 5.4.2).
    */
-  private AppendRequest buildEmptyAppend(long index) {
+  private AppendRequest buildEmptyAppendRequest(long index) {
     return AppendRequest.builder()
         .withTerm(context.getTerm())
         .withLeader(context.getCluster().getMember().memberId())

@@ -13,7 +13,7 @@ import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
 import io.atomix.protocols.raft.storage.snapshot.Snapshot;
 import io.atomix.storage.journal.Indexed;
 import io.ssyncd.log.atomix.base.LastContactTracker;
-import io.ssyncd.log.atomix.codec.LastEntry;
+import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -32,7 +32,7 @@ public final class ElectionEligibility {
   private final VotingRestrictionAfterLogLoss lostLog;
   private final BooleanSupplier isRemoved;
   private final FollowerLogGapDetector gapGuard;
-  private final CompactedEntrySkipper prefixGuard;
+  private final CompactedLogEntryFilter prefixGuard;
   private final StaleResponseFilter staleResponses;
   private final SuccessorCatchUpWaiter transferCatchUp;
   private final AtomixLeaderCommitInvoker appends;
@@ -57,7 +57,7 @@ public final class ElectionEligibility {
     this.lostLog = lostLog;
     this.isRemoved = isRemoved;
     this.gapGuard = new FollowerLogGapDetector(context);
-    this.prefixGuard = new CompactedEntrySkipper(context);
+    this.prefixGuard = new CompactedLogEntryFilter(context);
     this.staleResponses = new StaleResponseFilter(context);
     this.transferCatchUp = new SuccessorCatchUpWaiter(context);
     this.appends = new AtomixLeaderCommitInvoker(context);
@@ -73,7 +73,7 @@ public final class ElectionEligibility {
     return gapGuard;
   }
 
-  CompactedEntrySkipper compactedEntrySkipper() {
+  CompactedLogEntryFilter compactedEntrySkipper() {
     return prefixGuard;
   }
 
@@ -101,9 +101,11 @@ public final class ElectionEligibility {
     return context.getCluster().getActiveMemberStates().isEmpty();
   }
 
-  public LastEntry lastLogEntry() {
+  public LastLogPosition lastLogEntry() {
     Indexed<RaftLogEntry> last = context.getLogWriter().getLastEntry();
-    return last == null ? LastEntry.EMPTY : new LastEntry(last.entry().term(), last.index());
+    return last == null
+        ? LastLogPosition.EMPTY
+        : new LastLogPosition(last.entry().term(), last.index());
   }
 
   /**
@@ -112,7 +114,7 @@ public final class ElectionEligibility {
    * directory must also have caught up again. Must be called on the Raft thread.
    */
   public boolean mayStandForElection() {
-    LastEntry ownLastEntry = lastLogEntry();
+    LastLogPosition ownLastEntry = lastLogEntry();
     return !isRemoved.getAsBoolean()
         && ownLastEntry.index() >= snapshotIndex()
         && lostLog.mayStandForElection(ownLastEntry);
@@ -126,7 +128,7 @@ public final class ElectionEligibility {
     return callOnRaftThread(stickiness::rejectPreVoteIfLeaderIsAlive);
   }
 
-  public CompletableFuture<Boolean> mayVoteFor(LastEntry candidateLastEntry) {
+  public CompletableFuture<Boolean> mayVoteFor(LastLogPosition candidateLastEntry) {
     return callOnRaftThread(
         () ->
             candidateLastEntry.index() >= snapshotIndex()
@@ -153,7 +155,7 @@ public final class ElectionEligibility {
    * @return a future that completes with the unchanged {@code response} once the configuration is
    *     in use
    */
-  CompletableFuture<AppendResponse> applyConfigurationsIfAppendSucceeded(
+  CompletableFuture<AppendResponse> applyAppendedRaftConfigurations(
       AppendRequest request, AppendResponse response) {
     if (!isOk(response)
         || !response.succeeded()
@@ -177,7 +179,7 @@ public final class ElectionEligibility {
    * @return a future that completes with false if the request's term is outdated, and with true
    *     otherwise
    */
-  CompletableFuture<Boolean> stepDownUnlessRequestTermIsStale(long requestTerm) {
+  CompletableFuture<Boolean> stepDownForNewLeader(long requestTerm) {
     return callOnRaftThread(
         () -> {
           if (requestTerm < context.getTerm()) {

@@ -5,7 +5,7 @@ import io.atomix.protocols.raft.cluster.RaftMember;
 import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.ssyncd.log.atomix.base.LastContactTracker;
-import io.ssyncd.log.atomix.base.LostContactTimer;
+import io.ssyncd.log.atomix.base.PeerTimeoutDetector;
 import io.ssyncd.log.atomix.peers.RaftPeerProber;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
@@ -39,7 +39,7 @@ public final class RaftStallWatchdog {
   private final LastContactTracker lastContact;
   private final Predicate<String> isReachable;
   private final BooleanSupplier mayStand;
-  private final LostContactTimer contactTimer;
+  private final PeerTimeoutDetector contactTimer;
 
   /**
    * Creates the watchdog for a Raft server.
@@ -57,7 +57,7 @@ public final class RaftStallWatchdog {
     this.isReachable = isReachable;
     Duration timeout = context.getElectionTimeout();
     this.contactTimer =
-        new LostContactTimer(
+        new PeerTimeoutDetector(
             timeout.multipliedBy(ELECTION_TIMEOUTS_BEFORE_PRE_VOTE), timeout, System.nanoTime());
   }
 

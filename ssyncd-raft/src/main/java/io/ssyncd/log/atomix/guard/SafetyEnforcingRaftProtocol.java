@@ -32,7 +32,7 @@ import io.atomix.protocols.raft.protocol.VoteRequest;
 import io.atomix.protocols.raft.protocol.VoteResponse;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
-import io.ssyncd.log.atomix.codec.LastEntry;
+import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.LogSyncer;
@@ -118,9 +118,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
             .thenCompose(
                 raftResponse -> requireElectionEligibility().onAppendResponse(member, raftResponse))
             .thenCombine(syncCompleted, (raftResponse, synced) -> raftResponse);
-    return requireElectionEligibility()
-        .staleResponseFilter()
-        .dropIfReplicationStateWasReset(member, responseFuture);
+    return requireElectionEligibility().staleResponseFilter().dropIfStale(member, responseFuture);
   }
 
   /**
@@ -137,7 +135,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     requireElectionEligibility().configurationTracker().persistConfiguration();
     return requireElectionEligibility()
         .staleResponseFilter()
-        .dropIfReplicationStateWasReset(member, super.configure(member, request));
+        .dropIfStale(member, super.configure(member, request));
   }
 
   @Override
@@ -174,7 +172,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
   public CompletableFuture<InstallResponse> install(MemberId member, InstallRequest request) {
     return requireElectionEligibility()
         .staleResponseFilter()
-        .dropIfReplicationStateWasReset(
+        .dropIfStale(
             member,
             super.install(member, request)
                 .whenComplete(
@@ -195,10 +193,8 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
                     .thenCompose(
                         raftResponse ->
                             requireElectionEligibility()
-                                .applyConfigurationsIfAppendSucceeded(request, raftResponse))
-                    .thenCompose(
-                        raftResponse ->
-                            recordLeaderContactAndAwaitLogSync(request, raftResponse))));
+                                .applyAppendedRaftConfigurations(request, raftResponse))
+                    .thenCompose(raftResponse -> processAppendResponse(request, raftResponse))));
   }
 
   private CompletableFuture<AppendResponse> handleAppend(
@@ -213,7 +209,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     return handler.apply(
         entriesToSkip == 0
             ? request
-            : CompactedEntrySkipper.dropLeadingEntries(request, entriesToSkip));
+            : CompactedLogEntryFilter.dropLeadingEntries(request, entriesToSkip));
   }
 
   /** Wraps a request handler so that it fails while this member has not joined a cluster. */
@@ -237,7 +233,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
         rejectRequestsUntilClusterJoined(
             request ->
                 requireElectionEligibility()
-                    .stepDownUnlessRequestTermIsStale(request.term())
+                    .stepDownForNewLeader(request.term())
                     .thenCompose(
                         termAccepted ->
                             termAccepted
@@ -268,7 +264,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
   private CompletableFuture<PollResponse> handlePreVote(
       PollRequest request, Function<PollRequest, CompletableFuture<PollResponse>> handler) {
     return requireElectionEligibility()
-        .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
+        .mayVoteFor(new LastLogPosition(request.lastLogTerm(), request.lastLogIndex()))
         .thenCompose(allowed -> allowed ? handler.apply(request) : rejectUnsafeRequest());
   }
 
@@ -278,7 +274,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
         rejectRequestsUntilClusterJoined(
             request ->
                 requireElectionEligibility()
-                    .mayVoteFor(new LastEntry(request.lastLogTerm(), request.lastLogIndex()))
+                    .mayVoteFor(new LastLogPosition(request.lastLogTerm(), request.lastLogIndex()))
                     .thenCompose(
                         allowed -> allowed ? handler.apply(request) : rejectUnsafeRequest())));
   }
@@ -302,7 +298,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
                                         + " the leader's log"))));
   }
 
-  private CompletableFuture<AppendResponse> recordLeaderContactAndAwaitLogSync(
+  private CompletableFuture<AppendResponse> processAppendResponse(
       AppendRequest request, AppendResponse raftResponse) {
     if (isOk(raftResponse) && raftResponse.term() == request.term()) {
       lastContact.recordContact(request.leader().id());
@@ -321,7 +317,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
         rejectRequestsUntilClusterJoined(
             request ->
                 requireElectionEligibility()
-                    .stepDownUnlessRequestTermIsStale(request.term())
+                    .stepDownForNewLeader(request.term())
                     .thenCompose(
                         termAccepted ->
                             termAccepted ? handler.apply(request) : rejectUnsafeRequest())

@@ -26,8 +26,7 @@ public final class StaleResponseFilter {
    * response is stale if Atomix reset its replication state for the member after the request was
    * sent. The returned future then never completes. Called and completed on the Raft thread.
    */
-  public <T> CompletableFuture<T> dropIfReplicationStateWasReset(
-      MemberId member, CompletableFuture<T> response) {
+  public <T> CompletableFuture<T> dropIfStale(MemberId member, CompletableFuture<T> response) {
     RaftMemberContext state = context.getCluster().getMemberState(member);
     if (state == null) {
       return response;

@@ -4,7 +4,7 @@ import io.atomix.cluster.MemberId;
 import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
-import io.ssyncd.log.atomix.base.RequestTimeout;
+import io.ssyncd.log.atomix.base.RaftRequestTimeout;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
@@ -25,11 +25,11 @@ final class SuccessorCatchUpWaiter {
 
   /**
    * Returns how long the leader waits for its successor to catch up. This is shorter than the
-   * timeout of the successor's transfer request ({@link RequestTimeout}), so that the leader never
-   * steps down for a successor that has stopped waiting.
+   * timeout of the successor's transfer request ({@link RaftRequestTimeout}), so that the leader
+   * never steps down for a successor that has stopped waiting.
    */
   static Duration catchUpTimeout(Duration electionTimeout) {
-    return RequestTimeout.forElectionTimeout(electionTimeout).multipliedBy(3).dividedBy(4);
+    return RaftRequestTimeout.forElectionTimeout(electionTimeout).multipliedBy(3).dividedBy(4);
   }
 
   /**

@@ -56,7 +56,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
   private final HandshakeRequest handshakeRequest;
   private final @Nullable Tls tls;
   private final KeyExchange.@Nullable ClientSide exchange;
-  private final NetCounters counters;
+  private final TransportCounters counters;
   private final HandshakeCallback end;
   private boolean done;
   private boolean tlsEstablished;
@@ -65,7 +65,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
   ClientHandshake(
       HandshakeRequest handshakeRequest,
       PeerAuthentication authentication,
-      NetCounters counters,
+      TransportCounters counters,
       HandshakeCallback end) {
     SharedKey key = authentication.key();
     this.handshakeRequest = handshakeRequest;

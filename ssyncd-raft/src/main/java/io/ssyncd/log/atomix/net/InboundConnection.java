@@ -37,7 +37,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private final PeerAddressAllowlist allowlist;
   private final Map<String, TransportRequestHandler> handlers;
   private final NetworkFaultInjector partitionFilter;
-  private final NetCounters counters;
+  private final TransportCounters counters;
   private final RejectedPeerLog rejectedPeerLog;
   private final InboundConnectionLimiter connectionLimiter;
   private final Supplier<@Nullable JoinService> joinService;
@@ -53,7 +53,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       PeerAddressAllowlist allowlist,
       Map<String, TransportRequestHandler> handlers,
       NetworkFaultInjector partitionFilter,
-      NetCounters counters,
+      TransportCounters counters,
       RejectedPeerLog rejectedPeerLog,
       InboundConnectionLimiter connectionLimiter,
       Supplier<@Nullable JoinService> joinService,

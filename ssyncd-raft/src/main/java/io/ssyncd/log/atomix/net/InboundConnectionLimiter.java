@@ -35,20 +35,20 @@ final class InboundConnectionLimiter {
   /** The maximum number of open connections from one member. */
   static final int MAX_PER_MEMBER = 4;
 
-  private final NetCounters counters;
+  private final TransportCounters counters;
   private final RejectedPeerLog rejectedPeerLog;
   private final List<Channel> silent = new ArrayList<>();
   private final List<Channel> handshaking = new ArrayList<>();
   private final Map<String, Deque<Channel>> connectionsByMember = new HashMap<>();
 
-  InboundConnectionLimiter(NetCounters counters, RejectedPeerLog rejectedPeerLog) {
+  InboundConnectionLimiter(TransportCounters counters, RejectedPeerLog rejectedPeerLog) {
     this.counters = counters;
     this.rejectedPeerLog = rejectedPeerLog;
   }
 
   /** Registers a newly accepted connection, and evicts another one if the limit is reached. */
   void onAccepted(Channel channel) {
-    closeEvicted(addWithEviction(channel, silent));
+    closeEvicted(addAndEvictIfFull(channel, silent));
   }
 
   /** Moves a connection to the handshake stage when its first bytes arrive. */
@@ -57,10 +57,10 @@ final class InboundConnectionLimiter {
   }
 
   private synchronized @Nullable Channel moveToHandshakeStageWithEviction(Channel channel) {
-    return silent.remove(channel) ? addWithEviction(channel, handshaking) : null;
+    return silent.remove(channel) ? addAndEvictIfFull(channel, handshaking) : null;
   }
 
-  private synchronized @Nullable Channel addWithEviction(
+  private synchronized @Nullable Channel addAndEvictIfFull(
       Channel channel, List<Channel> connectionsInSameStage) {
     Channel evicted = null;
     if (connectionsInSameStage.size() == MAX_UNAUTHENTICATED_PER_STAGE) {

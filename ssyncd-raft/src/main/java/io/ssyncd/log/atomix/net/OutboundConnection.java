@@ -54,12 +54,12 @@ final class OutboundConnection {
 
   private final TransportIdentity identity;
   private final MemberAddressBook addressBook;
-  private final MembershipRejections rejections;
+  private final NonMemberRejectionTracker rejections;
   private final String peerName;
   private final Bootstrap bootstrap;
   private final Executor resolver;
   private final NetworkFaultInjector partitionFilter;
-  private final NetCounters counters;
+  private final TransportCounters counters;
   private final @Nullable Tls tls;
   private final PendingRequests pending;
 
@@ -81,12 +81,12 @@ final class OutboundConnection {
   OutboundConnection(
       TransportIdentity identity,
       MemberAddressBook addressBook,
-      MembershipRejections rejections,
+      NonMemberRejectionTracker rejections,
       String peerName,
       Bootstrap bootstrap,
       Executor resolver,
       NetworkFaultInjector partitionFilter,
-      NetCounters counters,
+      TransportCounters counters,
       PeerAuthentication authentication) {
     this.identity = identity;
     this.addressBook = addressBook;

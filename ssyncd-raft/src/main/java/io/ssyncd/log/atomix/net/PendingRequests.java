@@ -15,11 +15,11 @@ import org.jspecify.annotations.Nullable;
 /** The outstanding requests to one member, by request ID. Thread-safe. */
 final class PendingRequests {
   private final String peerName;
-  private final NetCounters counters;
+  private final TransportCounters counters;
   private final AtomicLong ids = new AtomicLong();
   private final Map<Long, PendingRequest> pending = new ConcurrentHashMap<>();
 
-  PendingRequests(String peerName, NetCounters counters) {
+  PendingRequests(String peerName, TransportCounters counters) {
     this.peerName = peerName;
     this.counters = counters;
   }

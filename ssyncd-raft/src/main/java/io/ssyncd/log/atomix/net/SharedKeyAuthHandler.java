@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class SharedKeyAuthHandler extends SimpleChannelInboundHandler<ByteBuf> {
   private final SharedKey key;
-  private final NetCounters counters;
+  private final TransportCounters counters;
   private final BiConsumer<ChannelHandlerContext, HandshakeResponse> refuse;
   private KeyExchange.@Nullable ServerSide exchange;
 
@@ -25,7 +25,7 @@ final class SharedKeyAuthHandler extends SimpleChannelInboundHandler<ByteBuf> {
    */
   SharedKeyAuthHandler(
       SharedKey key,
-      NetCounters counters,
+      TransportCounters counters,
       BiConsumer<ChannelHandlerContext, HandshakeResponse> refuse) {
     this.key = key;
     this.counters = counters;

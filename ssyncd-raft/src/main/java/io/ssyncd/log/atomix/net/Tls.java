@@ -46,7 +46,7 @@ public final class Tls {
 
   private final TlsFiles files;
   private final MemberName self;
-  private final NetCounters counters;
+  private final TransportCounters counters;
   private final ExecutorService handshakeExecutor;
   private volatile ActiveContexts active;
   private volatile @Nullable String failure;
@@ -67,7 +67,7 @@ public final class Tls {
    *
    * @throws CredentialsException if a file is unusable
    */
-  Tls(TlsFiles files, MemberName self, NetCounters counters) throws CredentialsException {
+  Tls(TlsFiles files, MemberName self, TransportCounters counters) throws CredentialsException {
     this.files = files;
     this.self = self;
     this.counters = counters;

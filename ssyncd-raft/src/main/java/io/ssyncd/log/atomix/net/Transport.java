@@ -54,7 +54,7 @@ public final class Transport {
 
   private final TransportIdentity identity;
   private final NetworkFaultInjector partitionFilter;
-  private final NetCounters counters;
+  private final TransportCounters counters;
   private final RejectedPeerLog rejectedPeerLog;
   private final @Nullable Tls tls;
   private final PeerAuthentication authentication;
@@ -63,7 +63,7 @@ public final class Transport {
   private final InboundConnectionLimiter connectionLimiter;
   private final MemberAddressBook addressBook;
   private final PeerAddressAllowlist allowlist;
-  private final MembershipRejections rejections = new MembershipRejections();
+  private final NonMemberRejectionTracker rejections = new NonMemberRejectionTracker();
   private final Bootstrap bootstrap;
   private final AtomicBoolean certificateCheckPending = new AtomicBoolean();
   private final EventLoopGroup loops;
@@ -86,7 +86,7 @@ public final class Transport {
    */
   public Transport(
       TransportIdentity identity, List<AddressRange> allow, NetworkFaultInjector partitionFilter) {
-    this(identity, allow, partitionFilter, new NetCounters(), PeerAuthentication.NONE);
+    this(identity, allow, partitionFilter, new TransportCounters(), PeerAuthentication.NONE);
   }
 
   /**
@@ -104,7 +104,11 @@ public final class Transport {
       SharedKey key,
       NetworkFaultInjector partitionFilter) {
     return new Transport(
-        identity, allow, partitionFilter, new NetCounters(), new PeerAuthentication(null, key));
+        identity,
+        allow,
+        partitionFilter,
+        new TransportCounters(),
+        new PeerAuthentication(null, key));
   }
 
   @SuppressWarnings(
@@ -115,7 +119,7 @@ public final class Transport {
       TransportIdentity identity,
       List<AddressRange> allow,
       NetworkFaultInjector partitionFilter,
-      NetCounters counters,
+      TransportCounters counters,
       PeerAuthentication authentication) {
     this.identity = identity;
     this.partitionFilter = partitionFilter;
@@ -227,7 +231,7 @@ public final class Transport {
       TlsFiles files,
       NetworkFaultInjector partitionFilter)
       throws CredentialsException {
-    NetCounters counters = new NetCounters();
+    TransportCounters counters = new TransportCounters();
     MemberName self = new MemberName(identity.cluster(), identity.self());
     Tls tls = new Tls(files, self, counters);
     return new Transport(
@@ -399,7 +403,7 @@ public final class Transport {
   }
 
   /** Returns the transport's event counters. */
-  public NetCounters counters() {
+  public TransportCounters counters() {
     return counters;
   }
 

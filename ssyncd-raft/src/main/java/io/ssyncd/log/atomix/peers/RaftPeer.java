@@ -1,7 +1,7 @@
 package io.ssyncd.log.atomix.peers;
 
 import io.ssyncd.log.ClockOffset;
-import io.ssyncd.log.atomix.base.DirectionalProbeTracker;
+import io.ssyncd.log.atomix.base.OneWayReachabilityTracker;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -13,8 +13,8 @@ public final class RaftPeer {
   final String name;
 
   private final ClockSamples clock = new ClockSamples();
-  private final DirectionalProbeTracker responses = new DirectionalProbeTracker();
-  private final DirectionalProbeTracker requests = new DirectionalProbeTracker();
+  private final OneWayReachabilityTracker responses = new OneWayReachabilityTracker();
+  private final OneWayReachabilityTracker requests = new OneWayReachabilityTracker();
   private byte @Nullable [] statusMessage;
   private boolean probeInFlight;
 
@@ -67,7 +67,7 @@ public final class RaftPeer {
    * to this member's probes, but its own probes do not arrive.
    */
   synchronized boolean isOnlyInboundTrafficBlocked() {
-    return responses.worksOnlyInThisDirection(requests, System.nanoTime());
+    return responses.isLinkOneWay(requests, System.nanoTime());
   }
 
   /**
@@ -75,7 +75,7 @@ public final class RaftPeer {
    * arrive, but this member's probes get no response.
    */
   public synchronized boolean isOnlyOutboundTrafficBlocked() {
-    return requests.worksOnlyInThisDirection(responses, System.nanoTime());
+    return requests.isLinkOneWay(responses, System.nanoTime());
   }
 
   /**

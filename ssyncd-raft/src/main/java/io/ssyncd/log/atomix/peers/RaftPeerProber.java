@@ -168,7 +168,7 @@ public final class RaftPeerProber {
    */
   public @Nullable ClockOffset clockOffset(String name) {
     RaftPeer peer = peers.get(name);
-    return peer == null ? null : peer.clockOffset(measureWallClockMinusMonotonicMicros());
+    return peer == null ? null : peer.clockOffset(measureWallClockOffsetMicros());
   }
 
   /**
@@ -176,7 +176,7 @@ public final class RaftPeerProber {
    * reading the two clocks would distort the result, so this method tries several times and uses
    * the attempt that took the least time.
    */
-  private static long measureWallClockMinusMonotonicMicros() {
+  private static long measureWallClockOffsetMicros() {
     long ahead = 0;
     long shortestMicros = Long.MAX_VALUE;
     for (int i = 0; i < MAX_CLOCK_READINGS && shortestMicros > ACCEPTABLE_READING_MICROS; i++) {

@@ -7,7 +7,7 @@ import io.atomix.protocols.raft.storage.system.Configuration;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.atomix.codec.FieldReader;
 import io.ssyncd.log.atomix.codec.FieldWriter;
-import io.ssyncd.log.atomix.codec.LastEntry;
+import io.ssyncd.log.atomix.codec.LastLogPosition;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,7 +38,7 @@ import java.util.TreeMap;
 public record ClusterStateResponse(
     boolean isClusterFormed,
     long term,
-    LastEntry lastEntry,
+    LastLogPosition lastEntry,
     RaftConfiguration configuration,
     MemberList memberList) {
   private static final byte VERSION = 1;
@@ -107,7 +107,7 @@ public record ClusterStateResponse(
     return new ClusterStateResponse(
         from.readBoolean(),
         from.readI64(),
-        new LastEntry(from.readI64(), from.readI64()),
+        new LastLogPosition(from.readI64(), from.readI64()),
         readConfiguration(from),
         MemberList.decode(from.readRemaining()));
   }

@@ -2,7 +2,7 @@ package io.ssyncd.log.atomix.roster;
 
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
-import io.ssyncd.log.atomix.codec.LastEntry;
+import io.ssyncd.log.atomix.codec.LastLogPosition;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,7 +23,7 @@ public final class VotingRestrictionAfterLogLoss {
   private static final Logger log = LoggerFactory.getLogger(VotingRestrictionAfterLogLoss.class);
 
   private final ChecksummedFile file;
-  private @Nullable LastEntry catchUpTarget;
+  private @Nullable LastLogPosition catchUpTarget;
 
   /**
    * Loads the stored catch-up target, if any. This is the log entry that a member must reach after
@@ -34,7 +34,7 @@ public final class VotingRestrictionAfterLogLoss {
   public VotingRestrictionAfterLogLoss(LogConfig config) {
     file = new ChecksummedFile(config.directory(), FILE, MAX_BYTES);
     byte[] stored = file.read();
-    catchUpTarget = stored == null ? null : LastEntry.decode(stored);
+    catchUpTarget = stored == null ? null : LastLogPosition.decode(stored);
   }
 
   /**
@@ -42,7 +42,7 @@ public final class VotingRestrictionAfterLogLoss {
    * after losing its log. Until its log reaches the target, the member does not stand for election,
    * and votes only for candidates whose logs reach the target.
    */
-  public void persistCatchUpTarget(LastEntry target) {
+  public void persistCatchUpTarget(LastLogPosition target) {
     file.write(target.encode());
     catchUpTarget = target;
   }
@@ -52,8 +52,8 @@ public final class VotingRestrictionAfterLogLoss {
    * up to the last entry that the other voters reported. Once it has, this method lifts the
    * restriction and deletes the file that records it.
    */
-  public boolean mayStandForElection(LastEntry ownLastEntry) {
-    LastEntry target = catchUpTarget;
+  public boolean mayStandForElection(LastLogPosition ownLastEntry) {
+    LastLogPosition target = catchUpTarget;
     if (target == null) {
       return true;
     }
@@ -75,8 +75,8 @@ public final class VotingRestrictionAfterLogLoss {
    * target. That target is the last entry of the most up-to-date log that the other voters
    * reported.
    */
-  public boolean mayVoteFor(LastEntry ownLastEntry, LastEntry candidateLastEntry) {
-    LastEntry target = catchUpTarget;
+  public boolean mayVoteFor(LastLogPosition ownLastEntry, LastLogPosition candidateLastEntry) {
+    LastLogPosition target = catchUpTarget;
     return target == null
         || mayStandForElection(ownLastEntry)
         || candidateLastEntry.isAtLeastAsUpToDateAs(target);

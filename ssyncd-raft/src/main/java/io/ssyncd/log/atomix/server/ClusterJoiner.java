@@ -1,8 +1,8 @@
 package io.ssyncd.log.atomix.server;
 
 import io.atomix.protocols.raft.impl.RaftContext;
-import io.ssyncd.log.atomix.base.ServerThread;
-import io.ssyncd.log.atomix.codec.LastEntry;
+import io.ssyncd.log.atomix.base.RaftThreadExecutor;
+import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
 import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
 import io.ssyncd.log.atomix.roster.ClusterStateResponse;
@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ClusterJoiner {
   private final RaftContext context;
-  private final ServerThread thread;
+  private final RaftThreadExecutor thread;
   private final RaftConfigurationTracker configurations;
   private final VotingRestrictionAfterLogLoss lostLog;
   private final ElectionEligibility eligibility;
@@ -29,7 +29,7 @@ public final class ClusterJoiner {
    */
   public ClusterJoiner(
       RaftContext context,
-      ServerThread thread,
+      RaftThreadExecutor thread,
       RaftConfigurationTracker configurations,
       VotingRestrictionAfterLogLoss lostLog,
       ElectionEligibility eligibility,
@@ -64,14 +64,14 @@ public final class ClusterJoiner {
    */
   public void joinOrFormCluster(
       ClusterStateResponse.@Nullable RaftConfiguration existingConfiguration,
-      LastEntry catchUpTarget,
+      LastLogPosition catchUpTarget,
       long term) {
     thread.execute(
         () -> {
           if (hasJoined()) {
             return;
           }
-          if (!catchUpTarget.equals(LastEntry.EMPTY)) {
+          if (!catchUpTarget.equals(LastLogPosition.EMPTY)) {
             lostLog.persistCatchUpTarget(catchUpTarget);
           }
           context.setTerm(term);
@@ -88,7 +88,7 @@ public final class ClusterJoiner {
   public CompletableFuture<ClusterStateResponse> clusterInfo() {
     return eligibility.callOnRaftThread(
         () -> {
-          LastEntry end = eligibility.lastLogEntry();
+          LastLogPosition end = eligibility.lastLogEntry();
           boolean hasData =
               end.index() > 0 || context.getSnapshotStore().getCurrentSnapshot() != null;
           return new ClusterStateResponse(

@@ -26,7 +26,7 @@ public final class LogListenerNotifier {
    * Notifies the listener if the role, leader or term differs from the previous call. May be called
    * from any thread.
    */
-  public void onRoleLeaderOrTermChanged(RaftRoleLeaderAndTerm current) {
+  public void onRaftStateChanged(RaftRoleLeaderAndTerm current) {
     execute(() -> notifyListenerIfRoleOrLeaderChanged(current));
   }
 

@@ -147,14 +147,14 @@ public final class RaftConfigurationReconciler {
       }
       if (member.getType() != RaftMember.Type.ACTIVE && hasCaughtUpEnoughToBecomeVoter(name)) {
         trackReconfigurationStep(
-            failUnlessResponseIsOk(local.reconfigure.apply(buildPromotionRequest(name))),
+            failUnlessResponseIsOk(local.reconfigure.apply(buildPromoteToVoterRequest(name))),
             "make " + name + " a voter");
         return;
       }
     }
   }
 
-  private ReconfigureRequest buildPromotionRequest(String name) {
+  private ReconfigureRequest buildPromoteToVoterRequest(String name) {
     Configuration now = context.getCluster().getConfiguration();
     return ReconfigureRequest.builder()
         .withIndex(now.index())

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Connects Atomix's service callbacks to the {@link StateMachine} and the member list. All methods
- * except {@link CapturedState#writeTo} run on the state machine's thread. Any failure halts the
+ * except {@link InMemorySnapshot#writeTo} run on the state machine's thread. Any failure halts the
  * member and is thrown as {@link FatalErrorHandler.HaltedError}.
  */
 public final class StateMachineAdapter {
@@ -27,7 +27,7 @@ public final class StateMachineAdapter {
   private final Membership membership;
   private final FatalErrorHandler halt;
   private boolean deferWriting;
-  private @Nullable CapturedState deferredState;
+  private @Nullable InMemorySnapshot deferredState;
 
   public StateMachineAdapter(
       StateMachine machine,
@@ -98,7 +98,7 @@ public final class StateMachineAdapter {
    */
   void handleSnapshotRequest(BufferOutput<?> to) {
     halt.throwIfHalted();
-    CapturedState now = new CapturedState();
+    InMemorySnapshot now = new InMemorySnapshot();
     if (deferWriting) {
       deferredState = now;
     } else {
@@ -113,7 +113,7 @@ public final class StateMachineAdapter {
    * @param triggerAtomixSnapshot asks Atomix for a snapshot on the state machine's thread, which
    *     makes Atomix call {@link #handleSnapshotRequest}
    */
-  public CapturedState captureStateForSnapshot(Runnable triggerAtomixSnapshot) {
+  public InMemorySnapshot captureStateForSnapshot(Runnable triggerAtomixSnapshot) {
     deferWriting = true;
     try {
       triggerAtomixSnapshot.run();
@@ -125,12 +125,12 @@ public final class StateMachineAdapter {
   }
 
   /** A point-in-time copy of the member list and the state machine's state. */
-  public final class CapturedState {
+  public final class InMemorySnapshot {
     private final long index = applied.get();
     private final byte[] memberList = membership.memberList().encode();
     private final StateMachine.Snapshot machineSnapshot;
 
-    private CapturedState() {
+    private InMemorySnapshot() {
       try {
         machineSnapshot = machine.takeSnapshot();
       } catch (Throwable cause) {

@@ -14,7 +14,7 @@ import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
  */
 final class AtomixServiceSnapshot {
   private final byte[] atomixHeader;
-  private final StateMachineAdapter.CapturedState capturedState;
+  private final StateMachineAdapter.InMemorySnapshot capturedState;
 
   /** Captures the service's state. Must be called on the state machine's thread. */
   AtomixServiceSnapshot(

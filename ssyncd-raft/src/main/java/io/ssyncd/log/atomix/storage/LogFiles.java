@@ -7,7 +7,7 @@ import io.ssyncd.log.LogFigures;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.OwnFiles;
 import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
-import io.ssyncd.log.atomix.disk.CompactedSegments;
+import io.ssyncd.log.atomix.disk.CompactedSegmentDeleter;
 import io.ssyncd.log.atomix.disk.RaftLogVerifier;
 import io.ssyncd.log.atomix.disk.SegmentFiles;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
@@ -112,7 +112,7 @@ public final class LogFiles {
     try {
       last = log.verifyAndRecover(voteAndAckFiles, snapshots.newestValidIndex());
     } catch (LogRefusedException e) {
-      snapshots.throwIfSnapshotReadHitDiskError();
+      snapshots.rethrowDiskErrorIfAny();
       throw snapshots.describeDamagedSnapshots() == null
           ? e
           : new LogRefusedException(
@@ -146,8 +146,8 @@ public final class LogFiles {
         .build();
   }
 
-  CompactedSegments compactedSegments() {
-    return new CompactedSegments(directory, PREFIX);
+  CompactedSegmentDeleter compactedSegments() {
+    return new CompactedSegmentDeleter(directory, PREFIX);
   }
 
   /**

@@ -3,7 +3,7 @@ package io.ssyncd.log.atomix.storage;
 import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.storage.log.RaftLogReader;
-import io.ssyncd.log.atomix.disk.CompactedSegments;
+import io.ssyncd.log.atomix.disk.CompactedSegmentDeleter;
 import java.io.IOException;
 
 /**
@@ -22,7 +22,8 @@ public final class RaftLogCompactor {
    * Removes each log segment whose entries all precede {@code index}. The segment files are only
    * renamed, and the caller deletes them later.
    */
-  public static void compact(RaftContext context, CompactedSegments compactedSegments, long index)
+  public static void compact(
+      RaftContext context, CompactedSegmentDeleter compactedSegments, long index)
       throws IOException {
     // Move every log reader out of the segments that will be deleted. Calling hasNext() is enough,
     // because it moves a reader that has finished one segment to the next segment.

@@ -131,7 +131,7 @@ final class SnapshotFileVerifier {
    *
    * @throws LogRefusedException with the disk error as its cause
    */
-  void throwIfSnapshotReadHitDiskError() throws LogRefusedException {
+  void rethrowDiskErrorIfAny() throws LogRefusedException {
     if (diskError != null) {
       throw diskError;
     }

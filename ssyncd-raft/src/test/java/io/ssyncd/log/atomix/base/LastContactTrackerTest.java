@@ -43,7 +43,7 @@ class LastContactTrackerTest {
   }
 
   @Test
-  void recentCommitCheckIgnoresEarlierTerms() {
+  void commitsFromEarlierTermsDoNotCountAsRecent() {
     tracker.recordLeaderCommitIndex(7, 40, false);
     assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).as("an earlier term's").isFalse();
     tracker.recordLeaderCommitIndex(7, 40, false);
@@ -68,7 +68,7 @@ class LastContactTrackerTest {
    * committed.
    */
   @Test
-  void unchangedLeaderCommitIndexDoesNotCountAsNewCommit() {
+  void repeatedCommitIndexDoesNotCountAsLeaderProgress() {
     tracker.recordLeaderCommitIndex(7, 40, true);
     assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isTrue();
     clock.addAndGet(WINDOW.toNanos() + 1);

@@ -204,7 +204,7 @@ class ProposalPipelineTest {
   }
 
   @Test
-  void closesClientSessionOfTimedOutCommandBeforeSendingNext() throws Exception {
+  void commandTimeoutReplacesTheRaftClientSession() throws Exception {
     commands = request -> new CompletableFuture<>();
     CompletableFuture<ProposalResponse.Success> late = submit("late", Duration.ofMillis(200));
     assertThatThrownBy(() -> get(late))

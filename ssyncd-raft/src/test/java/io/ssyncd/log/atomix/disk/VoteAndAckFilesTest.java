@@ -73,7 +73,7 @@ class VoteAndAckFilesTest {
 
   @Test
   void rejectsEmptyTruncatedOrOverwrittenVoteFile() throws Exception {
-    byte[] noise = new byte[2 * SlotFile.SLOT_BYTES];
+    byte[] noise = new byte[2 * AtomicValueFile.SLOT_BYTES];
     new Random(2).nextBytes(noise);
     for (byte[] content : new byte[][] {new byte[0], new byte[5], new byte[8192], noise}) {
       Files.write(voteFile(), content);
@@ -103,27 +103,27 @@ class VoteAndAckFilesTest {
     try (VoteLedger votes = VoteLedger.open(directory)) {
       assertThat(votes.tryRecordVote(1, "lb1")).isTrue();
     }
-    assertThat(Files.size(voteFile())).isEqualTo(2 * SlotFile.SLOT_BYTES);
+    assertThat(Files.size(voteFile())).isEqualTo(2 * AtomicValueFile.SLOT_BYTES);
   }
 
   @Test
   void slotFileReturnsLastWrittenValueAfterReopening() throws Exception {
     Path path = directory.resolve("slots");
-    try (SlotFile file = SlotFile.open(path, new byte[] {0})) {
+    try (AtomicValueFile file = AtomicValueFile.open(path, new byte[] {0})) {
       for (int i = 1; i <= 100; i++) {
         file.write(
             new byte[] {(byte) i, 7},
-            i % 3 == 0 ? SlotFile.SlotSyncPolicy.SYNCED : SlotFile.SlotSyncPolicy.BUFFERED);
-        try (SlotFile again = SlotFile.open(path, new byte[0])) {
+            i % 3 == 0 ? AtomicValueFile.FsyncPolicy.SYNCED : AtomicValueFile.FsyncPolicy.BUFFERED);
+        try (AtomicValueFile again = AtomicValueFile.open(path, new byte[0])) {
           assertThat(again.currentValue()).containsExactly(i, 7);
         }
       }
-      byte[] largest = new byte[SlotFile.MAX_BYTES];
+      byte[] largest = new byte[AtomicValueFile.MAX_BYTES];
       Arrays.fill(largest, (byte) 9);
-      file.write(largest, SlotFile.SlotSyncPolicy.SYNCED);
+      file.write(largest, AtomicValueFile.FsyncPolicy.SYNCED);
     }
-    try (SlotFile again = SlotFile.open(path, new byte[0])) {
-      assertThat(again.currentValue()).hasSize(SlotFile.MAX_BYTES);
+    try (AtomicValueFile again = AtomicValueFile.open(path, new byte[0])) {
+      assertThat(again.currentValue()).hasSize(AtomicValueFile.MAX_BYTES);
     }
   }
 
@@ -131,7 +131,7 @@ class VoteAndAckFilesTest {
   private void flipBitInSlot(int slot, Random random) throws Exception {
     try (FileChannel channel =
         FileChannel.open(voteFile(), StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-      long at = slot * (long) SlotFile.SLOT_BYTES + random.nextInt(20);
+      long at = slot * (long) AtomicValueFile.SLOT_BYTES + random.nextInt(20);
       ByteBuffer one = ByteBuffer.allocate(1);
       channel.read(one, at);
       one.put(0, (byte) (one.get(0) ^ (1 << random.nextInt(8)))).rewind();

@@ -11,7 +11,7 @@ import io.atomix.protocols.raft.protocol.VoteResponse;
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.atomix.StandaloneRaftServer;
 import io.ssyncd.log.atomix.base.LastContactTracker;
-import io.ssyncd.log.atomix.base.ServerThread;
+import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeoutException;
@@ -59,7 +59,7 @@ class CommitIndexAdvancerTest {
     server.stubResponse(
         "configure", ConfigureResponse.builder().withStatus(RaftResponse.Status.OK).build());
     server.stubResponse("append", new TimeoutException("the answer is late"));
-    new ServerThread(server.context)
+    new RaftThreadExecutor(server.context)
         .runAndWait(() -> server.context.transition(RaftServer.Role.CANDIDATE), SOON);
     awaitAppends(server, 2);
     assertThat(server.context.getTerm()).isEqualTo(term);
@@ -71,7 +71,7 @@ class CommitIndexAdvancerTest {
             server.context,
             new LastContactTracker(),
             new AtomixLeaderCommitInvoker(server.context));
-    new ServerThread(server.context).runAndWait(check::advanceCommitIndex, SOON);
+    new RaftThreadExecutor(server.context).runAndWait(check::advanceCommitIndex, SOON);
   }
 
   /**
@@ -100,7 +100,7 @@ class CommitIndexAdvancerTest {
   }
 
   @Test
-  void restartedLeaderCommitsEarlierTermEntriesDespiteAppendTimeouts() throws Exception {
+  void commitsEntriesFromEarlierTermDespiteAppendTimeouts() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       assertThat(server.append("A", 1, 0, 0, server.proposals(1, 5)).succeeded()).isTrue();
     }

@@ -10,7 +10,7 @@ import io.atomix.protocols.raft.protocol.RaftResponse;
 import io.atomix.utils.serializer.Serializer;
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.atomix.StandaloneRaftServer;
-import io.ssyncd.log.atomix.base.ServerThread;
+import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import io.ssyncd.log.atomix.codec.WireFormat;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -50,7 +50,7 @@ class CommitIndexNotifierTest {
       server.stubResponse(
           "configure", ConfigureResponse.builder().withStatus(RaftResponse.Status.OK).build());
       server.stubResponse("append", appendSuccess(1));
-      new ServerThread(server.context)
+      new RaftThreadExecutor(server.context)
           .runAndWait(
               () -> {
                 server.context.setTerm(1);

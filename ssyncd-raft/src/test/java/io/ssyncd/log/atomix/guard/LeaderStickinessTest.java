@@ -7,7 +7,7 @@ import io.atomix.protocols.raft.protocol.PollResponse;
 import io.atomix.protocols.raft.protocol.RaftResponse;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.atomix.StandaloneRaftServer;
-import io.ssyncd.log.atomix.base.ServerThread;
+import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -40,7 +40,7 @@ class LeaderStickinessTest {
   }
 
   private void runOnRaftThread(Runnable task) throws Exception {
-    new ServerThread(server.context).runAndWait(task, Duration.ofSeconds(10));
+    new RaftThreadExecutor(server.context).runAndWait(task, Duration.ofSeconds(10));
   }
 
   @Test

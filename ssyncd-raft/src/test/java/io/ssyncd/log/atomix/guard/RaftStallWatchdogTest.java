@@ -7,7 +7,7 @@ import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.ssyncd.log.atomix.StandaloneRaftServer;
 import io.ssyncd.log.atomix.base.LastContactTracker;
-import io.ssyncd.log.atomix.base.ServerThread;
+import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
@@ -28,7 +28,7 @@ class RaftStallWatchdogTest {
   @Test
   void leaderResetsRetryBackoffWhenFollowerIsReachableAgain() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
-      ServerThread thread = new ServerThread(server.context);
+      RaftThreadExecutor thread = new RaftThreadExecutor(server.context);
       Duration timeout = Duration.ofSeconds(10);
       thread.runAndWait(
           () -> {

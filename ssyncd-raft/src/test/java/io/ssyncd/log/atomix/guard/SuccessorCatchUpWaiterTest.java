@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.atomix.cluster.MemberId;
 import io.atomix.protocols.raft.RaftServer;
 import io.ssyncd.log.atomix.StandaloneRaftServer;
-import io.ssyncd.log.atomix.base.RequestTimeout;
-import io.ssyncd.log.atomix.base.ServerThread;
+import io.ssyncd.log.atomix.base.RaftRequestTimeout;
+import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -20,7 +20,7 @@ class SuccessorCatchUpWaiterTest {
   @TempDir Path directory;
 
   private static void runOnRaftThread(StandaloneRaftServer server, Runnable task) throws Exception {
-    new ServerThread(server.context).runAndWait(task, Duration.ofSeconds(10));
+    new RaftThreadExecutor(server.context).runAndWait(task, Duration.ofSeconds(10));
   }
 
   /** Makes the server the leader. The followers never respond and never start an election. */
@@ -46,7 +46,7 @@ class SuccessorCatchUpWaiterTest {
     for (int millis : new int[] {1, 500, 1_500, 20_000}) {
       Duration election = Duration.ofMillis(millis);
       assertThat(SuccessorCatchUpWaiter.catchUpTimeout(election))
-          .isLessThan(RequestTimeout.forElectionTimeout(election));
+          .isLessThan(RaftRequestTimeout.forElectionTimeout(election));
     }
   }
 

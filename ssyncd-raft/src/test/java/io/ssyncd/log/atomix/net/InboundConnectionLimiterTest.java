@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 class InboundConnectionLimiterTest {
   private static final int FLOOD = 100 * InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE;
 
-  private final NetCounters counters = new NetCounters();
+  private final TransportCounters counters = new TransportCounters();
   private final InboundConnectionLimiter limiter =
       new InboundConnectionLimiter(counters, new RejectedPeerLog("b"));
 
@@ -45,7 +45,7 @@ class InboundConnectionLimiterTest {
   }
 
   @Test
-  void handshakingConnectionSurvivesHandshakeFloodFromAnotherAddress() {
+  void floodFromOneAddressDoesNotAbortOtherHandshakes() {
     EmbeddedChannel member = acceptConnectionFrom("127.0.0.1");
     limiter.moveToHandshakeStage(member);
     for (int i = 0; i < FLOOD; i++) {

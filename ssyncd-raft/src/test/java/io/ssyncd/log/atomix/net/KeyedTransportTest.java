@@ -86,7 +86,7 @@ class KeyedTransportTest {
   }
 
   @Test
-  void membersWithAndWithoutKeyCannotConnect() throws Exception {
+  void connectionFailsIfOnlyOneSideHasKey() throws Exception {
     Transport a = startWithoutKey("a");
     Transport b = startWithKey("b", "k");
     awaitFailure(a, "b", "--key-file");
@@ -110,7 +110,7 @@ class KeyedTransportTest {
    * only copy of the data.
    */
   @Test
-  void distrustsClusterMismatchReportedByUnauthenticatedPeer() throws Exception {
+  void unauthenticatedPeerCannotDeclareClusterDissolved() throws Exception {
     try (ServerSocket unused =
         startImpostor(
             HandshakeResponse.clusterDissolvedRejection("this is cluster other, not test"))) {
@@ -241,7 +241,7 @@ class KeyedTransportTest {
 
   private byte[] sendJoinRequest(String key) throws IOException {
     TransportIdentity.MemberEndpoint b = members.get("b");
-    return JoinConnection.sendJoinRequest(
+    return ClusterJoinClient.sendJoinRequest(
         "new",
         InetAddress.getByName(members.get("a").host()),
         new InetSocketAddress(b.host(), b.port()),

@@ -186,7 +186,7 @@ class TransportTest {
   }
 
   @Test
-  void rejectsConnectionThatReachesWrongMember() throws Exception {
+  void requestFailsIfAddressBelongsToDifferentMember() throws Exception {
     start("b");
     members.put("c", members.get("b"));
     Transport a = start("a");
@@ -280,7 +280,7 @@ class TransportTest {
   }
 
   @Test
-  void thousandIdleConnectionsDoNotBlockMember() throws Exception {
+  void peerCanConnectDespiteManyIdleConnections() throws Exception {
     Transport b = start("b");
     Transport a = start("a");
     List<Socket> open = new ArrayList<>();
@@ -362,7 +362,7 @@ class TransportTest {
   }
 
   @Test
-  void peerFromAllowedRangeMustStillBeAMember() throws Exception {
+  void rejectsNonMemberEvenFromAnAllowedAddress() throws Exception {
     Transport here =
         new Transport(
             new TransportIdentity("test", "a", members),

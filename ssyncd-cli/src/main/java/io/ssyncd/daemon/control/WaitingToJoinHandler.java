@@ -1,0 +1,96 @@
+package io.ssyncd.daemon.control;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.json.StatusJson;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningSubjectNames;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Responds to control socket requests while this daemon cannot take part in its cluster yet, for
+ * example while it waits for free disk space or for its join request to be accepted.
+ */
+public final class WaitingToJoinHandler implements ControlRequestDispatcher {
+  private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
+
+  private final String name;
+  private final @Nullable String cluster;
+  private final String warningCode;
+  private final Supplier<String> waitReason;
+  private final Runnable quit;
+  private final Instant since = Instant.now();
+
+  /**
+   * Creates a handler for a daemon that is waiting to take part in its cluster.
+   *
+   * @param name this member's name
+   * @param cluster the cluster name, or null if not yet known
+   * @param warningCode the code of the warning that {@code ssyncdctl status} shows during the wait
+   * @param waitReason supplies a message that describes what the daemon is waiting for
+   * @param quit called on a quit request, to cancel the wait
+   */
+  public WaitingToJoinHandler(
+      String name,
+      @Nullable String cluster,
+      String warningCode,
+      Supplier<String> waitReason,
+      Runnable quit) {
+    this.name = name;
+    this.cluster = cluster;
+    this.warningCode = warningCode;
+    this.waitReason = waitReason;
+    this.quit = quit;
+  }
+
+  @Override
+  public void dispatch(ObjectNode request, ControlResponse reply) throws IOException {
+    switch (request.path("verb").asText()) {
+      case "ping" -> reply.sendResult(ExitCode.OK, pidJson().put("waiting", waitReason.get()));
+      case "mode" -> reply.sendResult(ExitCode.OK, JSON.objectNode().put("mode", "backup"));
+      case "status" -> reply.sendResult(ExitCode.NO_QUORUM, buildPlaceholderStatus());
+      case "quit" -> {
+        try {
+          reply.sendResult(ExitCode.OK, pidJson());
+        } finally {
+          quit.run();
+        }
+      }
+      default -> reply.sendError(ExitCode.TRY_AGAIN, waitReason.get());
+    }
+  }
+
+  private static ObjectNode pidJson() {
+    return JSON.objectNode().put("pid", ProcessHandle.current().pid());
+  }
+
+  /**
+   * Returns a status document in the regular JSON format, with placeholder values because no
+   * cluster state is known.
+   */
+  private ObjectNode buildPlaceholderStatus() {
+    ObjectNode node = JSON.objectNode().put("version", 1).put("node", name);
+    node.put("role", "candidate").put("state", "FOLLOWER").put("stateSince", since.toString());
+    node.putNull("leader").put("cluster", cluster);
+    node.put("term", 0).put("epoch", 0).put("quorum", false).put("inSync", false);
+    node.put("commitIndex", 0).put("appliedIndex", 0).putNull("digest");
+    node.putArray("members");
+    ObjectNode sessions = node.putObject("sessions");
+    StatusJson.alwaysReportedRecordKinds().forEach(sessions::putObject);
+    node.putArray("sinks");
+    node.putArray("sources");
+    node.putArray("queues");
+    Warning warning =
+        WarningSubjectNames.withDefaultMemberAndSubject(
+            new Warning(warningCode, waitReason.get()), name);
+    node.putArray("warnings").add(WarningsJson.encode(warning));
+    return node;
+  }
+}

@@ -1,0 +1,34 @@
+package io.ssyncd.log.atomix.codec;
+
+/**
+ * The term and index of the last entry in a Raft log.
+ *
+ * @param term the entry's term, or 0 for an empty log
+ * @param index the entry's index
+ */
+public record LastLogPosition(long term, long index) implements Comparable<LastLogPosition> {
+  public static final LastLogPosition EMPTY = new LastLogPosition(0, 0);
+
+  /**
+   * Compares by term and then by index, as in the election restriction (Raft paper, section 5.4.1).
+   */
+  @Override
+  public int compareTo(LastLogPosition other) {
+    int byTerm = Long.compare(term, other.term);
+    return byTerm != 0 ? byTerm : Long.compare(index, other.index);
+  }
+
+  public boolean isAtLeastAsUpToDateAs(LastLogPosition other) {
+    return compareTo(other) >= 0;
+  }
+
+  public byte[] encode() {
+    return new FieldWriter().writeI64(term).writeI64(index).toByteArray();
+  }
+
+  public static LastLogPosition decode(byte[] bytes) {
+    FieldReader from =
+        new FieldReader("the term and index of the last log entry", bytes, 2 * Long.BYTES);
+    return new LastLogPosition(from.readI64(), from.readI64());
+  }
+}

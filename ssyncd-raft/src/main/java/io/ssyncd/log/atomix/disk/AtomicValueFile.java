@@ -1,0 +1,207 @@
+package io.ssyncd.log.atomix.disk;
+
+import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.file.AtomicFile;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stores a small value that is replaced atomically and survives a power failure at any moment. Not
+ * thread-safe.
+ *
+ * <p>The file has two slots in separate disk blocks. They are written alternately, so a write never
+ * touches the current value. The file size never changes, so a sync writes no metadata.
+ *
+ * <p>A slot contains:
+ *
+ * <ul>
+ *   <li>a magic number (4 bytes)
+ *   <li>a sequence number (8 bytes)
+ *   <li>the length of the value (2 bytes), then the value
+ *   <li>the CRC-32C of the preceding bytes (4 bytes)
+ * </ul>
+ */
+public final class AtomicValueFile implements AutoCloseable {
+  /** The maximum size of the stored value. */
+  public static final int MAX_BYTES = 256;
+
+  /** The size of one slot, and therefore the offset of the second slot. */
+  static final int SLOT_BYTES = 4096;
+
+  private static final int MAGIC = 0x73736c31;
+  private static final int HEADER_BYTES = Integer.BYTES + Long.BYTES + Short.BYTES;
+  private static final Logger log = LoggerFactory.getLogger(AtomicValueFile.class);
+
+  private final Path file;
+  private final FileChannel channel;
+  private long sequence;
+  private byte[] record;
+
+  private record Slot(long sequence, byte[] record) {}
+
+  private AtomicValueFile(Path file, FileChannel channel, Slot newest) {
+    this.file = file;
+    this.channel = channel;
+    this.sequence = newest.sequence;
+    this.record = newest.record;
+  }
+
+  /**
+   * Opens the file, and creates it if it is missing.
+   *
+   * @param initialValue the initial value of a newly created file
+   * @throws LogRefusedException if the file cannot be opened or both slots are corrupt
+   */
+  public static AtomicValueFile open(Path file, byte[] initialValue) throws LogRefusedException {
+    try {
+      if (Files.notExists(file)) {
+        create(file, initialValue);
+      }
+      FileChannel channel =
+          FileChannel.open(file, StandardOpenOption.READ, StandardOpenOption.WRITE);
+      Slot newest = readNewestSlot(file, channel);
+      if (newest == null) {
+        channel.close();
+        throw new LogRefusedException(
+            file
+                + " is damaged: both copies of its contents are unreadable. This member cannot"
+                + " start without the record of its votes and acknowledgements. "
+                + RejoinInstructions.formatRecoverySteps(directoryOf(file)));
+      }
+      return new AtomicValueFile(file, channel, newest);
+    } catch (IOException e) {
+      throw new LogRefusedException("Cannot open " + file + ": " + e, e);
+    }
+  }
+
+  /**
+   * Creates the file under a temporary name and renames it, so that the final file always has a
+   * valid slot.
+   */
+  private static void create(Path file, byte[] initialValue) throws IOException {
+    Path next = file.resolveSibling(file.getFileName() + ".next");
+    ByteBuffer bytes = ByteBuffer.allocate(2 * SLOT_BYTES);
+    bytes.put(encode(1, initialValue));
+    AtomicFile.replace(file, next, bytes.array(), AtomicFile.FsyncMode.CONTENT_AND_DIRECTORY);
+  }
+
+  private static Path directoryOf(Path file) {
+    Path parent = file.toAbsolutePath().getParent();
+    return parent == null ? file : parent;
+  }
+
+  private static @Nullable Slot readNewestSlot(Path file, FileChannel channel) throws IOException {
+    Slot first = readSlot(channel, 0);
+    Slot second = readSlot(channel, SLOT_BYTES);
+    if (first == null || second == null) {
+      Slot validSlot = first == null ? second : first;
+      // One slot is invalid. That is normal in a new file (sequence number 1), whose second slot
+      // has never been written. Otherwise, warn about it.
+      if (validSlot != null && validSlot.sequence != 1) {
+        log.warn(
+            "The file {} holds two copies of this member's Raft vote or last acknowledged log"
+                + " entry. One copy is unreadable, so ssyncd uses the other.",
+            file);
+      }
+      return validSlot;
+    }
+    return first.sequence > second.sequence ? first : second;
+  }
+
+  private static @Nullable Slot readSlot(FileChannel channel, int offset) throws IOException {
+    ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + MAX_BYTES + Integer.BYTES);
+    while (bytes.hasRemaining() && channel.read(bytes, offset + bytes.position()) > 0) {
+      // Intentionally empty: the loop condition does the reading, until the buffer is full or the
+      // file ends.
+    }
+    bytes.flip();
+    if (bytes.remaining() < HEADER_BYTES + Integer.BYTES || bytes.getInt() != MAGIC) {
+      return null;
+    }
+    long sequence = bytes.getLong();
+    int length = bytes.getShort();
+    if (length < 0 || length > bytes.remaining() - Integer.BYTES) {
+      return null;
+    }
+    byte[] record = new byte[length];
+    bytes.get(record);
+    int checksum = checksum(bytes.array(), bytes.position());
+    return bytes.getInt() == checksum ? new Slot(sequence, record) : null;
+  }
+
+  private static ByteBuffer encode(long sequence, byte[] record) {
+    if (record.length > MAX_BYTES) {
+      throw new IllegalArgumentException(
+          "a record of "
+              + record.length
+              + " bytes is too large for the file that stores Raft votes or acknowledgements");
+    }
+    ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + record.length + Integer.BYTES);
+    bytes.putInt(MAGIC).putLong(sequence).putShort((short) record.length).put(record);
+    return bytes.putInt(checksum(bytes.array(), bytes.position())).flip();
+  }
+
+  private static int checksum(byte[] bytes, int length) {
+    CRC32C checksum = new CRC32C();
+    checksum.update(bytes, 0, length);
+    return (int) checksum.getValue();
+  }
+
+  private static void writeFully(FileChannel channel, ByteBuffer bytes, long offset)
+      throws IOException {
+    long position = offset;
+    while (bytes.hasRemaining()) {
+      position += channel.write(bytes, position);
+    }
+  }
+
+  /** Returns the current value. The caller must not modify the array. */
+  byte[] currentValue() {
+    return record;
+  }
+
+  Path file() {
+    return file;
+  }
+
+  /**
+   * Replaces the stored value by writing to the slot that does not hold the current value.
+   *
+   * @throws IOException if the write fails, in which case the file may hold either the old or the
+   *     new value
+   */
+  void write(byte[] newValue, FsyncPolicy durability) throws IOException {
+    long number = sequence + 1;
+    writeFully(channel, encode(number, newValue), number % 2 == 0 ? SLOT_BYTES : 0);
+    if (durability == FsyncPolicy.SYNCED) {
+      channel.force(false);
+    }
+    sequence = number;
+    record = newValue.clone();
+  }
+
+  @Override
+  public void close() throws IOException {
+    channel.close();
+  }
+
+  /** Specifies whether {@link #write} syncs the value to disk before it returns. */
+  enum FsyncPolicy {
+    /**
+     * The write returns after the value is synced to disk, so the value survives a power failure.
+     */
+    SYNCED,
+    /**
+     * The write returns once the value is in the page cache, so a power failure can lose the value.
+     */
+    BUFFERED
+  }
+}

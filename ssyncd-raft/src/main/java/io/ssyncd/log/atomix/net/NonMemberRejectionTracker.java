@@ -1,0 +1,40 @@
+package io.ssyncd.log.atomix.net;
+
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tracks the peers whose latest handshake response rejected this host as a non-member. Thread-safe.
+ */
+final class NonMemberRejectionTracker {
+  private final Map<String, HandshakeResponse> byMember = new TreeMap<>();
+
+  synchronized void recordRejectionByPeer(String member, HandshakeResponse response) {
+    byMember.put(member, response);
+  }
+
+  /**
+   * Discards a peer's rejection, because the peer has accepted a connection, is unreachable or was
+   * removed.
+   */
+  synchronized void clearRejectionByPeer(String member) {
+    byMember.remove(member);
+  }
+
+  /**
+   * Describes one peer's rejection for the operator, or returns null if no peer has rejected this
+   * host.
+   */
+  synchronized @Nullable String describeAnyRejection() {
+    return byMember.entrySet().stream()
+        .findFirst()
+        .map(one -> one.getKey() + " refused the connection: " + one.getValue().text())
+        .orElse(null);
+  }
+
+  /** Returns whether any peer reported that this member's cluster no longer exists. */
+  synchronized boolean isClusterDissolved() {
+    return byMember.values().stream().anyMatch(HandshakeResponse::isClusterDissolved);
+  }
+}

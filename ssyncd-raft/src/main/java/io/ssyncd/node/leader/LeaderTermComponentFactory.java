@@ -1,0 +1,146 @@
+package io.ssyncd.node.leader;
+
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.base.LeaderTerm;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.clock.ClockAdjustedTableView;
+import io.ssyncd.node.clock.ClockChangeTimestampConverter;
+import io.ssyncd.node.clock.LeaderClockOffset;
+import io.ssyncd.node.feed.LeaderFeed;
+import io.ssyncd.node.feed.LeaderFeeds;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.ingest.FeedIntake;
+import io.ssyncd.node.ingest.ForwardedRecordMerger;
+import io.ssyncd.node.ingest.IngestBatcher;
+import io.ssyncd.node.ingest.IngestCounters;
+import io.ssyncd.node.ingest.IngestQueueCounters;
+import io.ssyncd.node.ingest.RecordCountLimiter;
+import io.ssyncd.node.members.RollingUpgradeGate;
+import io.ssyncd.node.service.ClusterServiceRegistry;
+import io.ssyncd.table.SessionTable;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Creates the components of one leader term: the batcher that proposes changes, and the per-term
+ * state of each replicated farm and record kind.
+ */
+public final class LeaderTermComponentFactory implements PromotionActions {
+  private final NodeConfig config;
+  private final NodeTuning tuning;
+  private final NodeLoop loop;
+  private final NodeLoop ingestThread;
+  private final Proposer proposer;
+  private final SessionTable table;
+  private final RecordCountLimiter limits;
+  private final RollingUpgradeGate gate;
+  private final LocalFeedRegistry feeds;
+  private final ClusterServiceRegistry services;
+  private final LeadershipTransferCoordinator transfers;
+  private final LeaderClockOffset clock;
+  private final IngestCounters ingested = new IngestCounters();
+
+  /**
+   * @param loop the node thread
+   * @param ingestThread the thread that batches and proposes changes
+   * @param clock tracks how far the timestamps of replicated kernel records are ahead of this
+   *     host's clock
+   */
+  public LeaderTermComponentFactory(
+      NodeConfig config,
+      NodeTuning tuning,
+      NodeLoop loop,
+      NodeLoop ingestThread,
+      Proposer proposer,
+      SessionTable table,
+      RecordCountLimiter limits,
+      RollingUpgradeGate gate,
+      LocalFeedRegistry feeds,
+      ClusterServiceRegistry services,
+      LeadershipTransferCoordinator transfers,
+      LeaderClockOffset clock) {
+    this.config = config;
+    this.tuning = tuning;
+    this.loop = loop;
+    this.ingestThread = ingestThread;
+    this.proposer = proposer;
+    this.table = table;
+    this.limits = limits;
+    this.gate = gate;
+    this.feeds = feeds;
+    this.services = services;
+    this.transfers = transfers;
+    this.clock = clock;
+  }
+
+  /** Returns the ingest counters, accumulated over all terms. */
+  public IngestCounters ingestCounters() {
+    return ingested;
+  }
+
+  @Override
+  public LeaderFeeds createLeaderFeeds(LeaderTerm leaderTerm, LeaderPromotion promotion) {
+    feeds.reconcileEndpointsWithReplicationState();
+    IngestBatcher ingest =
+        new IngestBatcher(
+            leaderTerm,
+            config.name(),
+            proposer,
+            limits,
+            gate,
+            ingestThread,
+            tuning,
+            ingested,
+            why -> loop.execute(() -> promotion.onIngestFailed(leaderTerm, why)),
+            intake -> loop.execute(() -> resyncAfterQueueOverflow(promotion, intake)));
+    FeedIntake rebaseIntake =
+        new FeedIntake(
+            "ages of records",
+            table,
+            FeedIntake.MAX_KEYS,
+            new IngestQueueCounters(),
+            ingest::onChangesQueued,
+            () -> {},
+            ingest::clusterSupportsStablePoundServiceIds);
+    ingest.addQueue(rebaseIntake);
+    ClockChangeTimestampConverter rebase =
+        new ClockChangeTimestampConverter(
+            table, clock, leaderTerm, rebaseIntake, () -> ingest.whenDrained(rebaseIntake), loop);
+    return new LeaderFeeds(
+        config.promotion().write(),
+        config.promotion().deadline(),
+        ingest,
+        new ForwardedRecordMerger(
+            table, ClockAdjustedTableView.createForLeader(table), feeds, ingest),
+        loop,
+        local ->
+            new LeaderFeed(
+                local,
+                leaderTerm,
+                ingest,
+                loop,
+                tuning,
+                table,
+                rebase,
+                promotion::advancePromotion),
+        feeds.allFeeds());
+  }
+
+  @Override
+  public CompletableFuture<Void> startServices(LeaderTerm leaderTerm) {
+    return services.notifyAllServicesOfPromotion(leaderTerm);
+  }
+
+  private static void resyncAfterQueueOverflow(LeaderPromotion promotion, FeedIntake intake) {
+    LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
+    if (leading != null) {
+      leading.resyncAfterQueueOverflow(intake);
+    }
+  }
+
+  @Override
+  public void transferLeadership() {
+    transfers.transferToBestSuccessor();
+  }
+}

@@ -1,0 +1,193 @@
+package io.ssyncd.node.members;
+
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.base.Proposer;
+import io.ssyncd.session.Kind;
+import io.ssyncd.table.SessionTable;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.function.Function;
+
+/**
+ * Prevents the leader from proposing log entries that members on an older release cannot read
+ * during a rolling upgrade. Thread-safe.
+ *
+ * <p>An entry format is allowed once every member has reported support for it, or if the replicated
+ * state already uses it. The decision to allow a format is cached until a new leader takes over or
+ * a snapshot is restored.
+ */
+public final class RollingUpgradeGate implements Proposer.EntryCompatibilityCheck {
+  /**
+   * The format code for Pound sessions that identify their service by a stable ID (a label) instead
+   * of by its position in pound.cfg.
+   *
+   * <p>Unlike the other format codes, which {@link EntryCodec} defines, this code does not appear
+   * in log entry headers. An older release can still decode such an entry, but mistakes the label
+   * for a position.
+   */
+  public static final int LABELS = 1;
+
+  /**
+   * For this long after startup, a member that has sent no status message is not yet reported as
+   * blocking an upgrade.
+   */
+  public static final Duration UNREACHABLE_GRACE_PERIOD = Duration.ofMinutes(5);
+
+  /**
+   * How long the result "some member does not support this format" is cached. Without the cache, a
+   * bulk import would repeat the check for every session.
+   */
+  private static final Duration RECHECK_INTERVAL = Duration.ofMillis(200);
+
+  private final ClusterMemberView members;
+  private final SessionTable table;
+  private final SortedSet<Integer> supportedFormats;
+  private final long begunNanos = System.nanoTime();
+  private final Map<Integer, CachedCompatibilityResult> cachedChecks = new HashMap<>();
+  private long epoch = -1;
+
+  /**
+   * The cached answer to whether log entries of one format may be proposed. Discarded when a new
+   * leader takes over or a snapshot is restored.
+   */
+  private record CachedCompatibilityResult(boolean proposalsAllowed, long checkedAtNanos) {}
+
+  /**
+   * @param services the codes of this member's cluster services, such as file sets and datasets
+   */
+  public RollingUpgradeGate(
+      ClusterMemberView members, SessionTable table, Collection<Integer> services) {
+    this.members = members;
+    this.table = table;
+    SortedSet<Integer> formats = new TreeSet<>(services);
+    formats.add(LABELS);
+    for (Kind kind : Kind.values()) {
+      if (!kind.isReadByAll()) {
+        formats.add(kind.code());
+      }
+    }
+    this.supportedFormats = Collections.unmodifiableSortedSet(formats);
+  }
+
+  /**
+   * Returns the log entry formats that this member supports, for its {@link MemberStatusMessage}.
+   */
+  public SortedSet<Integer> supportedFormats() {
+    return supportedFormats;
+  }
+
+  /**
+   * Returns whether records of this kind may be proposed. Every member must run a release that can
+   * read them, unless the replicated state already uses this kind.
+   */
+  public boolean mayPropose(Kind kind) {
+    return kind.isReadByAll() || mayProposeEntriesOfFormat(kind.code());
+  }
+
+  /** Returns whether log entries of the given format may be proposed. */
+  public synchronized boolean mayProposeEntriesOfFormat(int formatCode) {
+    long now = table.epoch();
+    if (now != epoch) {
+      epoch = now;
+      cachedChecks.clear();
+    }
+    long at = System.nanoTime();
+    CachedCompatibilityResult before = cachedChecks.get(formatCode);
+    if (before != null
+        && (before.proposalsAllowed()
+            || at - before.checkedAtNanos() < RECHECK_INTERVAL.toNanos())) {
+      return before.proposalsAllowed();
+    }
+    boolean mayScanState = formatCode != LABELS || before == null;
+    boolean open =
+        members.membersNotKnownToSupportLogFormat(formatCode).isEmpty()
+            || mayScanState && doesReplicatedStateUseFormat(formatCode);
+    cachedChecks.put(formatCode, new CachedCompatibilityResult(open, at));
+    return open;
+  }
+
+  /**
+   * Returns whether the replicated state already contains data in the given log entry format.
+   *
+   * <p>For the format {@link #LABELS} (sessions with stable service IDs), this check is expensive,
+   * because it scans all Pound sessions. The caller therefore repeats it only after a leader change
+   * or a backup restore.
+   */
+  private boolean doesReplicatedStateUseFormat(int formatCode) {
+    return formatCode == LABELS
+        ? table.counts().keySet().stream()
+            .filter(scope -> scope.kind().isProxy())
+            .flatMap(scope -> table.records(scope).stream())
+            .anyMatch(record -> record.key().isLabelled())
+        : table.forms().contains(formatCode);
+  }
+
+  /**
+   * Checks that every member supports the formats that an entry uses.
+   *
+   * @throws LogUnavailableException if a member might halt because it cannot read the entry
+   */
+  @Override
+  public void requireSupportedByAllMembers(byte[] entry) throws LogUnavailableException {
+    for (int formatCode : EntryCodec.forms(entry)) {
+      if (!mayProposeEntriesOfFormat(formatCode)) {
+        String why =
+            Kind.isCode(formatCode)
+                ? Kind.ofCode(formatCode).word()
+                    + " records cannot be replicated until every member supports them"
+                : "This operation requires every member to run this release. For file sets and"
+                    + " datasets, every ssyncd.conf also needs a files or data section";
+        throw new LogUnavailableException(
+            why
+                + ". Waiting for: "
+                + String.join(", ", members.membersNotKnownToSupportLogFormat(formatCode))
+                + ".");
+      }
+    }
+  }
+
+  /**
+   * Returns the members that block a new log entry format, for the status output:
+   *
+   * <ul>
+   *   <li>A member that runs an older release is always listed.
+   *   <li>A member that has sent no status message is listed only if this member leads and has
+   *       tried to use the format.
+   * </ul>
+   *
+   * <p>For stable service IDs ({@link #LABELS}), a member without a status message is not listed
+   * until {@link #UNREACHABLE_GRACE_PERIOD} after startup, because sessions still replicate in the
+   * older format.
+   *
+   * <p>Services such as file sets report their own version mismatches, so their formats are not
+   * checked here.
+   */
+  public List<String> membersBlockingUpgrade(boolean isLeader, long nowNanos) {
+    boolean inGracePeriod = nowNanos - begunNanos < UNREACHABLE_GRACE_PERIOD.toNanos();
+    Function<Integer, List<String>> blockingMembers =
+        formatCode ->
+            inGracePeriod && formatCode == LABELS
+                    || !isLeader
+                    || !isEntryFormatNeededByLeader(formatCode)
+                    || mayProposeEntriesOfFormat(formatCode)
+                ? members.membersLackingSupportForLogFormat(formatCode)
+                : members.membersNotKnownToSupportLogFormat(formatCode);
+    return supportedFormats.headSet(EntryCodec.FIRST_SERVICE).stream()
+        .map(blockingMembers)
+        .flatMap(List::stream)
+        .distinct()
+        .sorted()
+        .toList();
+  }
+
+  private synchronized boolean isEntryFormatNeededByLeader(int formatCode) {
+    return formatCode == LABELS || cachedChecks.containsKey(formatCode);
+  }
+}

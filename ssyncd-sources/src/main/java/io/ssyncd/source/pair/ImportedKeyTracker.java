@@ -1,0 +1,85 @@
+package io.ssyncd.source.pair;
+
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/**
+ * Tracks the keys of imported records, so that a record that is sent again after a reconnect counts
+ * once. Beyond the capacity, records are still imported but not tracked. Not thread-safe.
+ */
+final class ImportedKeyTracker {
+  private final int capacity;
+
+  /**
+   * Maps each key to the sequence number of the connection on which the legacy master last sent
+   * that key.
+   */
+  private final Map<SessionKey, Integer> lastConnectionByKey = new HashMap<>();
+
+  private final Map<ImportedRecordGroup, Integer> countByGroup = new HashMap<>();
+  private final SortedMap<Scope, Integer> countByScope = new TreeMap<>();
+  private long overflows;
+
+  ImportedKeyTracker(int capacity) {
+    this.capacity = capacity;
+  }
+
+  /**
+   * Remembers the key of an imported record. Returns true if the key was new and there was capacity
+   * for it.
+   *
+   * @param connectionNumber the sequence number of the connection on which the legacy master sent
+   *     the key
+   */
+  boolean add(SessionKey key, int connectionNumber) {
+    if (lastConnectionByKey.size() >= capacity && !lastConnectionByKey.containsKey(key)) {
+      overflows++;
+      return false;
+    }
+    if (lastConnectionByKey.put(key, connectionNumber) != null) {
+      return false;
+    }
+    countByGroup.merge(ImportedRecordGroup.of(key), 1, Integer::sum);
+    countByScope.merge(key.scope(), 1, Integer::sum);
+    return true;
+  }
+
+  void remove(SessionKey key) {
+    if (lastConnectionByKey.remove(key) != null) {
+      countByGroup.computeIfPresent(
+          ImportedRecordGroup.of(key), (group, count) -> count == 1 ? null : count - 1);
+      countByScope.computeIfPresent(key.scope(), (scope, count) -> count == 1 ? null : count - 1);
+    }
+  }
+
+  boolean contains(SessionKey key) {
+    return lastConnectionByKey.containsKey(key);
+  }
+
+  /** Returns the number of tracked keys in one Pound service or xt_recent table. */
+  int count(ImportedRecordGroup group) {
+    return countByGroup.getOrDefault(group, 0);
+  }
+
+  /** Returns the number of tracked keys in each farm and table. */
+  SortedMap<Scope, Integer> keyCountsPerFarmOrTable() {
+    return new TreeMap<>(countByScope);
+  }
+
+  /**
+   * Returns how many imported keys the legacy master has not sent again since the connection with
+   * the given sequence number began. Each reconnect increments that number.
+   */
+  long countKeysLastSeenBeforeConnection(int connectionNumber) {
+    return lastConnectionByKey.values().stream().filter(last -> last < connectionNumber).count();
+  }
+
+  /** Returns how often a key was not tracked because the capacity was reached. */
+  long capacityOverflowCount() {
+    return overflows;
+  }
+}

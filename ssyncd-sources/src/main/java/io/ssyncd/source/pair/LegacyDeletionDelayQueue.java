@@ -1,0 +1,130 @@
+package io.ssyncd.source.pair;
+
+import io.ssyncd.session.SessionKey;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+
+/**
+ * Delays the deletions that the legacy master (the C++ ssyncd) reports, because a mass deletion
+ * often comes just before a failover, when the records are still needed. For example, Pound deletes
+ * the sessions of unreachable backends, and the legacy {@code write recent} command flushes the
+ * kernel table.
+ *
+ * <p>A pending deletion is discarded if the record reappears, the master disconnects, or the
+ * record's whole service or table was emptied. If {@code capacity} deletions are already pending,
+ * further ones are ignored. Not thread-safe.
+ */
+final class LegacyDeletionDelayQueue {
+  private final int capacity;
+  private final Map<SessionKey, DeferredDeletion> pending = new LinkedHashMap<>();
+  private final Map<ImportedRecordGroup, Integer> countByGroup = new LinkedHashMap<>();
+  private long overflows;
+
+  private record DeferredDeletion(long dueMs, long masterLastUsedMs) {}
+
+  LegacyDeletionDelayQueue(int capacity) {
+    this.capacity = capacity;
+  }
+
+  /**
+   * Adds a pending deletion.
+   *
+   * @param dueMs when to apply the deletion, by the monotonic clock
+   * @param masterLastUsedMs when the record was last used, as far as the legacy master knew when it
+   *     deleted the record
+   */
+  void add(SessionKey key, long dueMs, long masterLastUsedMs) {
+    if (pending.containsKey(key)) {
+      return;
+    }
+    if (pending.size() >= capacity) {
+      overflows++;
+      return;
+    }
+    pending.put(key, new DeferredDeletion(dueMs, masterLastUsedMs));
+    countByGroup.merge(ImportedRecordGroup.of(key), 1, Integer::sum);
+  }
+
+  /**
+   * Cancels the deletion of a record that has reappeared, and returns whether a deletion was
+   * pending.
+   */
+  boolean cancelDeletionIfPending(SessionKey key) {
+    return remove(key);
+  }
+
+  /**
+   * Returns the keys whose delay has elapsed. They stay pending until {@link
+   * #removeProcessedDeletion} or {@link #discardAllInServiceOrTable} is called.
+   */
+  List<SessionKey> keysDueForDeletion(long nowMs) {
+    List<SessionKey> now = new ArrayList<>();
+    pending.forEach(
+        (key, one) -> {
+          if (one.dueMs() <= nowMs) {
+            now.add(key);
+          }
+        });
+    return now;
+  }
+
+  /**
+   * Returns when the record was last used, as far as the legacy master knew when it deleted the
+   * record. A deletion must be pending for the key.
+   */
+  long lastUseOnMasterMs(SessionKey key) {
+    return Objects.requireNonNull(pending.get(key), "no deletion is pending for this key")
+        .masterLastUsedMs();
+  }
+
+  /** Removes a pending deletion that was applied or rejected. */
+  void removeProcessedDeletion(SessionKey key) {
+    boolean unused = remove(key);
+  }
+
+  /** Returns the number of pending deletions in one Pound service or xt_recent table. */
+  int countInServiceOrTable(ImportedRecordGroup group) {
+    return countByGroup.getOrDefault(group, 0);
+  }
+
+  /** Returns the number of pending deletions. */
+  int size() {
+    return pending.size();
+  }
+
+  /** Returns how many deletions were ignored because the capacity was reached. */
+  long ignoredDeletionCount() {
+    return overflows;
+  }
+
+  /**
+   * Discards the pending deletions of one Pound service or xt_recent table, and returns their
+   * number.
+   */
+  int discardAllInServiceOrTable(ImportedRecordGroup group) {
+    int before = pending.size();
+    pending.keySet().removeIf(key -> ImportedRecordGroup.of(key).equals(group));
+    countByGroup.remove(group);
+    return before - pending.size();
+  }
+
+  /** Discards all pending deletions and returns their number. */
+  int discardAll() {
+    int dropped = pending.size();
+    pending.clear();
+    countByGroup.clear();
+    return dropped;
+  }
+
+  private boolean remove(SessionKey key) {
+    if (pending.remove(key) == null) {
+      return false;
+    }
+    countByGroup.computeIfPresent(
+        ImportedRecordGroup.of(key), (group, count) -> count == 1 ? null : count - 1);
+    return true;
+  }
+}
