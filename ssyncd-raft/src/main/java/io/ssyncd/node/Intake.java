@@ -16,7 +16,9 @@ public interface Intake {
    */
   boolean offer(Mutation mutation);
 
-  /** Returns the committed records, which may not include recently offered changes yet. */
+  /**
+   * Returns the committed records. Changes that are still queued for replication are not included.
+   */
   TableView table();
 
   /**

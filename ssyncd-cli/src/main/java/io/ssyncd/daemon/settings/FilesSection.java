@@ -17,9 +17,9 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the configuration section {@code files}, which defines the file sets. The section is the
- * same on all members, so the programs that it names need to exist only on members that hold the
- * file set.
+ * Reads the configuration section {@code files}, which defines the file sets. All members share
+ * this section, even those that do not hold a given file set. A set's check and reload programs
+ * need to exist only on the members that hold it.
  */
 final class FilesSection {
   private static final int MAX_PATTERNS = 100;

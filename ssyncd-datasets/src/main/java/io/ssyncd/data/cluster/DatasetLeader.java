@@ -23,10 +23,7 @@ final class DatasetLeader {
   private static final Logger log = LoggerFactory.getLogger(DatasetLeader.class);
   private static final Duration HOOKS_TIMEOUT = Duration.ofSeconds(30);
 
-  /**
-   * How long an operator's command waits for this member to start its leader tasks after it has won
-   * the election.
-   */
+  /** The maximum time that an operator's command waits for a newly elected leader's promotion. */
   private static final Duration PROMOTION_TIMEOUT = Duration.ofSeconds(10);
 
   private final String name;

@@ -102,9 +102,9 @@ final class ServiceReloader {
         blockedVersion = current.number();
         blockedSinceNanos = System.nanoTime();
       }
-      // A program may still be writing the local edits that block the reload, so wait before moving
-      // them to conflict copies. Wait at most a quarter of the reload timeout, because the leader
-      // rolls the version back when the full timeout expires.
+      // Locally edited files block the reload and must become conflict copies. Wait first, because
+      // a program may still be writing them. Wait at most a quarter of the reload timeout, because
+      // the leader rolls the version back when the full timeout expires.
       long timeoutNanos = context.timings().reloadTimeout().toNanos() / 4;
       if ((e.isFileStillBeingWritten() || !tree.haveFilesStoppedChanging())
           && System.nanoTime() - blockedSinceNanos < timeoutNanos) {

@@ -227,10 +227,9 @@ final class ConflictCopies {
       if (!each.hasConflictCopy()
           && version >= each.previousVersion()
           && each.undoneOwnerAndMode().equals(RevertedLocalChanges.describeOwnerAndMode(entry))) {
-        // This conflict is about a local deletion, chown or chmod that an installation undid. The
-        // rolled-out version makes the same change, which resolves the conflict. Keep reporting it
-        // until the live file has the change too, because publishing the unchanged file could undo
-        // the change again.
+        // An earlier installation reverted a local deletion, chown or chmod. The new version
+        // includes that local edit. Clear the conflict only when the file on disk matches the new
+        // version, because publishing the file before then could revert the edit again.
         if (each.undoneOwnerAndMode().equals(describeOwnerAndMode(root.resolve(each.path())))) {
           redone.add(each);
         } else {

@@ -226,9 +226,9 @@ public final class FeedReadiness {
     SinkWriteHealthTracker health = local.health();
     if (health.state() == SinkState.FAILED && !local.backlog().isWriting()) {
       String reason = "the last write to Pound or the kernel failed and will be retried";
-      // If all failed writes are attributed to a host problem that has since been fixed, the retry
-      // should succeed. Report "catching up" in that case, so that a planned handover waits for the
-      // retry. With "not ready", the handover would be refused.
+      // The writes may have failed for a known reason that no longer applies, such as a stopped
+      // Pound. The retry should then succeed. Report "catching up", so that a planned handover
+      // waits for the retry instead of being refused.
       return health.status().failures() <= explainedFailures
           ? Readiness.catchingUp(reason, 0, Duration.ZERO)
           : Readiness.notReady(reason);

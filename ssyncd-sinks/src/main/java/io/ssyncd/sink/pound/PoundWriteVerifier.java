@@ -79,7 +79,7 @@ record PoundWriteVerifier(
     private final String farm;
     private final Map<HttpKey, Long> backends = new HashMap<>();
 
-    /** Creates a listing in which every written session starts as not listed. */
+    /** Each written session counts as missing until it appears in poundctl's output. */
     PoundctlListing(String farm, List<HttpSession> written) {
       this.farm = farm;
       for (HttpSession session : written) {

@@ -36,7 +36,10 @@ public record FieldTypes(List<FieldType> fields) {
 
   private static final int CODE_MASK = (1 << CODE_BITS) - 1;
 
-  /** Decoded types by code. They are cached because a million records share only a few types. */
+  /**
+   * Caches the field types of each numeric nftables type ID. A million records share only a few
+   * types.
+   */
   private static final Map<Integer, FieldTypes> CACHE = new ConcurrentHashMap<>();
 
   private static final int MAX_CACHED = 1_000;

@@ -330,11 +330,12 @@ final class SessionChangePublisher {
    * old key.
    *
    * <p>If an update of the session was submitted but is not yet committed, the updated version is
-   * moved. If its deletion was submitted, only the old key is deleted. A deletion that {@link
-   * PoundDeletionPolicy} is still delaying does not prevent the move.
+   * moved. If its deletion was submitted, the old key is deleted and nothing is published under the
+   * new key. A deletion that {@link PoundDeletionPolicy} is still delaying does not prevent the
+   * move.
    *
-   * @param sessionInLocalPound the same session, with the service and backend indexes of the local
-   *     Pound
+   * @param sessionInLocalPound the session to move, with the service and backend indexes of the
+   *     local Pound
    * @param alreadyReplicated whether the replicated state already has an equally recent or newer
    *     session under the new key
    * @return false if the ingest queue is full
