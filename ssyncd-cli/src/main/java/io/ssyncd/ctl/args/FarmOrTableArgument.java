@@ -30,7 +30,7 @@ public final class FarmOrTableArgument {
     boolean legacyForm =
         words.size() == 2 && words.get(0).equals("table") && !kind.equals(RecordKindArgument.HTTP);
     if ((words.size() > 1 && !legacyForm)
-        || kind.equals(RecordKindArgument.KindOrAllArgument.ALL)
+        || kind.equals(RecordKindArgument.RecordKindFilterArgument.ALL)
         || kind.equals(RecordKindArgument.ShowCommandArgument.MODE)) {
       throw new ControlException(
           ExitCode.USAGE,

@@ -75,10 +75,10 @@ public class RecordKindArgument implements ITypeConverter<String>, Iterable<Stri
   }
 
   /** Accepts a record kind or the word {@code all}, as in {@code ssyncdctl write all}. */
-  public static final class KindOrAllArgument extends RecordKindArgument {
+  public static final class RecordKindFilterArgument extends RecordKindArgument {
     public static final String ALL = "all";
 
-    KindOrAllArgument() {
+    RecordKindFilterArgument() {
       super(Stream.of(ALL));
     }
   }

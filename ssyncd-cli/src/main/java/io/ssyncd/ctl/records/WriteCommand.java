@@ -43,12 +43,12 @@ public final class WriteCommand extends BaseCommand {
   @Parameters(
       index = "0",
       paramLabel = "http|recent|nft|all",
-      converter = RecordKindArgument.KindOrAllArgument.class,
-      completionCandidates = RecordKindArgument.KindOrAllArgument.class,
+      converter = RecordKindArgument.RecordKindFilterArgument.class,
+      completionCandidates = RecordKindArgument.RecordKindFilterArgument.class,
       description =
           "What to restore on this host: Pound sessions (http), xt_recent entries (recent),"
               + " nftables map elements (nft), or all of them.")
-  private String kindOrAll = RecordKindArgument.KindOrAllArgument.ALL;
+  private String kindOrAll = RecordKindArgument.RecordKindFilterArgument.ALL;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = FarmOrTableArgument.DESCRIPTION)
   private List<String> scope = List.of();
@@ -76,7 +76,7 @@ public final class WriteCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     ObjectNode request = CliContext.newRequest("write");
     ArrayNode kinds = request.putArray("kinds");
-    if (kindOrAll.equals(RecordKindArgument.KindOrAllArgument.ALL)) {
+    if (kindOrAll.equals(RecordKindArgument.RecordKindFilterArgument.ALL)) {
       // Encode "write all" so that both old and new daemons understand it. An old daemon ignores
       // the request field "all", so list the record kinds http and recent explicitly. A new daemon
       // reads that field and writes every record kind, including nft.

@@ -62,10 +62,10 @@ sealed interface FileSetLogEntry {
    *
    * @param reason the reason to show to operators; may be empty
    */
-  record ChangeState(
+  record SetRolloutState(
       String fileSetName, long version, FileSetVersion.RolloutState to, String reason)
       implements FileSetLogEntry {
-    public ChangeState {
+    public SetRolloutState {
       reason = truncate(reason);
     }
 
@@ -103,7 +103,7 @@ sealed interface FileSetLogEntry {
         out.writeUTF(stage.note);
         out.writeByte(stage.versionsToKeep);
         out.writeBoolean(stage.dryRun);
-      } else if (this instanceof ChangeState move) {
+      } else if (this instanceof SetRolloutState move) {
         out.writeByte(2);
         out.writeUTF(move.fileSetName);
         out.writeLong(move.version);
@@ -150,7 +150,7 @@ sealed interface FileSetLogEntry {
                   in.readUTF(),
                   in.readUnsignedByte(),
                   in.readBoolean());
-          case 2 -> new ChangeState(set, in.readLong(), readState(in), in.readUTF());
+          case 2 -> new SetRolloutState(set, in.readLong(), readState(in), in.readUTF());
           default -> throw new IOException("a file set log entry has the unknown type " + type);
         };
     if (in.available() > 0) {

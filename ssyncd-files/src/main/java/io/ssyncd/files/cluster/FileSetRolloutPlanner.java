@@ -166,7 +166,7 @@ final class FileSetRolloutPlanner {
 
   private FileSetLogEntry createStateChangeEntry(
       FileSetVersion version, RolloutState newState, String reason) {
-    return new FileSetLogEntry.ChangeState(set, version.number(), newState, reason);
+    return new FileSetLogEntry.SetRolloutState(set, version.number(), newState, reason);
   }
 
   private static boolean hasElapsed(long since, long now, Duration timeout) {

@@ -83,7 +83,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
           ? Outcome.APPLIED
           : Outcome.CONFLICT;
     }
-    FileSetLogEntry.ChangeState move = (FileSetLogEntry.ChangeState) entry;
+    FileSetLogEntry.SetRolloutState move = (FileSetLogEntry.SetRolloutState) entry;
     FileSetVersion version = find(move.version());
     if (version == null) {
       return Outcome.CONFLICT;
@@ -131,14 +131,14 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
       int keeps = Math.max(1, Math.min(stage.versionsToKeep(), FileSetLogEntry.MAX_KEEP));
       return new FileSetVersionHistory(next, keeps, stage.dryRun()).trimmedToRetentionLimit();
     }
-    FileSetLogEntry.ChangeState move = (FileSetLogEntry.ChangeState) entry;
+    FileSetLogEntry.SetRolloutState move = (FileSetLogEntry.SetRolloutState) entry;
     next.replaceAll(each -> each.number() == move.version() ? withNewState(each, move) : each);
     return new FileSetVersionHistory(next, retentionLimit, newestIsDryRun)
         .trimmedToRetentionLimit();
   }
 
   private static FileSetVersion withNewState(
-      FileSetVersion version, FileSetLogEntry.ChangeState stateChange) {
+      FileSetVersion version, FileSetLogEntry.SetRolloutState stateChange) {
     return new FileSetVersion(
         version.number(),
         version.base(),

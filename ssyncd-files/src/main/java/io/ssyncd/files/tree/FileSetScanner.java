@@ -129,7 +129,7 @@ final class FileSetScanner {
       }
       if (excludes.isExcluded(path)) {
         boolean unused = named && scanResult.ignored.add(path);
-        if (excludes.isExcludedOnlyAsVimWriteTestFile(path) && hasContentOrIsNotRegularFile(file)) {
+        if (excludes.isExcludedOnlyAsVimWriteTestFile(path) && !isEmptyOrMissingFile(file)) {
           // The name 4913 is excluded, because vim creates an empty file with that name to test
           // write access. The file found here is not empty, so it belongs to a user. Report it as
           // unpublishable. It cannot be replicated, because members that run ssyncd 1.0.0 ignore
@@ -149,13 +149,13 @@ final class FileSetScanner {
     }
   }
 
-  /** Returns false for an empty regular file, and for one that no longer exists. */
-  private static boolean hasContentOrIsNotRegularFile(Path file) throws IOException {
+  /** Returns true for an empty regular file, and for one that no longer exists. */
+  private static boolean isEmptyOrMissingFile(Path file) throws IOException {
     try {
       FileStat stat = FileStat.of(file);
-      return stat.fileType() != FileStat.FILE || stat.size() > 0;
+      return stat.fileType() == FileStat.FILE && stat.size() == 0;
     } catch (NoSuchFileException e) {
-      return false;
+      return true;
     }
   }
 

@@ -68,7 +68,7 @@ class FileSetRolloutPlannerTest {
   }
 
   private static FileSetLogEntry stateChangeEntry(RolloutState to, String why) {
-    return new FileSetLogEntry.ChangeState("web", VERSION, to, why);
+    return new FileSetLogEntry.SetRolloutState("web", VERSION, to, why);
   }
 
   @Test

@@ -32,7 +32,7 @@ class FileSetVersionHistoryTest {
   }
 
   private static FileSetLogEntry stateChangeEntry(long version, RolloutState to) {
-    return new FileSetLogEntry.ChangeState(
+    return new FileSetLogEntry.SetRolloutState(
         "web", version, to, to == RolloutState.PROVEN ? "" : "why");
   }
 

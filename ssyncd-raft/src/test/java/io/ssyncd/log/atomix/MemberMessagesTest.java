@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import io.atomix.protocols.raft.cluster.RaftMember;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
-import io.ssyncd.log.atomix.peers.Probe;
+import io.ssyncd.log.atomix.peers.PeerProbeMessage;
 import io.ssyncd.log.atomix.roster.ClusterStateResponse;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.MemberListChange;
@@ -103,16 +103,18 @@ class MemberMessagesTest {
 
   @Test
   void reachabilityProbeKeepsItsWireFormat() {
-    byte[] encoded = new Probe(1, 2, 3, new byte[] {7, 8}).encode();
+    byte[] encoded = new PeerProbeMessage(1, 2, 3, new byte[] {7, 8}).encode();
     String fixed = "01" + "0000000000000001" + "0000000000000002" + "0000000000000003";
     assertThat(encoded).isEqualTo(bytes(fixed + "0708"));
-    Probe probe = Probe.decode(encoded);
+    PeerProbeMessage probe = PeerProbeMessage.decode(encoded);
     assertThat(probe.statusMessage()).containsExactly(7, 8);
     assertThat(new long[] {probe.sentMicros(), probe.receivedMicros(), probe.respondedMicros()})
         .containsExactly(1, 2, 3);
-    assertThatIllegalArgumentException().isThrownBy(() -> Probe.decode(Arrays.copyOf(encoded, 24)));
     assertThatIllegalArgumentException()
-        .isThrownBy(() -> Probe.decode(Arrays.copyOf(encoded, Probe.MAX_BYTES + 1)));
+        .isThrownBy(() -> PeerProbeMessage.decode(Arrays.copyOf(encoded, 24)));
+    assertThatIllegalArgumentException()
+        .isThrownBy(
+            () -> PeerProbeMessage.decode(Arrays.copyOf(encoded, PeerProbeMessage.MAX_BYTES + 1)));
   }
 
   @Test

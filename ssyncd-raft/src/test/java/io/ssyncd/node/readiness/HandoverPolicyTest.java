@@ -33,7 +33,7 @@ class HandoverPolicyTest {
   }
 
   @Test
-  void leaderHandsOverEvenIfItsBacklogIsShrinking() {
+  void unreadyLeaderHandsOverEvenWhileItIsCatchingUp() {
     HandoverPolicy policy = policy(true);
     policy.recordOwnReadinessAndRole(member(FILLING, READY), true, 0);
     assertThat(policy.wouldHandOverIfProblemsPersist(GOOD)).isTrue();

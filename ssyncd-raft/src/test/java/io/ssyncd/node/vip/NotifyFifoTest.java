@@ -4,7 +4,7 @@ import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.ssyncd.node.StrangersTest;
+import io.ssyncd.node.UntrustedWriteAccessTest;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -146,7 +146,7 @@ public class NotifyFifoTest {
   void doesNotFollowASymlinkOfAnotherUser() throws Exception {
     Path real = directory.resolve("real");
     createFifo(real);
-    StrangersTest.chownToNobody(Files.createSymbolicLink(file, real), "uid");
+    UntrustedWriteAccessTest.chownToNobody(Files.createSymbolicLink(file, real), "uid");
     fifo.start();
     awaitWarning("user nobody");
   }

@@ -8,8 +8,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
-import io.ssyncd.node.StrangersTest;
 import io.ssyncd.node.TestCluster;
+import io.ssyncd.node.UntrustedWriteAccessTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -176,7 +176,8 @@ class TrackFileTest {
     Path file = directory.resolve("ready");
     Path victim = Files.writeString(directory.resolve("victim"), "untouched");
     for (String name : List.of("ready", ".ready.next", "ready.stopped")) {
-      StrangersTest.chownToNobody(Files.createSymbolicLink(directory.resolve(name), victim), "uid");
+      UntrustedWriteAccessTest.chownToNobody(
+          Files.createSymbolicLink(directory.resolve(name), victim), "uid");
     }
     new TrackFile(file, () -> -254).write(100);
     assertThat(victim).hasContent("untouched");

@@ -127,7 +127,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
   }
 
   /** Returns the warning about a failed removal in the last sweep, or null. */
-  @Nullable Warning warning() {
+  @Nullable Warning removalFailureWarning() {
     return warning;
   }
 

@@ -81,7 +81,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   @Override
   public List<Warning> warnings() {
     List<Warning> all = new ArrayList<>(warnings.all(warningChecker::isWarningResolved));
-    Warning late = removals.warning();
+    Warning late = removals.removalFailureWarning();
     if (late != null) {
       all.add(late);
     }
@@ -226,12 +226,12 @@ public final class RecentSink implements SessionSink, AutoCloseable {
       // match that row first.
       Set<String> farms =
           names.stream()
-              .flatMap(name -> LatestClientEntryIndex.tableNameWithoutFirewallMark(name).stream())
+              .flatMap(name -> NewestEntryByClient.tableNameWithoutFirewallMark(name).stream())
               .collect(Collectors.toSet());
       existingTables.stream()
           .filter(
               name ->
-                  LatestClientEntryIndex.tableNameWithoutFirewallMark(name)
+                  NewestEntryByClient.tableNameWithoutFirewallMark(name)
                       .filter(farms::contains)
                       .isPresent())
           .forEach(names::add);

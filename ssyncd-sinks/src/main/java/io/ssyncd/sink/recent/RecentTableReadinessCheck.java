@@ -95,8 +95,7 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
     Set<String> present = listTables();
     boolean hasFarm =
         present.stream()
-            .anyMatch(
-                name -> LatestClientEntryIndex.tableNameWithoutFirewallMark(name).isPresent());
+            .anyMatch(name -> NewestEntryByClient.tableNameWithoutFirewallMark(name).isPresent());
     optionalParts = hasFarm ? routing.detectRoutingFeatures() : Map.of();
     if (cleared.getAndSet(false) || !present.isEmpty()) {
       lastSeen = present;

@@ -38,7 +38,7 @@ final class RecentWriteExecutor {
   private final XtRecentCommandFormatDetector formatDetector;
   private final RecentRowExpiryScheduler removals;
   private final ScopeWarnings warnings;
-  private final LatestClientEntryIndex farmClients;
+  private final NewestEntryByClient farmClients;
   private final XtRecentModule module;
 
   /**
@@ -58,7 +58,7 @@ final class RecentWriteExecutor {
     this.formatDetector = formatDetector;
     this.removals = removals;
     this.warnings = warnings;
-    this.farmClients = LatestClientEntryIndex.of(order.table());
+    this.farmClients = NewestEntryByClient.of(order.table());
     this.module = tables.module();
   }
 

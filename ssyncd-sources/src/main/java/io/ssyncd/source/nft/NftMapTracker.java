@@ -202,7 +202,7 @@ final class NftMapTracker {
     }
     boolean shouldReport;
     if (isNew && staleCheckScansLeft > 0 && isStalePreexistingElement(element, endMs)) {
-      shouldReport = skipReplicationOfOutdatedElement(index);
+      shouldReport = markOutdated(index);
     } else if (compareWithCluster && !known.hasFlag(index, SEEN | OUTDATED)) {
       shouldReport = shouldReplaceReplicatedRecord(index, element, endMs);
     } else {
@@ -261,12 +261,12 @@ final class NftMapTracker {
     if (replicated == null) {
       return !beforeFirstScan
           || !(isSupersededByReplicatedDeletion(record) || predatesLastClearOrPurge(record))
-          || skipReplicationOfOutdatedElement(index);
+          || markOutdated(index);
     }
     long replicatedEndMs = expiryMsOf(replicated, local);
     long later = expiryMs - replicatedEndMs;
     if (beforeFirstScan && later < -EXPIRY_TOLERANCE_MS) {
-      return skipReplicationOfOutdatedElement(index);
+      return markOutdated(index);
     }
     known.setLastReplicatedExpiryMs(index, replicatedEndMs);
     return !record.sameTarget(replicated)
@@ -316,7 +316,8 @@ final class NftMapTracker {
         .orElse(replicatedRecord.usedMs() + localElement.lifeMs());
   }
 
-  private boolean skipReplicationOfOutdatedElement(int index) {
+  /** Flags the element as outdated. Returns false, which tells the caller not to replicate it. */
+  private boolean markOutdated(int index) {
     known.setFlag(index, OUTDATED);
     known.setLastReplicatedExpiryMs(index, nonDecreasingWallClockMs());
     return false;

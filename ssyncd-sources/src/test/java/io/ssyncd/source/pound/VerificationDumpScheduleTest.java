@@ -10,7 +10,7 @@ class VerificationDumpScheduleTest {
   private final VerificationDumpSchedule schedule = new VerificationDumpSchedule();
 
   @Test
-  void verificationIsDueAfterAQuarterOfSessionsAreWritten() {
+  void dumpIsDueWhenUnverifiedWritesReachAQuarterOfAllSessions() {
     assertThat(schedule.isDumpDue(500, 1, 0)).isTrue();
     assertThat(schedule.isDumpDue(10_000, 100, 0)).isFalse();
     assertThat(schedule.isDumpDue(10_000, 2_500, 0)).isTrue();

@@ -128,7 +128,7 @@ public class WatchCommandStreamTest {
   }
 
   @Test
-  void warnsOnceThatFilterSkipsSecretSessionKeys() {
+  void warnsOnceThatFilterCannotMatchRedactedKeys() {
     SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
     ObjectNode request = JsonNodeFactory.instance.objectNode().put("who", "client");
     WatchCommandStream guessing =

@@ -1,6 +1,6 @@
 package io.ssyncd.log.atomix.base;
 
-import io.ssyncd.log.atomix.disk.RejoinInstructions;
+import io.ssyncd.log.atomix.disk.CorruptLogRecoveryAdvice;
 import io.ssyncd.log.file.AtomicFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -59,7 +59,7 @@ public final class ChecksummedFile {
       return null;
     } catch (IOException e) {
       throw new UncheckedIOException(
-          e.getMessage() + ". " + RejoinInstructions.formatRecoverySteps(directory), e);
+          e.getMessage() + ". " + CorruptLogRecoveryAdvice.formatRecoverySteps(directory), e);
     }
   }
 

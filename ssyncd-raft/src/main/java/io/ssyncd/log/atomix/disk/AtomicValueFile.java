@@ -74,7 +74,7 @@ public final class AtomicValueFile implements AutoCloseable {
             file
                 + " is damaged: both copies of its contents are unreadable. This member cannot"
                 + " start without the record of its votes and acknowledgements. "
-                + RejoinInstructions.formatRecoverySteps(directoryOf(file)));
+                + CorruptLogRecoveryAdvice.formatRecoverySteps(directoryOf(file)));
       }
       return new AtomicValueFile(file, channel, newest);
     } catch (IOException e) {

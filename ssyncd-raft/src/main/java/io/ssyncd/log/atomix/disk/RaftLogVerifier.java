@@ -58,7 +58,7 @@ public final class RaftLogVerifier {
                 snapshotIndex == 0
                     ? "no snapshot covers the earlier entries"
                     : "the newest snapshot ends at index " + snapshotIndex,
-                RejoinInstructions.formatRecoverySteps(directory)));
+                CorruptLogRecoveryAdvice.formatRecoverySteps(directory)));
       }
       if (scan.lastIndex() > 0 || voteAndAckFiles.highestTerm() > 0) {
         TermAndVoteFileValidator.validate(
@@ -98,7 +98,7 @@ public final class RaftLogVerifier {
       throw new LogRefusedException(
           problem
               + ". The disk has lost data that other members rely on, so check the disk first. "
-              + RejoinInstructions.formatRecoverySteps(directory));
+              + CorruptLogRecoveryAdvice.formatRecoverySteps(directory));
     }
     log.warn(
         "{}. This member starts anyway, because with cluster.durability = os a power failure can"

@@ -52,7 +52,7 @@ public record VoteAndAckFiles(VoteLedger votes, AcknowledgedIndexFile acks)
             directory.resolve(name)
                 + " is missing although a Raft log exists. This member cannot start without the"
                 + " record of its votes and acknowledgements. "
-                + RejoinInstructions.formatRecoverySteps(directory));
+                + CorruptLogRecoveryAdvice.formatRecoverySteps(directory));
       }
     } catch (IOException e) {
       throw new LogRefusedException(

@@ -48,7 +48,7 @@ final class InboundConnectionLimiter {
 
   /** Registers a newly accepted connection, and evicts another one if the limit is reached. */
   void onAccepted(Channel channel) {
-    closeEvicted(addAndEvictIfFull(channel, silent));
+    closeEvicted(addAndReturnEvictedConnection(channel, silent));
   }
 
   /** Moves a connection to the handshake stage when its first bytes arrive. */
@@ -57,10 +57,10 @@ final class InboundConnectionLimiter {
   }
 
   private synchronized @Nullable Channel moveToHandshakeStageWithEviction(Channel channel) {
-    return silent.remove(channel) ? addAndEvictIfFull(channel, handshaking) : null;
+    return silent.remove(channel) ? addAndReturnEvictedConnection(channel, handshaking) : null;
   }
 
-  private synchronized @Nullable Channel addAndEvictIfFull(
+  private synchronized @Nullable Channel addAndReturnEvictedConnection(
       Channel channel, List<Channel> connectionsInSameStage) {
     Channel evicted = null;
     if (connectionsInSameStage.size() == MAX_UNAUTHENTICATED_PER_STAGE) {

@@ -35,7 +35,7 @@ public final class RaftPeer {
     probeInFlight = false;
   }
 
-  synchronized void onProbeResponse(Probe response, long responseReceivedMicros) {
+  synchronized void onProbeResponse(PeerProbeMessage response, long responseReceivedMicros) {
     clock.add(
         response.sentMicros(),
         response.receivedMicros(),
@@ -49,7 +49,7 @@ public final class RaftPeer {
    * Records that a probe request arrived from the peer, and stores the status message in it. This
    * does not mark the peer as reachable; only a response to this member's own probe does.
    */
-  synchronized void onProbeRequest(Probe request) {
+  synchronized void onProbeRequest(PeerProbeMessage request) {
     requests.recordSuccess(System.nanoTime());
     statusMessage = request.statusMessage();
   }

@@ -130,7 +130,7 @@ public final class RaftPeerProber {
   }
 
   private void sendProbe(RaftPeer peer) {
-    byte[] request = new Probe(monotonicMicros(), 0, 0, statusMessage).encode();
+    byte[] request = new PeerProbeMessage(monotonicMicros(), 0, 0, statusMessage).encode();
     var unused =
         transport
             .sendRequest(peer.name, PROBE_SUBJECT, request, PROBE_TIMEOUT)
@@ -145,7 +145,7 @@ public final class RaftPeerProber {
       return;
     }
     try {
-      peer.onProbeResponse(Probe.decode(bytes), returned);
+      peer.onProbeResponse(PeerProbeMessage.decode(bytes), returned);
     } catch (IllegalArgumentException e) {
       log.warn("Ignoring an invalid probe response from {}: {}.", peer.name, e.getMessage());
     }
@@ -153,13 +153,14 @@ public final class RaftPeerProber {
 
   private CompletableFuture<byte[]> handleProbe(String senderName, byte[] encodedProbe) {
     long received = wallClockMicros();
-    Probe request = Probe.decode(encodedProbe);
+    PeerProbeMessage request = PeerProbeMessage.decode(encodedProbe);
     RaftPeer peer = peers.get(senderName);
     if (peer != null) {
       peer.onProbeRequest(request);
     }
     return CompletableFuture.completedFuture(
-        new Probe(request.sentMicros(), received, wallClockMicros(), statusMessage).encode());
+        new PeerProbeMessage(request.sentMicros(), received, wallClockMicros(), statusMessage)
+            .encode());
   }
 
   /**

@@ -6,7 +6,7 @@ import io.atomix.utils.serializer.Serializer;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
-import io.ssyncd.log.atomix.disk.RejoinInstructions;
+import io.ssyncd.log.atomix.disk.CorruptLogRecoveryAdvice;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -138,7 +138,7 @@ public final class RaftConfigurationFile {
             + ": "
             + problem
             + ". "
-            + RejoinInstructions.formatRecoverySteps(directory));
+            + CorruptLogRecoveryAdvice.formatRecoverySteps(directory));
   }
 
   /**

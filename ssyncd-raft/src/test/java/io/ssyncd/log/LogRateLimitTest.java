@@ -6,7 +6,7 @@ import java.time.Duration;
 import java.util.OptionalLong;
 import org.junit.jupiter.api.Test;
 
-class MinuteRationTest {
+class LogRateLimitTest {
   private static final long BEGIN = Long.MAX_VALUE - Duration.ofSeconds(30).toNanos();
   private final MinuteRation rateLimiter = new MinuteRation(2);
 

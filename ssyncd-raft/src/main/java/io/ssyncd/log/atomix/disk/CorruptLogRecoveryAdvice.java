@@ -6,8 +6,8 @@ import java.nio.file.Path;
  * Provides the operator instructions for recovering from a corrupt Raft log by rejoining with an
  * empty one.
  */
-public final class RejoinInstructions {
-  private RejoinInstructions() {}
+public final class CorruptLogRecoveryAdvice {
+  private CorruptLogRecoveryAdvice() {}
 
   /**
    * Returns the recovery steps for use in an error message.

@@ -11,7 +11,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-public class StrangersTest {
+public class UntrustedWriteAccessTest {
   /** The Linux user ID and group ID of {@code nobody}. */
   private static final int NOBODY = 65534;
 

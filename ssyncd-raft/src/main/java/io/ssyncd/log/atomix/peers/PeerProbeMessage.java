@@ -16,7 +16,7 @@ import io.ssyncd.log.atomix.codec.FieldWriter;
  * @param respondedMicros when the responder sent the response; 0 in a request
  * @param statusMessage the sender's latest member status message
  */
-public record Probe(
+public record PeerProbeMessage(
     long sentMicros, long receivedMicros, long respondedMicros, byte[] statusMessage) {
   private static final byte VERSION = 1;
 
@@ -38,9 +38,10 @@ public record Probe(
    *
    * @throws IllegalArgumentException if the bytes are malformed
    */
-  public static Probe decode(byte[] bytes) {
+  public static PeerProbeMessage decode(byte[] bytes) {
     FieldReader from =
         new FieldReader("the probe message", bytes, MAX_BYTES).requireVersion(VERSION);
-    return new Probe(from.readI64(), from.readI64(), from.readI64(), from.readRemaining());
+    return new PeerProbeMessage(
+        from.readI64(), from.readI64(), from.readI64(), from.readRemaining());
   }
 }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-class KinTest {
+class ProcessTreeKillTest {
   /**
    * Regression test: the kernel shows no environment for a process during exec, so a child whose
    * parent had exited was missed. The child kept the pipe open and blocked the reader forever.

@@ -21,7 +21,7 @@ import java.util.OptionalLong;
  * kernel that cannot restore timestamps would make all those entries look current, so ssyncd writes
  * only the most recent entry to such a kernel.
  */
-final class LatestClientEntryIndex {
+final class NewestEntryByClient {
   private static final String MARK = "_0x";
 
   private final Map<FarmClientKey, RecentEntry> latest = new HashMap<>();
@@ -29,7 +29,7 @@ final class LatestClientEntryIndex {
   private record FarmClientKey(String farm, Bytes clientAddress) {}
 
   /** Builds the index from all replicated xt_recent tables. */
-  static LatestClientEntryIndex of(TableView replicatedState) {
+  static NewestEntryByClient of(TableView replicatedState) {
     Map<String, List<Scope>> farms = new HashMap<>();
     for (Scope scope : replicatedState.counts().keySet()) {
       if (scope.kind() == Kind.RECENT) {
@@ -37,7 +37,7 @@ final class LatestClientEntryIndex {
             .ifPresent(farm -> farms.computeIfAbsent(farm, f -> new ArrayList<>()).add(scope));
       }
     }
-    LatestClientEntryIndex index = new LatestClientEntryIndex();
+    NewestEntryByClient index = new NewestEntryByClient();
     farms.forEach(
         (farm, scopes) -> {
           scopes.forEach(
