@@ -2,8 +2,8 @@
  * Reads and writes nftables maps, encodes their elements as records, and reports their changes to
  * the cluster. Start with {@link NftSource}.
  *
- * <p>In standby mode, an element counts as changed by a client if its data differs from the
- * replicated record or it expires more than 0.1 s later.
+ * <p>A standby reports only the elements that client traffic has changed. An element has changed if
+ * its data differs from the replicated record, or if it expires more than 0.1 s after that record.
  *
  * <p>Reading and writing maps follows these rules:
  *

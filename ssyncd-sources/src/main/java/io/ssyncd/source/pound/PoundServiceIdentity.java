@@ -33,12 +33,12 @@ record PoundServiceIdentity(
   }
 
   /**
-   * A string that identifies a service. Its hash can serve as the service's stable ID, which
-   * survives reordering of pound.cfg.
+   * One of several strings that can identify a service. Its hash can serve as the service's stable
+   * ID, which survives reordering of pound.cfg.
    *
-   * @param unnamedServiceTakesPrecedence true if this service has a name, but the string contains
-   *     only its request matching rules. If an unnamed service has the same rules, the ID then
-   *     refers to the unnamed service.
+   * @param unnamedServiceTakesPrecedence whether an unnamed service gets the ID if it produces the
+   *     same string. True for a named service's fallback string, which contains only its request
+   *     matching rules.
    */
   record StableIdCandidate(String text, boolean unnamedServiceTakesPrecedence) {
     static StableIdCandidate withDefaultPrecedence(String text) {
