@@ -10,7 +10,7 @@ import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.source.recent.RecentSource;
 import io.ssyncd.testkit.ClientNetwork;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Path;
@@ -38,7 +38,7 @@ final class XtRecentDetectionLatencyBenchmark {
 
   private static void run(Path directory, boolean useConntrackEvents, ObjectNode out)
       throws IOException, InterruptedException {
-    InMemoryIntake intake = new InMemoryIntake();
+    InMemoryReplicatedState intake = new InMemoryReplicatedState();
     try (ClientNetwork network = ClientNetwork.createWithClients(CLIENTS + 1)) {
       network.balancerNamespace().createRecentTable("T", false);
       RecentSource source =
@@ -88,7 +88,8 @@ final class XtRecentDetectionLatencyBenchmark {
    * Returns the last-seen time of the client's xt_recent entry, in milliseconds since the Unix
    * epoch.
    */
-  private static long kernelLastSeenMs(InMemoryIntake intake, int clientIndex) throws IOException {
+  private static long kernelLastSeenMs(InMemoryReplicatedState intake, int clientIndex)
+      throws IOException {
     SessionRecord held = intake.table().get(recentKeyOfClient(clientIndex));
     return held instanceof RecentEntry entry ? entry.lastSeenMs() : 0;
   }
@@ -99,7 +100,7 @@ final class XtRecentDetectionLatencyBenchmark {
   }
 
   private static long measureDetectionLatencyNanos(
-      ClientNetwork network, InMemoryIntake intake, int clientIndex)
+      ClientNetwork network, InMemoryReplicatedState intake, int clientIndex)
       throws IOException, InterruptedException {
     RecentKey key = recentKeyOfClient(clientIndex);
     long start = System.nanoTime();

@@ -12,7 +12,7 @@ import io.ssyncd.session.RecentKey;
 import io.ssyncd.sink.recent.RecentEndpoint;
 import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentConfig;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
@@ -51,7 +51,7 @@ public final class XtRecentWriteBenchmark {
   private final RecentEndpoint endpoint;
   private final List<String> names;
   private final int rows;
-  private InMemoryIntake cluster = new InMemoryIntake();
+  private InMemoryReplicatedState cluster = new InMemoryReplicatedState();
 
   private XtRecentWriteBenchmark(Path directory, List<String> names, int rows) {
     RecentConfig config = RecentConfig.defaults().withProcDir(directory).withTables(names);
@@ -130,7 +130,7 @@ public final class XtRecentWriteBenchmark {
     // small increase would not count, because timestamps are rounded to kernel ticks and compared
     // with a tolerance.
     TimeUnit.MILLISECONDS.sleep(25);
-    cluster = new InMemoryIntake();
+    cluster = new InMemoryReplicatedState();
     long now = System.currentTimeMillis();
     for (String name : names) {
       List<Mutation> seen = new ArrayList<>();

@@ -14,7 +14,7 @@ import io.ssyncd.source.nft.HostMaps;
 import io.ssyncd.source.nft.MapGlobs;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftMaps;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.time.Duration;
@@ -39,7 +39,7 @@ class NftEndpointTest {
           new MapGlobs(List.of(MAP.name())), Duration.ofMillis(50), 10, false, Map.of(), Map.of());
   private static final String CLIENT = "10.9.0.1";
 
-  private final InMemoryIntake cluster = new InMemoryIntake();
+  private final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
   private NetworkNamespace leader;
   private NetworkNamespace follower;
   private NftEndpoint leaderEndpoint;

@@ -21,7 +21,7 @@ import io.ssyncd.source.nft.NftConfig.RecentTables;
 import io.ssyncd.source.nft.NftEntry;
 import io.ssyncd.source.nft.NftMaps;
 import io.ssyncd.source.recent.ProcTables;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -43,7 +43,7 @@ class NftReadinessTest {
       Path.of("../deploy/examples/nftables-farm.nft").toAbsolutePath().toString();
   private static final String CLIENTS4 = "inet shop clients4";
 
-  private final InMemoryIntake cluster = new InMemoryIntake();
+  private final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
   private NetworkNamespace host;
   private NftReadiness check;
 

@@ -16,7 +16,7 @@ import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftConfig.RecentTables;
 import io.ssyncd.source.nft.NftEntry;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -37,7 +37,7 @@ abstract class NftSinkFixture {
   static final long TIMEOUT_MS = 120_000;
   static final FieldTypes MARK = new FieldTypes(List.of(FieldType.MARK));
 
-  final InMemoryIntake cluster = new InMemoryIntake();
+  final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
   final FakeNftMaps kernel = new FakeNftMaps();
   final Set<Bytes> seen = new HashSet<>();
   Predicate<Bytes> isSeen = seen::contains;

@@ -18,7 +18,7 @@ import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftEntry;
 import io.ssyncd.source.nft.NftMaps;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -43,7 +43,7 @@ import org.junit.jupiter.api.Test;
 class RealMapsTest {
   private static final long TIMEOUT_MS = 120_000;
 
-  private final InMemoryIntake cluster = new InMemoryIntake();
+  private final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
   private final long seed = System.nanoTime();
   private final Random random = new Random(seed);
   private NetworkNamespace host;

@@ -21,7 +21,7 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableListener;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import io.ssyncd.testkit.LegacyBackupSimulator;
 import io.ssyncd.testkit.ProtocolCaptures;
 import java.io.IOException;
@@ -54,7 +54,7 @@ class BackupListenerTest {
   private static final String HOST = "127.0.0.1";
   private static final String LONG_KEY = "k".repeat(200);
 
-  private final InMemoryIntake cluster = new InMemoryIntake();
+  private final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
   private final AtomicBoolean leads = new AtomicBoolean(true);
   private final int port = freePort();
   private final FakePositionMapping positionMapping = new FakePositionMapping();

@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.node.Readiness;
 import io.ssyncd.table.TableView;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.BlockingQueue;
@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 class ReadinessPollerTest {
   private static final Readiness MISSING = Readiness.unavailable("missing");
 
-  private final TableView table = new InMemoryIntake().table();
+  private final TableView table = new InMemoryReplicatedState().table();
   private final BlockingQueue<ReadinessPoller.Check> results = new LinkedBlockingQueue<>();
   private final Semaphore begun = new Semaphore(0);
   private ReadinessPoller poller = poller(Duration.ofHours(1));

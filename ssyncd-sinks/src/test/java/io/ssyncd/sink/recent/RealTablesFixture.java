@@ -13,7 +13,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentConfig;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.net.InetAddress;
 import java.nio.file.Files;
@@ -38,7 +38,7 @@ abstract class RealTablesFixture {
 
   @TempDir Path rules;
   final List<AutoCloseable> open = new ArrayList<>();
-  final InMemoryIntake cluster = new InMemoryIntake();
+  final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
   NetworkNamespace leader;
   NetworkNamespace follower;
   RecentEndpoint leaderEndpoint;

@@ -17,7 +17,7 @@ import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentAddress;
 import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.source.recent.TablePolicy;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -42,7 +42,7 @@ class RecentRowExpirySchedulerTest {
   private static final RecentAddress A = v4(1);
   private static final RecentAddress B = v4(2);
 
-  private final InMemoryIntake cluster = new InMemoryIntake();
+  private final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
   private final Instant begin = Instant.now();
   private final FakeKernel kernel = new FakeKernel(XtRecentCommandFormat.STOCK);
   @TempDir private Path module;

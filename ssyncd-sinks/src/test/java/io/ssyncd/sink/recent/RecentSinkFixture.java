@@ -10,7 +10,7 @@ import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentAddress;
 import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.source.recent.TablePolicy;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * "ssyncd".
  */
 abstract class RecentSinkFixture {
-  final InMemoryIntake cluster = new InMemoryIntake();
+  final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
   final long now = System.currentTimeMillis();
   @TempDir Path module;
   FakeKernel kernel;

@@ -7,7 +7,7 @@ import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.source.polled.Reporter;
 import io.ssyncd.source.polled.SourceHealth;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
@@ -21,7 +21,7 @@ class NftMapScanTest {
   private static final Bytes FRESH = Bytes.of((byte) 10, (byte) 0, (byte) 0, (byte) 3);
 
   private final InMemoryNftMaps kernel = new InMemoryNftMaps();
-  private final InMemoryIntake intake = new InMemoryIntake();
+  private final InMemoryReplicatedState intake = new InMemoryReplicatedState();
   private NftMapTracker map;
 
   @BeforeEach

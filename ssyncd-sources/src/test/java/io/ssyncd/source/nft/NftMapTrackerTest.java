@@ -10,7 +10,7 @@ import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.polled.Reporter;
 import io.ssyncd.source.polled.SourceHealth;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -23,7 +23,7 @@ class NftMapTrackerTest {
   private static final Bytes TWO = mark(2);
   private static final long LIFE = InMemoryNftMaps.TIMEOUT_MS;
 
-  private final InMemoryIntake intake = new InMemoryIntake();
+  private final InMemoryReplicatedState intake = new InMemoryReplicatedState();
   private final Reporter reporter = new Reporter(intake, new SourceHealth());
   private long steadyMs = 1_000_000_000;
   private long setMs;

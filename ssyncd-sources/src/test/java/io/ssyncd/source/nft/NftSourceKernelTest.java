@@ -11,7 +11,7 @@ import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.polled.Reporter;
 import io.ssyncd.source.polled.SourceHealth;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -43,7 +43,7 @@ class NftSourceKernelTest {
   private static final Bytes MARK = Bytes.of((byte) 0, (byte) 2, (byte) 0, (byte) 0);
   private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(60);
 
-  private final InMemoryIntake intake = new InMemoryIntake();
+  private final InMemoryReplicatedState intake = new InMemoryReplicatedState();
   private NetworkNamespace namespace;
   private NftMaps maps;
   private NftSource source;

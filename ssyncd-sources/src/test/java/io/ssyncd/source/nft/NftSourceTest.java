@@ -8,7 +8,7 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -26,7 +26,7 @@ class NftSourceTest {
   private static final Bytes ONE = Bytes.of((byte) 0, (byte) 1, (byte) 0, (byte) 0);
 
   private final InMemoryNftMaps kernel = new InMemoryNftMaps();
-  private final InMemoryIntake intake = new InMemoryIntake();
+  private final InMemoryReplicatedState intake = new InMemoryReplicatedState();
   private final NftConfig config =
       new NftConfig(
           new MapGlobs(List.of("inet shop *")),

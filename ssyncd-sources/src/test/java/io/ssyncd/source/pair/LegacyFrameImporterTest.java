@@ -15,7 +15,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.pound.FarmConfig;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -33,7 +33,7 @@ class LegacyFrameImporterTest {
 
   @TempDir Path dir;
   private final AtomicLong now = new AtomicLong(T0);
-  private final InMemoryIntake cluster = new InMemoryIntake();
+  private final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
   private @Nullable FarmConfig config;
   private LegacyFrameImporter importer;
 

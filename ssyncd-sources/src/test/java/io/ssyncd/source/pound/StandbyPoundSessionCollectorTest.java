@@ -10,7 +10,7 @@ import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.polled.LocalRecordCreationTimes;
 import io.ssyncd.table.TableView;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -30,7 +30,7 @@ class StandbyPoundSessionCollectorTest {
 
         @Override
         public TableView replicatedState() {
-          return new InMemoryIntake().table();
+          return new InMemoryReplicatedState().table();
         }
 
         @Override

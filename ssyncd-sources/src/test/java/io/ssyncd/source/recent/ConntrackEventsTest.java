@@ -8,7 +8,7 @@ import io.ssyncd.session.Bytes;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.source.polled.SourceHealth;
 import io.ssyncd.testkit.ClientNetwork;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -170,7 +170,7 @@ class ConntrackEventsTest {
   @Test
   void newClientIsReportedBeforeTheNextScheduledPoll() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
-    InMemoryIntake intake = new InMemoryIntake();
+    InMemoryReplicatedState intake = new InMemoryReplicatedState();
     try (ClientNetwork network = ClientNetwork.createWithClients(2)) {
       network.balancerNamespace().createRecentTable("T", false);
       RecentSource source =
@@ -218,7 +218,7 @@ class ConntrackEventsTest {
                       .withProcDir(balancer.recentTablesDirectory())
                       .withConntrack(Conntrack.by(tool))));
       try {
-        source.start(new InMemoryIntake());
+        source.start(new InMemoryReplicatedState());
         int[] client = {0};
         await()
             .atMost(Duration.ofMinutes(1))

@@ -7,7 +7,7 @@ import io.ssyncd.node.HostClock;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -27,7 +27,7 @@ class ExpiredRecentEntryDeleterTest {
 
   private final FakeRecentTableFiles files = new FakeRecentTableFiles();
   private final FakeJiffiesReader kernel = FakeJiffiesReader.sinceBoot(250);
-  private final InMemoryIntake intake = new InMemoryIntake();
+  private final InMemoryReplicatedState intake = new InMemoryReplicatedState();
   private volatile long laterMs;
   private RecentSource source;
 

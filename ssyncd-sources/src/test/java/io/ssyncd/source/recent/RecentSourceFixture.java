@@ -5,7 +5,7 @@ import static org.awaitility.Awaitility.await;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.Scope;
-import io.ssyncd.testkit.InMemoryIntake;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,7 +27,7 @@ abstract class RecentSourceFixture {
 
   final FakeRecentTableFiles files = new FakeRecentTableFiles();
   final FakeJiffiesReader kernel = FakeJiffiesReader.sinceBoot(250);
-  final InMemoryIntake intake = new InMemoryIntake();
+  final InMemoryReplicatedState intake = new InMemoryReplicatedState();
   KernelTables tables;
   RecentSource source;
   long then;

@@ -16,7 +16,7 @@ import java.util.UUID;
  * It applies each offered mutation synchronously to a local {@link SessionTable}, without a Raft
  * log, and records the offered mutations. Thread-safe.
  */
-public final class InMemoryIntake implements Intake {
+public final class InMemoryReplicatedState implements Intake {
   private static final String MEMBER = "test";
 
   private final SessionTable table = new SessionTable();
@@ -27,7 +27,7 @@ public final class InMemoryIntake implements Intake {
   private volatile boolean labelsEnabled;
 
   /** Creates an instance whose replicated state is empty. */
-  public InMemoryIntake() {
+  public InMemoryReplicatedState() {
     table.apply(1, EntryCodec.encode(new Entry.Open(MEMBER, new UUID(0, 1))));
   }
 
