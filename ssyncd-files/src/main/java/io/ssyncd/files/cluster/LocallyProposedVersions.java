@@ -100,9 +100,9 @@ final class LocallyProposedVersions {
   }
 
   /**
-   * Forgets the versions that this member has proposed. Call this after installing a version,
-   * because all earlier local edits are then either published or saved as conflict copies. {@link
-   * #wasCreatedByWithdrawnProposal} is not affected.
+   * Forgets which local edits this member has proposed as versions. Call this after installing a
+   * version, when each of those edits has been published or saved as a conflict copy. The record of
+   * withdrawn proposals is kept.
    */
   void clear() {
     sourceByProposal.clear();

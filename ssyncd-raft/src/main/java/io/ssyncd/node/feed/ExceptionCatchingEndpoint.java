@@ -83,7 +83,7 @@ final class ExceptionCatchingEndpoint {
 
   /**
    * Runs the action on the wrapped {@link Endpoint}, which accesses the proxy or kernel tables.
-   * Does nothing if that access could not be opened.
+   * Does nothing if the endpoint failed to open.
    */
   void runIfOpen(Consumer<Endpoint> action) {
     boolean unused =

@@ -21,8 +21,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The replication of one farm, or group of kernel tables or maps, on this host, regardless of which
- * member is the leader. This class combines the status and the warnings of its components:
+ * Manages this host's replication of one feed. A feed is a Pound farm, all xt_recent tables or all
+ * nftables maps. An instance exists on both leaders and followers. This class combines the status
+ * and the warnings of its components:
  *
  * <ul>
  *   <li>{@link FeedSource} starts and stops the ingest of local changes on the node thread.

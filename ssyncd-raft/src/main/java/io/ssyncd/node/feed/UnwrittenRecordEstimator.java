@@ -172,8 +172,8 @@ final class UnwrittenRecordEstimator {
   }
 
   /**
-   * Returns whether enough changes are pending that a write should start early, before they would
-   * delay a failover too long.
+   * Returns whether to write the pending changes to the proxy or kernel ahead of schedule. A large
+   * backlog would delay a failover, because a new leader must write it first.
    */
   synchronized boolean shouldWriteBacklogEarly() {
     return changes - written > Readiness.MAX_DELAY.toNanos() / 5 / Math.max(1, recordNanos);

@@ -79,8 +79,8 @@ public final class SourceHealth {
   }
 
   /**
-   * Raises a warning if the interval between scans of a table is too long, and clears the warning
-   * otherwise.
+   * Reports the length of the pause between two scans of a table. Raises a warning if the pause is
+   * too long, and clears the warning otherwise.
    *
    * @param nanos the table's current scan interval, in nanoseconds
    */
