@@ -3,7 +3,7 @@ package io.ssyncd.daemon;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.ssyncd.daemon.control.ControlDispatcher;
 import io.ssyncd.daemon.control.api.ExitCode;
-import io.ssyncd.daemon.control.api.OptionalService;
+import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.control.socket.ControlSockets;
 import io.ssyncd.daemon.control.status.StatusPageData;
 import io.ssyncd.daemon.files.FileSetControlAndMonitoring;
@@ -136,7 +136,7 @@ final class DaemonRunner {
       systemd.setStatusSupplier(
           () -> SystemdNotifier.DaemonStatusReport.starting("Replaying the Raft log"));
       node.start();
-      for (OptionalService part : optionalServices.configuredOptionalServices()) {
+      for (OptionalServiceControl part : optionalServices.configuredOptionalServices()) {
         node.show(part);
         if (part instanceof FileSetControlAndMonitoring sets) {
           registerFileSetReloadCallbacks(reload, sets);

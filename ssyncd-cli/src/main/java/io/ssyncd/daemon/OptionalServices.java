@@ -2,7 +2,7 @@ package io.ssyncd.daemon;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.daemon.control.api.ControlHandler;
-import io.ssyncd.daemon.control.api.OptionalService;
+import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.data.DatasetServiceFactory;
 import io.ssyncd.daemon.data.DatasetsNotConfiguredHandler;
 import io.ssyncd.daemon.files.FileSetControlAndMonitoring;
@@ -24,7 +24,7 @@ import java.util.function.Supplier;
  */
 final class OptionalServices implements AutoCloseable {
   private final List<ClusterService> services;
-  private final List<OptionalService> parts = new ArrayList<>();
+  private final List<OptionalServiceControl> parts = new ArrayList<>();
 
   OptionalServices(Settings settings, HookRunner hooks) {
     services = new ArrayList<>(Services.createEnabledServices(settings));
@@ -41,7 +41,7 @@ final class OptionalServices implements AutoCloseable {
     return List.copyOf(services);
   }
 
-  List<OptionalService> configuredOptionalServices() {
+  List<OptionalServiceControl> configuredOptionalServices() {
     return List.copyOf(parts);
   }
 
@@ -66,12 +66,12 @@ final class OptionalServices implements AutoCloseable {
 
   Duration extraTimeForLeadershipTransfer() {
     return parts.stream()
-        .map(OptionalService::extraTimeForLeadershipTransfer)
+        .map(OptionalServiceControl::extraTimeForLeadershipTransfer)
         .reduce(Duration.ZERO, Duration::plus);
   }
 
   @Override
   public void close() {
-    parts.forEach(OptionalService::close);
+    parts.forEach(OptionalServiceControl::close);
   }
 }

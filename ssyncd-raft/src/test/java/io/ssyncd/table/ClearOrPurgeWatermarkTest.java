@@ -82,7 +82,7 @@ class ClearOrPurgeWatermarkTest {
   }
 
   @Test
-  void evictsOldestWatermarkWhenRequestHistoryIsFull() throws IOException {
+  void evictsWatermarkAfterManyLaterRaftCommands() throws IOException {
     watermark(Kind.HTTP, SHOP, AT_MS + 1);
     watermark(Kind.HTTP, SHOP, AT_MS);
     for (int i = 1; i < AppliedRequests.MAX_REQUESTS; i++) {

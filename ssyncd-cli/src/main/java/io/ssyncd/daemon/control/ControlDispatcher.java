@@ -7,7 +7,7 @@ import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.NotPermittedException;
-import io.ssyncd.daemon.control.api.OptionalService;
+import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.control.api.UntrustedText;
 import io.ssyncd.daemon.control.cluster.DrainHandler;
 import io.ssyncd.daemon.control.cluster.MaintenanceHandler;
@@ -67,7 +67,7 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
    * @param quit starts the daemon's shutdown without blocking
    * @param more maps the name of each extra JSON field to the supplier of its value
    * @param extraHandoverTime the extra time that a leadership transfer may take; see {@link
-   *     OptionalService#extraTimeForLeadershipTransfer}
+   *     OptionalServiceControl#extraTimeForLeadershipTransfer}
    */
   public ControlDispatcher(
       SyncNode node,

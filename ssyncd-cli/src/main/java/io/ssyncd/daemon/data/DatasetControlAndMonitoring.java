@@ -3,7 +3,7 @@ package io.ssyncd.daemon.data;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.ssyncd.daemon.control.api.ControlHandler;
-import io.ssyncd.daemon.control.api.OptionalService;
+import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.metrics.DatasetMetricsCollector;
 import io.ssyncd.data.Datasets;
 import io.ssyncd.node.Warning;
@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Map;
 
 /** Provides the daemon's control commands, metrics, status and warnings for datasets. */
-final class DatasetControlAndMonitoring implements OptionalService {
+final class DatasetControlAndMonitoring implements OptionalServiceControl {
   /**
    * The extra time that datasets may add to a leadership transfer. The successor gets one minute to
    * update its replica, and one more minute to make the dataset writable.

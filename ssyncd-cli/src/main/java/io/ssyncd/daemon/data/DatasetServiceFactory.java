@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.data;
 
-import io.ssyncd.daemon.control.api.OptionalService;
+import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.data.Dataset;
@@ -27,7 +27,7 @@ public final class DatasetServiceFactory {
    *     datasets
    * @param registerService registers the new service with the member
    */
-  public static OptionalService create(
+  public static OptionalServiceControl create(
       Settings settings, HookRunner hooks, Consumer<ClusterService> registerService) {
     DatasetReplicationConfig config = settings.data().orElseThrow();
     DatasetClusterService data =

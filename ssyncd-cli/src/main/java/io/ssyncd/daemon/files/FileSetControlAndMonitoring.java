@@ -3,7 +3,7 @@ package io.ssyncd.daemon.files;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.ssyncd.daemon.control.api.ControlHandler;
-import io.ssyncd.daemon.control.api.OptionalService;
+import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.metrics.FileSetMetricsCollector;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.FileSets;
@@ -16,7 +16,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /** Provides the daemon's control commands, metrics, status and warnings for file sets. */
-public final class FileSetControlAndMonitoring implements OptionalService {
+public final class FileSetControlAndMonitoring implements OptionalServiceControl {
   private final FileSets sets;
   private final SystemdSandboxCheck sandbox = SystemdSandboxCheck.forCurrentProcess();
 

@@ -127,7 +127,7 @@ public final class LeaderFeed {
             loop,
             new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax()),
             this::areRecordsRestored);
-    intake.setUncommittedRecordHandler(local.changeForwardingSwitch()::requeueForNextLeader);
+    intake.setHandlerForRecordsPendingAtClose(local.changeForwardingSwitch()::requeueForNextLeader);
     ingest.addQueue(intake);
   }
 

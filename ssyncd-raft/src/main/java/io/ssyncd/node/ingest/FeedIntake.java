@@ -103,7 +103,7 @@ public final class FeedIntake implements Intake {
    * Sets the callback that receives the records that may be uncommitted when the queue closes, and
    * any records offered later. The callback must not block.
    */
-  public void setUncommittedRecordHandler(Consumer<SessionRecord> receiver) {
+  public void setHandlerForRecordsPendingAtClose(Consumer<SessionRecord> receiver) {
     synchronized (pending) {
       uncommitted = receiver;
     }
@@ -265,7 +265,7 @@ public final class FeedIntake implements Intake {
 
   /**
    * Closes the queue and passes its uncommitted records to the handler from {@link
-   * #setUncommittedRecordHandler}. Called when the term ends or replication is stopped.
+   * #setHandlerForRecordsPendingAtClose}. Called when the term ends or replication is stopped.
    */
   void close() {
     synchronized (pending) {
@@ -280,8 +280,8 @@ public final class FeedIntake implements Intake {
 
   /**
    * Passes all records that may be uncommitted, both queued and already proposed, to the handler
-   * from {@link #setUncommittedRecordHandler}. Skips a proposed record if a queued change has since
-   * replaced or deleted it.
+   * from {@link #setHandlerForRecordsPendingAtClose}. Skips a proposed record if a queued change
+   * has since replaced or deleted it.
    */
   private void reportUncommittedRecords() {
     Stream.concat(

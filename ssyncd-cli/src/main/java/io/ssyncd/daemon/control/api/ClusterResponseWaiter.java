@@ -35,7 +35,7 @@ public final class ClusterResponseWaiter {
    * Waits for a leadership transfer, and sends the client a progress message every second.
    *
    * @param extraHandoverTime the time to wait in addition to the commit timeout; see {@link
-   *     OptionalService#extraTimeForLeadershipTransfer}
+   *     OptionalServiceControl#extraTimeForLeadershipTransfer}
    * @throws IOException if the client has disconnected
    */
   public static void awaitLeadershipTransfer(

@@ -82,7 +82,7 @@ public class WatchCommandStreamTest {
   }
 
   @Test
-  void omitsDeleteEventIfSessionStillExistsUnderAnotherKey() {
+  void omitsDeleteEventIfSessionWasOnlyRekeyed() {
     WatchCommandStream labels =
         new WatchCommandStream(
             ChangeFilter.ALL, FakeLocalRecordView.redactor(key -> false), KEY::equals);

@@ -12,7 +12,7 @@ import java.util.Map;
  * Supplies the control commands, metrics and status of an optional service, such as file sets or
  * datasets. The daemon calls these methods only after the member has started.
  */
-public interface OptionalService extends StatusPart, AutoCloseable {
+public interface OptionalServiceControl extends StatusPart, AutoCloseable {
   /** Returns the service's control socket handlers, keyed by command name. */
   Map<String, ControlHandler> controlHandlers();
 
