@@ -16,18 +16,26 @@ import java.util.UUID;
  * Encodes and decodes {@link Entry} values. Numbers are big-endian, and names are UTF-8 with a
  * one-byte length prefix.
  *
+ * <p>A form is a format extension that a member must support to apply the entry. It is either the
+ * code of a {@link Kind} that is not {@linkplain Kind#isReadByAll supported by all releases}, or
+ * the code of an additional state machine, from {@link #FIRST_SERVICE} upwards. The header lists
+ * the entry's forms, so that a member that lacks one halts with {@link UnsupportedEntryException}.
+ * Otherwise that member would skip the entry as malformed while others apply it. An entry is
+ * proposed only when all members support its forms. Any other format change needs a new version or
+ * type.
+ *
  * <p>An entry starts with {@code version u8 = 1 | type u8}, or with {@code version u8 = 2 | n u8 |
  * form u8[n] | type u8}, where n is at least 1. The rest depends on the type:
  *
  * <ul>
- *   <li>1, OPEN: {@code ingester name | request u64 u64}
+ *   <li>1, OPEN: {@code ingester name | requestId u128}
  *   <li>2, BATCH: {@code ingester name | epoch i64 | sequence i64 | s u16 | m u16 | scope[s] |
  *       mutation[m]}
- *   <li>3, COMMAND: {@code request u64 u64 | operation}
- *   <li>4, MARK: {@code request u64 u64}
- *   <li>5, RESTORE: {@code request u64 u64 | step}
- *   <li>6, PURGE: {@code last u8 (0 or 1) | s u16 | m u16 | scope[s] | mutation[m] | p u32 |
- *       zero[p]}, with deletes only
+ *   <li>3, COMMAND: {@code requestId u128 | operation}
+ *   <li>4, MARK: {@code requestId u128}
+ *   <li>5, RESTORE: {@code requestId u128 | step}
+ *   <li>6, PURGE: {@code isLastPart u8 (0 or 1) | s u16 | m u16 | scope[s] | mutation[m] | p u32 |
+ *       zeroPadding[p]}, with deletes only
  *   <li>7, SERVICE (version 2 only): the payload, up to the end of the entry
  * </ul>
  *
@@ -47,13 +55,8 @@ import java.util.UUID;
  * <p>Every length is checked against its limit and the remaining bytes before memory is allocated.
  * Trailing bytes are an error.
  *
- * <p>A form is a format extension that a member must support to apply the entry. It is either the
- * code of a {@link Kind} that is not {@linkplain Kind#isReadByAll supported by all releases}, or
- * the code of an additional state machine, from {@link #FIRST_SERVICE} upwards. The header lists
- * the entry's forms, so that a member that lacks one halts with {@link UnsupportedEntryException}.
- * Otherwise that member would skip the entry as malformed while others apply it. An entry is
- * proposed only when all members support its forms. Any other format change needs a new version or
- * type.
+ * <p>The ingester is the leader that proposed the entry. The request ID is a UUID that identifies
+ * retries.
  */
 public final class EntryCodec {
   /** The format version of entries that every release can decode. */

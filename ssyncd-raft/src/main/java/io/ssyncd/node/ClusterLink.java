@@ -38,14 +38,14 @@ public interface ClusterLink {
   CompletableFuture<byte[]> ask(String member, Bytes request);
 
   /**
-   * Publishes a status message to the same service on the other members. They receive the latest
-   * message within about half a second.
+   * Sends a status message from the calling {@link ClusterService} to its instances on the other
+   * members. They receive the latest message within about half a second.
    */
   void publish(Bytes statusMessage);
 
   /**
-   * Returns the latest status message ("notice") from each other member, by member name. The same
-   * service on that member sent the message with {@link #publish}. Members that have sent none are
+   * Returns the latest status message ("notice") that the calling {@link ClusterService} has
+   * published on each of the other members, keyed by member name. Members that have sent none are
    * omitted.
    */
   SortedMap<String, Bytes> notices();

@@ -87,8 +87,8 @@ final class LocallyPublishedVersionTracker {
   }
 
   /**
-   * Returns whether the cluster's history may have pruned a version that this member proposed while
-   * {@code baseVersion} was installed.
+   * Returns whether this member proposed a version based on {@code baseVersion}, and that proposal
+   * may since have been pruned from the file set's version history.
    */
   boolean isLocalProposalPossiblyPruned(FileSetVersionHistory versions, long baseVersion) {
     return baseVersion != 0

@@ -234,9 +234,9 @@ final class ReplicaComparison {
   }
 
   /**
-   * Sends a request to a member and returns the response payload. Both members' states are compared
-   * at one log entry. If the member has not applied that entry yet, the request is retried until
-   * {@link #CATCH_UP_TIMEOUT} expires.
+   * Sends a request to a member and returns the response payload. The request names the log entry
+   * at which the replicas are compared. If the member has not applied that entry yet, the request
+   * is retried until {@link #CATCH_UP_TIMEOUT} expires.
    */
   private DataInputStream sendWithRetry(String member, DiffRequest diffRequest)
       throws IOException, LogUnavailableException, InterruptedException {
