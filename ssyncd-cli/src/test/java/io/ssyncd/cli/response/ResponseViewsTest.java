@@ -56,7 +56,7 @@ class ResponseViewsTest {
   }
 
   @Test
-  void removedRecordCountsKeepTheOrderOfTheResponse() throws IOException {
+  void listsDeletionCountsPerTableInResponseOrder() throws IOException {
     assertThat(new ClearResponse(json("{'emptied':{'z':2,'a':1}}")).removedRecordCounts())
         .containsExactly(entry("z", 2L), entry("a", 1L));
   }

@@ -26,7 +26,7 @@ public record EmptyClusterCheck(
    * Returns whether the cluster holds no records. A new member that has never caught up with the
    * log assumes that the cluster is empty.
    */
-  boolean isKnownOrAssumedEmpty() {
+  boolean isKnownOrAssumedToHaveNoRecords() {
     return (hasLocalReplicaCaughtUp() || freshness.wasNeverUpToDate()) && table.counts().isEmpty();
   }
 }

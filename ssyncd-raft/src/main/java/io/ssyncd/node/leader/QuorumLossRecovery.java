@@ -159,7 +159,7 @@ public final class QuorumLossRecovery {
     if (!servedWithoutQuorum
         && mayPredateCluster
         && vip.get().holdsVip()
-        && contents.isKnownOrAssumedEmpty()) {
+        && contents.isKnownOrAssumedToHaveNoRecords()) {
       servedWithoutQuorum = true;
       servedBeforeCluster = true;
       log.info(

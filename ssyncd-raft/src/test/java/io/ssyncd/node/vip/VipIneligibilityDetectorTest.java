@@ -93,7 +93,7 @@ class VipIneligibilityDetectorTest {
   }
 
   @Test
-  void lowVrrpPriorityIsEventuallyIgnoredIfTrackFileExplainsIt() {
+  void lowPriorityCausedByTrackFileIsReportedForOnlyOneMinute() {
     reportState(VrrpState.BACKUP, 50);
     reportState(VrrpState.BACKUP_PRIORITY, 1);
     assertThat(reasonAfterDelay(TrackFile.NOT_READY)).isNotNull();
