@@ -57,7 +57,7 @@ public record Credentials(
             Part.CA, files.ca(), MemberName.describe(each) + " is not a CA certificate");
       }
     }
-    MemberTrustManager trust = new MemberTrustManager(authorities, files.ca());
+    MemberCertificateVerifier trust = new MemberCertificateVerifier(authorities, files.ca());
     validateOwnCertificate(files.certificate(), chain, trust, name);
     return new Credentials(chain, key, trust);
   }
@@ -128,7 +128,7 @@ public record Credentials(
 
   /** Validates this member's own certificate with the same checks that its peers will apply. */
   private static void validateOwnCertificate(
-      Path file, List<X509Certificate> chain, MemberTrustManager trust, MemberName name)
+      Path file, List<X509Certificate> chain, MemberCertificateVerifier trust, MemberName name)
       throws CredentialsException {
     X509Certificate[] presented = chain.toArray(X509Certificate[]::new);
     try {

@@ -247,11 +247,10 @@ public final class NftSink implements SessionSink {
     }
     Optional<XtRecentToNftConverter> recent = scopes.findXtRecentConverterForMap(mapName);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, mapName));
-    // On a follower, only ssyncd changes the map, so a background write (order.isStandbySync())
-    // needs to
-    // compare only the records that changed since the last write. Compare every record for any
-    // other write, for the periodic write of all maps (order.scopes() is empty), and for a map that
-    // is also filled from xt_recent tables.
+    // On a follower, only ssyncd changes the map, so standby sync needs to compare only the records
+    // that changed since the last write. Compare every record for any other write, for the periodic
+    // write of all maps (order.scopes() is empty), and for a map that is also filled from xt_recent
+    // tables.
     Map<SessionKey, SessionRecord> recordsByKey =
         order.isStandbySync() && recent.isEmpty() ? NftRecordsToWrite.byKey(records) : Map.of();
     NftRecordsToWrite changed =

@@ -22,14 +22,14 @@ import javax.net.ssl.X509ExtendedTrustManager;
  * Wraps the JDK's certificate chain validation (PKIX, RFC 5280) with error messages that name the
  * certificate and the problem. The member name in the certificate is not checked here.
  */
-final class MemberTrustManager extends X509ExtendedTrustManager {
+final class MemberCertificateVerifier extends X509ExtendedTrustManager {
   private final X509ExtendedTrustManager pkix;
   private final Path caFile;
 
   /**
    * @param caFile the file from which the CA certificates were read, for error messages
    */
-  MemberTrustManager(List<X509Certificate> authorities, Path caFile) {
+  MemberCertificateVerifier(List<X509Certificate> authorities, Path caFile) {
     this.caFile = caFile;
     try {
       KeyStore anchors = KeyStore.getInstance("PKCS12");
