@@ -22,6 +22,12 @@ import java.util.zip.CRC32C;
  * <p>Since version 2, the payload starts with a length-prefixed {@link MemberList}.
  */
 public final class SnapshotFrame {
+  /**
+   * The maximum size of a snapshot's payload. Atomix loops forever when a buffer must grow beyond 1
+   * GiB, because the doubled capacity overflows an int. The last MiB is reserved for headers.
+   */
+  public static final int MAX_PAYLOAD_BYTES = 1023 * 1024 * 1024;
+
   /** The maximum payload size of one checksummed chunk. */
   static final int CHUNK_BYTES = 64 * 1024;
 
@@ -118,6 +124,9 @@ public final class SnapshotFrame {
     private void flushChunk() {
       if (used == 0) {
         return;
+      }
+      if (total + used > MAX_PAYLOAD_BYTES) {
+        throw new SnapshotTooLargeException();
       }
       checksum.update(chunk, 0, used);
       to.writeInt(used);

@@ -102,7 +102,12 @@ public final class StateMachineAdapter {
     if (deferWriting) {
       deferredState = now;
     } else {
-      now.writeTo(to);
+      try {
+        now.writeTo(to);
+      } catch (SnapshotTooLargeException e) {
+        // A snapshot that Atomix started cannot be abandoned safely.
+        throw now.haltBecauseSnapshotWriteFailed(e);
+      }
     }
   }
 
@@ -138,7 +143,12 @@ public final class StateMachineAdapter {
       }
     }
 
-    /** Writes the captured state as a snapshot. May be called from any thread. */
+    /**
+     * Writes the captured state as a snapshot. May be called from any thread.
+     *
+     * @throws SnapshotTooLargeException if the state does not fit; the caller must discard the
+     *     output
+     */
     public void writeTo(BufferOutput<?> to) {
       halt.throwIfHalted();
       try {
@@ -151,6 +161,8 @@ public final class StateMachineAdapter {
         head.write(memberList);
         machineSnapshot.writeTo(out);
         out.close();
+      } catch (SnapshotTooLargeException e) {
+        throw e;
       } catch (Throwable cause) {
         throw haltBecauseSnapshotWriteFailed(cause);
       }

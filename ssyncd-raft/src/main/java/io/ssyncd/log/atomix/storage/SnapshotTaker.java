@@ -9,6 +9,7 @@ import io.atomix.protocols.raft.storage.snapshot.SnapshotWriter;
 import io.atomix.utils.time.WallClockTimestamp;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.statemachine.SnapshotTooLargeException;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
@@ -78,7 +79,7 @@ public final class SnapshotTaker {
   private Runnable onWritten = () -> {};
   private boolean writing;
   private @Nullable WrittenSnapshot awaitingFinalization;
-  private long lastSnapshotBytes;
+  private long snapshotDueAboveBytes;
   private volatile long ownIndex;
 
   private record WrittenSnapshot(Snapshot snapshot, long sizeBytes, long writtenAtNanos) {}
@@ -97,6 +98,7 @@ public final class SnapshotTaker {
     this.replica = replica;
     this.files = files;
     this.thresholdBytes = thresholdBytes;
+    this.snapshotDueAboveBytes = thresholdBytes;
     this.halt = halt;
     this.writer =
         new ThreadPoolExecutor(
@@ -131,7 +133,8 @@ public final class SnapshotTaker {
    * @param appendNoOp appends a no-op log entry. A written snapshot waits for one more entry to be
    *     applied before it is finalised, and an idle cluster would produce none.
    * @return completes when a snapshot started after this call is finalised and the log is
-   *     compacted; fails with {@link LogUnavailableException} if the log closes first
+   *     compacted; fails with {@link LogUnavailableException} if the log closes first or the state
+   *     is too large
    */
   public CompletableFuture<Void> requestSnapshot(Runnable appendNoOp) {
     CompletableFuture<Void> done = new CompletableFuture<>();
@@ -179,7 +182,7 @@ public final class SnapshotTaker {
   private boolean isSnapshotDue() {
     long applied = context.getLastApplied();
     return context.getLog().isCompactable(applied)
-        && files.totalSegmentBytes() > Math.max(thresholdBytes, lastSnapshotBytes);
+        && files.totalSegmentBytes() > snapshotDueAboveBytes;
   }
 
   private void startSnapshot() {
@@ -244,6 +247,10 @@ public final class SnapshotTaker {
     try (SnapshotWriter to = snapshot.openWriter()) {
       serviceSnapshots.forEach(part -> part.writeTo(to.buffer()));
       bytes = to.buffer().position();
+    } catch (SnapshotTooLargeException e) {
+      snapshot.delete();
+      executeUnlessStopped(() -> onSnapshotTooLarge(e), context.getThreadContext());
+      return;
     }
     if (stopped) {
       snapshot.delete();
@@ -259,6 +266,24 @@ public final class SnapshotTaker {
   private void completeRequestsWithExistingSnapshot() {
     writing = false;
     completeSnapshotRequests();
+  }
+
+  /**
+   * Keeps the member running without a new snapshot. All members hold the same state, so halting
+   * would stop the whole cluster, and the records could then never be deleted.
+   */
+  private void onSnapshotTooLarge(SnapshotTooLargeException cause) {
+    writing = false;
+    long logBytes = files.totalSegmentBytes();
+    snapshotDueAboveBytes = logBytes + thresholdBytes;
+    log.error(
+        "Cannot take a snapshot, because {}. The Raft log ({} bytes) keeps growing until the state"
+            + " is smaller. Delete records with ssyncdctl clear.",
+        cause.getMessage(),
+        logBytes);
+    LogUnavailableException failure =
+        new LogUnavailableException("no snapshot was taken, because " + cause.getMessage());
+    removeCurrentWaiters().forEach(future -> future.completeExceptionally(failure));
   }
 
   private void onSnapshotWritten(Snapshot snapshot, long bytes) {
@@ -325,7 +350,7 @@ public final class SnapshotTaker {
 
   private void onLogCompacted(WrittenSnapshot writtenSnapshot) {
     writing = false;
-    lastSnapshotBytes = writtenSnapshot.sizeBytes;
+    snapshotDueAboveBytes = Math.max(thresholdBytes, writtenSnapshot.sizeBytes);
     log.info(
         "Saved a snapshot of {} bytes at index {}. The Raft log now uses {} bytes.",
         writtenSnapshot.sizeBytes,
@@ -335,10 +360,14 @@ public final class SnapshotTaker {
   }
 
   private void completeSnapshotRequests() {
+    removeCurrentWaiters().forEach(future -> future.complete(null));
+  }
+
+  private List<CompletableFuture<Void>> removeCurrentWaiters() {
     List<CompletableFuture<Void>> done = new ArrayList<>(currentWaiters);
     currentWaiters.clear();
     currentWaiters.addAll(nextWaiters);
     nextWaiters.clear();
-    done.forEach(future -> future.complete(null));
+    return done;
   }
 }
