@@ -103,6 +103,10 @@ final class ReplicatedRecordStore {
     return storesOfKind(kind).values().stream().mapToInt(ScopeRecordStore::size).sum();
   }
 
+  long snapshotBytes() {
+    return stores().mapToLong(ScopeRecordStore::snapshotBytes).sum();
+  }
+
   /** Returns the sum of the hashes of all records. */
   long sumOfRecordHashes() {
     return stores().mapToLong(ScopeRecordStore::sumOfRecordHashes).sum();

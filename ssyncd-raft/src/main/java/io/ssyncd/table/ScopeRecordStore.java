@@ -66,6 +66,11 @@ final class ScopeRecordStore {
     return records.size();
   }
 
+  /** Returns the size of the records in a snapshot, where each has a two-byte length prefix. */
+  long snapshotBytes() {
+    return records.recordBytes() + (long) Short.BYTES * records.size();
+  }
+
   long sumOfRecordHashes() {
     return hashSum;
   }

@@ -340,6 +340,17 @@ public final class SessionTable implements TableView, StateMachine {
     return withReadLock(s -> s.scopes.count(kind));
   }
 
+  /**
+   * Returns the bytes that the records occupy in a snapshot, including the records of an unfinished
+   * restore. The cost does not depend on the number of records.
+   */
+  public long recordBytes() {
+    return withReadLock(
+        s ->
+            s.scopes.snapshotBytes()
+                + (s.restoring == null ? 0 : s.restoring.scopes.snapshotBytes()));
+  }
+
   @Override
   public SortedSet<Feed> startedFeeds() {
     return withReadLock(s -> Collections.unmodifiableSortedSet(new TreeSet<>(s.startedFeeds)));

@@ -90,16 +90,24 @@ public final class TestCluster implements AutoCloseable {
   }
 
   private static NodeTuning tuning(Duration transferPause, Duration statusMaxAge) {
-    return tuning(transferPause, statusMaxAge, Duration.ofSeconds(10));
+    return tuning(transferPause, statusMaxAge, Duration.ofSeconds(10), NodeTuning.MAX_RECORD_BYTES);
   }
 
   /** Returns test timing settings in which operator commands time out after 100 ms. */
   static NodeTuning tuningWithShortCommandTimeout() {
-    return tuning(Duration.ofMillis(100), Duration.ofMillis(60), Duration.ofMillis(100));
+    return tuning(
+        Duration.ofMillis(100),
+        Duration.ofMillis(60),
+        Duration.ofMillis(100),
+        NodeTuning.MAX_RECORD_BYTES);
+  }
+
+  static NodeTuning tuningWithMaxRecordBytes(long bytes) {
+    return tuning(Duration.ofMillis(100), Duration.ofMillis(60), Duration.ofSeconds(10), bytes);
   }
 
   private static NodeTuning tuning(
-      Duration transferPause, Duration statusMaxAge, Duration commandTimeout) {
+      Duration transferPause, Duration statusMaxAge, Duration commandTimeout, long maxRecordBytes) {
     return new NodeTuning(
         Duration.ofMillis(20),
         Duration.ofMillis(1),
@@ -114,7 +122,8 @@ public final class TestCluster implements AutoCloseable {
         Duration.ofMillis(500),
         Duration.ofSeconds(3),
         commandTimeout,
-        Duration.ofMillis(50));
+        Duration.ofMillis(50),
+        maxRecordBytes);
   }
 
   /** Returns an upgrade gate that admits the entry formats that all releases can read. */

@@ -13,7 +13,8 @@ import io.ssyncd.node.RestoreReport;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.FailureCause;
 import io.ssyncd.node.base.Proposer;
-import io.ssyncd.node.ingest.RecordCountLimiter;
+import io.ssyncd.node.ingest.CapacityLimit;
+import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -52,13 +53,13 @@ public final class ReplicatedStateBackupAndRestore {
   private static final Duration COMMIT_TIMEOUT = Duration.ofSeconds(30);
 
   private final NodeConfig config;
-  private final RecordCountLimiter limits;
+  private final RecordLimiter limits;
   private final SessionTable table;
   private final Proposer proposer;
   private final AtomicBoolean busy = new AtomicBoolean();
 
   public ReplicatedStateBackupAndRestore(
-      NodeConfig config, RecordCountLimiter limits, SessionTable table, Proposer proposer) {
+      NodeConfig config, RecordLimiter limits, SessionTable table, Proposer proposer) {
     this.config = config;
     this.limits = limits;
     this.table = table;
@@ -115,7 +116,7 @@ public final class ReplicatedStateBackupAndRestore {
               + " (use --force to restore it anyway)");
     }
     for (Kind kind : Kind.values()) {
-      int maxRecords = limits.maxRecords(kind);
+      long maxRecords = limits.countLimit(kind).max();
       if (saved.count(kind) > maxRecords) {
         throw new RestoreRefusedException(
             "the snapshot holds "
@@ -174,7 +175,8 @@ public final class ReplicatedStateBackupAndRestore {
       this.reader = reader;
     }
 
-    RestoreReport run() throws IOException, LogUnavailableException, InterruptedException {
+    RestoreReport run()
+        throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
       boolean done = false;
       SavedTable saved = reader.header();
       log.info(
@@ -204,7 +206,7 @@ public final class ReplicatedStateBackupAndRestore {
     }
 
     private void commitAllRecordBatches()
-        throws IOException, LogUnavailableException, InterruptedException {
+        throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
       for (List<SessionRecord> some = reader.next(); !some.isEmpty(); some = reader.next()) {
         for (SessionRecord record : some) {
           Mutation put = new Mutation.Put(record);
@@ -219,11 +221,21 @@ public final class ReplicatedStateBackupAndRestore {
       }
     }
 
-    private void commitRecordBatch() throws LogUnavailableException, InterruptedException {
+    private void commitRecordBatch()
+        throws RestoreRefusedException, LogUnavailableException, InterruptedException {
       partCount++;
       requireRestoreStepApplied(
           proposer.commit(part.encodePart(request, partCount), COMMIT_TIMEOUT));
       part.clear();
+      // Until the restore ends, a Raft snapshot must hold both the current and the restored
+      // records.
+      CapacityLimit size = limits.sizeLimit();
+      if (size.used() > size.max()) {
+        throw new RestoreRefusedException(
+            "the restored and the current records together exceed the limit of "
+                + (size.max() >> 20)
+                + " MiB (use ssyncdctl clear to delete the current records first)");
+      }
     }
 
     private void requireRestoreStepApplied(Committed committed) throws LogUnavailableException {

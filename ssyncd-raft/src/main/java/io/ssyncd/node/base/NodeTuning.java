@@ -3,7 +3,7 @@ package io.ssyncd.node.base;
 import java.time.Duration;
 
 /**
- * Internal timing constants that operators cannot configure and that tests shorten.
+ * Internal timings and limits that operators cannot configure and that tests reduce.
  *
  * @param vipPollInterval how often the host's IP addresses are polled
  * @param vipSettleTime how long the VIP must stay on this host before leadership follows it;
@@ -21,6 +21,7 @@ import java.time.Duration;
  * @param barrierTimeout how long an operator's request waits for its read barrier
  * @param commandTimeout how long an operator's command is retried
  * @param trackFileInterval how often keepalived's track file is rewritten
+ * @param maxRecordBytes the limit on the total size of all replicated records
  */
 public record NodeTuning(
     Duration vipPollInterval,
@@ -36,7 +37,14 @@ public record NodeTuning(
     Duration drainTimeout,
     Duration barrierTimeout,
     Duration commandTimeout,
-    Duration trackFileInterval) {
+    Duration trackFileInterval,
+    long maxRecordBytes) {
+
+  /**
+   * A Raft snapshot holds at most 1 GiB. This limit leaves 64 MiB of it for metadata and for other
+   * state machines, such as that of the file sets.
+   */
+  public static final long MAX_RECORD_BYTES = 960L * 1024 * 1024;
 
   /** Returns the values used in production. */
   public static NodeTuning defaults() {
@@ -54,6 +62,7 @@ public record NodeTuning(
         Duration.ofMillis(500),
         Duration.ofSeconds(3),
         Duration.ofSeconds(8),
-        Duration.ofSeconds(1));
+        Duration.ofSeconds(1),
+        MAX_RECORD_BYTES);
   }
 }

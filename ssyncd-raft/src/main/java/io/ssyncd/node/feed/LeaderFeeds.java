@@ -6,7 +6,7 @@ import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.ForwardedRecordMerger;
 import io.ssyncd.node.ingest.IngestBatcher;
 import io.ssyncd.node.ingest.QueuedRecordImport;
-import io.ssyncd.node.ingest.RecordCountLimiter;
+import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionRecord;
@@ -152,12 +152,12 @@ public final class LeaderFeeds {
 
   /**
    * Requests a full resync of each farm or record kind that had records rejected because of a
-   * record limit. The resync is postponed until the record count is below the low watermark; see
-   * {@link RecordCountLimiter#isRecordCountBelowLowWatermark}.
+   * record limit. The resync is postponed until usage is below the low watermark; see {@link
+   * RecordLimiter#hasSpaceForRejectedRecords}.
    */
-  public void resyncIfBackBelowRecordLimit(RecordCountLimiter limits) {
+  public void resyncIfBackBelowRecordLimit(RecordLimiter limits) {
     for (LeaderFeed feed : feeds.values()) {
-      if (limits.isRecordCountBelowLowWatermark(feed.feed().kind())
+      if (limits.hasSpaceForRejectedRecords(feed.feed().kind())
           && feed.pendingChangeQueue().wasRecordLimitHitSinceLastCheck()) {
         feed.resync();
       }

@@ -183,7 +183,7 @@ public final class FeedIntake implements Intake {
    * @return whether any change was moved
    */
   boolean drainInto(
-      BatchBuilder batch, RecordCountLimiter limits, Predicate<Kind> isSupportedByAllMembers) {
+      BatchBuilder batch, RecordLimiter limits, Predicate<Kind> isSupportedByAllMembers) {
     synchronized (pending) {
       boolean moved = false;
       for (Iterator<Mutation> next = pending.values().iterator(); next.hasNext(); ) {

@@ -57,7 +57,7 @@ public final class IngestBatcher {
   private final LeaderTerm leaderTerm;
   private final String member;
   private final Proposer proposer;
-  private final RecordCountLimiter limits;
+  private final RecordLimiter limits;
   private final RollingUpgradeGate gate;
   private final NodeLoop thread;
   private final IngestCounters counters;
@@ -111,7 +111,7 @@ public final class IngestBatcher {
       LeaderTerm leaderTerm,
       String member,
       Proposer proposer,
-      RecordCountLimiter limits,
+      RecordLimiter limits,
       RollingUpgradeGate gate,
       NodeLoop thread,
       NodeTuning tuning,

@@ -16,7 +16,7 @@ import io.ssyncd.node.ingest.ForwardedRecordMerger;
 import io.ssyncd.node.ingest.IngestBatcher;
 import io.ssyncd.node.ingest.IngestCounters;
 import io.ssyncd.node.ingest.IngestQueueCounters;
-import io.ssyncd.node.ingest.RecordCountLimiter;
+import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.table.SessionTable;
@@ -33,7 +33,7 @@ public final class LeaderTermComponentFactory implements PromotionActions {
   private final NodeLoop ingestThread;
   private final Proposer proposer;
   private final SessionTable table;
-  private final RecordCountLimiter limits;
+  private final RecordLimiter limits;
   private final RollingUpgradeGate gate;
   private final LocalFeedRegistry feeds;
   private final ClusterServiceRegistry services;
@@ -54,7 +54,7 @@ public final class LeaderTermComponentFactory implements PromotionActions {
       NodeLoop ingestThread,
       Proposer proposer,
       SessionTable table,
-      RecordCountLimiter limits,
+      RecordLimiter limits,
       RollingUpgradeGate gate,
       LocalFeedRegistry feeds,
       ClusterServiceRegistry services,

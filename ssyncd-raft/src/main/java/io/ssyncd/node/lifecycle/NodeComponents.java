@@ -36,7 +36,7 @@ import io.ssyncd.node.feed.StandbyRunsProxiesMarkerFile;
 import io.ssyncd.node.feed.StandbySyncScheduler;
 import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.history.Histories;
-import io.ssyncd.node.ingest.RecordCountLimiter;
+import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.leader.EmptyClusterCheck;
 import io.ssyncd.node.leader.HandoverPrecheck;
 import io.ssyncd.node.leader.HandoverToVipHolder;
@@ -92,7 +92,7 @@ public final class NodeComponents {
   public final MaintenanceModeFlag maintenanceMode;
   private volatile LogConfig configuredMembership;
   final NodeThreads threads;
-  final RecordCountLimiter limits;
+  final RecordLimiter limits;
   public final LocalFeedRegistry feeds;
   final LeaderPromotion promotion;
   final LeaderLeaseRenewer lease;
@@ -163,7 +163,7 @@ public final class NodeComponents {
     this.maintenanceMode = new MaintenanceModeFlag(config.dataDirectory());
     this.threads = NodeThreads.of(config.name());
     NodeLoop loop = threads.node();
-    this.limits = new RecordCountLimiter(config.limits(), table);
+    this.limits = new RecordLimiter(config.limits(), tuning.maxRecordBytes(), table);
     this.feeds =
         new LocalFeedRegistry(
             config.witness() ? List.of() : config.feeds(),

@@ -13,9 +13,10 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.feed.SinkState;
+import io.ssyncd.node.ingest.CapacityLimit;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.IngestQueueCounters;
-import io.ssyncd.node.ingest.RecordCountLimiter;
+import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.node.members.ClusterMemberView;
@@ -51,7 +52,7 @@ public final class NodeStatusAssembler {
   private final ReadinessMonitor readiness;
   private final RollingUpgradeGate gate;
   private final ReplicaConsistencyChecker digests;
-  private final RecordCountLimiter limits;
+  private final RecordLimiter limits;
   private final Supplier<NodeStatus.AddressStatus> vipStatus;
   private final LocalVipMonitor vipMonitor;
   private final List<Supplier<@Nullable Warning>> warningSources;
@@ -75,7 +76,7 @@ public final class NodeStatusAssembler {
       ReadinessMonitor readiness,
       RollingUpgradeGate gate,
       ReplicaConsistencyChecker digests,
-      RecordCountLimiter limits,
+      RecordLimiter limits,
       Supplier<NodeStatus.AddressStatus> vipStatus,
       LocalVipMonitor vipMonitor,
       List<Supplier<@Nullable Warning>> warningSources,
@@ -164,13 +165,9 @@ public final class NodeStatusAssembler {
       all.addAll(local.queryEndpoint(Endpoint::queues, List.of()));
     }
     for (Kind kind : recordKindsToListInStatus()) {
-      all.add(
-          new NodeStatus.QueueStatus(
-              "table " + kind.word(),
-              table.count(kind),
-              limits.maxRecords(kind),
-              limits.rejectedCount(kind)));
+      all.add(limits.countLimit(kind).toQueueStatus("table " + kind.word()));
     }
+    all.add(limits.sizeLimit().toQueueStatus("record bytes"));
     statusParts.get().forEach(part -> all.addAll(part.queues()));
     return all;
   }
@@ -213,17 +210,28 @@ public final class NodeStatusAssembler {
       warnings.add(differ);
     }
     for (Kind kind : recordKindsToListInStatus()) {
-      if (limits.isFull(kind)) {
+      CapacityLimit count = limits.countLimit(kind);
+      if (count.isFull()) {
         warnings.add(
             WarningCatalogue.TABLE_FULL.createWarning(
                 "The limit of "
-                    + limits.maxRecords(kind)
+                    + count.max()
                     + " "
                     + kind.word()
-                    + " records is reached. "
-                    + limits.rejectedCount(kind)
+                    + " records was reached. "
+                    + count.rejectedCount()
                     + " new records were not replicated."));
       }
+    }
+    CapacityLimit size = limits.sizeLimit();
+    if (size.isFull()) {
+      warnings.add(
+          WarningCatalogue.STATE_TOO_LARGE.createWarning(
+              "The replicated records reached their limit of "
+                  + (size.max() >> 20)
+                  + " MiB. "
+                  + size.rejectedCount()
+                  + " new or enlarged records were not replicated."));
     }
     for (LocalFeed local : feeds.allFeeds()) {
       String subject = WarningSubjectNames.subjectForFeed(local.feed());

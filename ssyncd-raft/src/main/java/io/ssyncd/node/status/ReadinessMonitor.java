@@ -10,7 +10,7 @@ import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.feed.StandbyRunsProxiesMarkerFile;
 import io.ssyncd.node.feed.UnrestorableRecordsCheck;
-import io.ssyncd.node.ingest.RecordCountLimiter;
+import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.service.ClusterServiceRegistry;
@@ -59,7 +59,7 @@ public final class ReadinessMonitor {
   public record ReadinessInputs(
       ReplicatedLog raft,
       TableView table,
-      RecordCountLimiter limits,
+      RecordLimiter limits,
       LocalFeedRegistry feeds,
       UnrestorableRecordsCheck unrestorableRecords,
       ClusterServiceRegistry services,
@@ -246,8 +246,12 @@ public final class ReadinessMonitor {
     if (!inputs.vip().get().mayHoldVip()) {
       return Readiness.notReplicating("the member is the leader but does not hold the VIP");
     }
+    if (inputs.limits().sizeLimit().isFull()) {
+      return Readiness.notReplicating(
+          "the size limit of the replicated state is reached, so new records are not replicated");
+    }
     for (Kind kind : Kind.values()) {
-      if (inputs.limits().isFull(kind)) {
+      if (inputs.limits().countLimit(kind).isFull()) {
         return Readiness.notReplicating(
             "the limit on "
                 + kind.word()

@@ -564,8 +564,20 @@ public enum WarningCatalogue {
       "The limit on replicated records is reached",
       "Raise http.max-sessions, recent.max-entries or nft.max-entries.",
       "`http.max-sessions`, `recent.max-entries` or `nft.max-entries` is reached. New records are"
-          + " not replicated.",
+          + " not replicated. Below 95% of the limit, the leader replicates the missing records"
+          + " and the warning clears.",
       "Raise the limit, or find out what creates so many records."),
+  STATE_TOO_LARGE(
+      WarningTopic.WRITES,
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "The replicated state has reached its maximum size",
+      "Shorten the lifetime of sessions, or move farms to another cluster.",
+      "The records occupy 960 MiB, the most that fits in a Raft snapshot. New records are not"
+          + " replicated. Below 95% of that size, the leader replicates the missing records and"
+          + " the warning clears.",
+      "Shorten the lifetime of sessions, or move farms to another cluster. This limit cannot be"
+          + " raised."),
   UNFIT_CHANGES(
       WarningTopic.WRITES,
       Severity.DEGRADED,

@@ -77,6 +77,11 @@ public final class PackedMap {
     return size;
   }
 
+  /** Returns the total length of all encoded records. */
+  public long recordBytes() {
+    return bytes;
+  }
+
   /**
    * Inserts a record, or replaces the record with the same key.
    *

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
@@ -17,8 +18,9 @@ import org.junit.jupiter.api.Test;
 class FeedIntakeTest {
   private final SessionTable table = new SessionTable();
   private final IngestQueueCounters counters = new IngestQueueCounters();
-  private final RecordCountLimiter limits =
-      new RecordCountLimiter(new NodeConfig.Limits(1_000_000, 1_000_000), table);
+  private final RecordLimiter limits =
+      new RecordLimiter(
+          new NodeConfig.Limits(1_000_000, 1_000_000), NodeTuning.MAX_RECORD_BYTES, table);
   private int wakeUps;
 
   private FeedIntake intake(Feed feed, int keys) {

@@ -1,0 +1,57 @@
+package io.ssyncd.node.ingest;
+
+import io.ssyncd.node.NodeStatus;
+import java.util.function.LongSupplier;
+
+/**
+ * One limit on the replicated state, such as the number of Pound sessions. Once the limit is
+ * reached, it counts as full until usage falls below the low watermark. Rejected records are not
+ * read again before then, so a failover would still lose them. Thread-safe.
+ */
+public final class CapacityLimit {
+  /** The fraction of the limit below which rejected records are read again from their source. */
+  private static final double LOW_WATERMARK_RATIO = 0.95;
+
+  private final LongSupplier used;
+  private final LongSupplier max;
+  private boolean full;
+  private long rejected;
+
+  CapacityLimit(LongSupplier used, LongSupplier max) {
+    this.used = used;
+    this.max = max;
+  }
+
+  public long used() {
+    return used.getAsLong();
+  }
+
+  public long max() {
+    return max.getAsLong();
+  }
+
+  /** Returns whether usage has reached the limit and not yet fallen below the low watermark. */
+  public synchronized boolean isFull() {
+    full = used() >= max() || (full && !isBelowLowWatermark());
+    return full;
+  }
+
+  /** Returns how many changes this member has rejected at this limit since it started. */
+  public synchronized long rejectedCount() {
+    return rejected;
+  }
+
+  /** Returns the usage in the form that the status and the metrics report. */
+  public NodeStatus.QueueStatus toQueueStatus(String name) {
+    return new NodeStatus.QueueStatus(name, used(), max(), rejectedCount());
+  }
+
+  private boolean isBelowLowWatermark() {
+    return used() < max() * LOW_WATERMARK_RATIO;
+  }
+
+  synchronized void recordRejection() {
+    full = true;
+    rejected++;
+  }
+}
