@@ -119,6 +119,22 @@ class RecordMergeTest {
   }
 
   @Test
+  void followerRetriesSessionThatLeaderRejectedAtRecordLimit() throws Exception {
+    cluster.limits = new NodeConfig.Limits(1, 1);
+    start();
+    // Without a leader, both sessions are queued and then forwarded in one request.
+    cluster.farmEndpoint("b").putRecord(session("first", 5));
+    cluster.farmEndpoint("b").putRecord(session("second", 6));
+    cluster.electAndAwaitIngest("a");
+    until(() -> cluster.farmEndpoint("a").localRecords.size() == 1 && forwardQueueDepth("b") == 1);
+    assertThat(replicatedSession("a", "second")).isNull();
+
+    cluster.farmEndpoint("a").deleteRecord(session("first", 0).key());
+
+    until(() -> replicatedSession("c", "second") != null && forwardQueueDepth("b") == 0);
+  }
+
+  @Test
   void leaderWritesRecordsFromVipHolderToItsPoundAndKernel() throws Exception {
     startWithVipOnB();
     ScriptedEndpoint kernel = cluster.endpoint("b", Feed.RECENT);

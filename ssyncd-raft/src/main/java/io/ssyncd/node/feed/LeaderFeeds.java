@@ -189,10 +189,13 @@ public final class LeaderFeeds {
         .merge(records)
         .thenApplyAsync(
             committed -> {
-              if (committed) {
+              // At a record limit, only some records are committed. The sender does not retry
+              // those, so they must be written now.
+              List<SessionRecord> toWrite = committed ? records : merges.filterReplicated(records);
+              if (!toWrite.isEmpty()) {
                 feeds.values().stream()
                     .filter(feed -> order.contains(feed.feed().kind()))
-                    .forEach(feed -> feed.forwardedRecordWriter().queueForwardedRecords(records));
+                    .forEach(feed -> feed.forwardedRecordWriter().queueForwardedRecords(toWrite));
               }
               return committed;
             },

@@ -6,6 +6,7 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Adds records that clients created on standbys to the replicated state, by proposing them to the
@@ -18,7 +19,10 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class ForwardedRecordMerger {
   private final IngestBatcher ingest;
+  private final IngestQueueCounters counters = new IngestQueueCounters();
   private final FeedIntake intake;
+  private final TableView localTimeTable;
+  private final HostRecords aliases;
 
   /**
    * @param table the replicated state, with no times converted
@@ -30,16 +34,18 @@ public final class ForwardedRecordMerger {
   public ForwardedRecordMerger(
       TableView table, TableView localTimeTable, HostRecords aliases, IngestBatcher ingest) {
     this.ingest = ingest;
+    this.localTimeTable = localTimeTable;
+    this.aliases = aliases;
     this.intake =
         new FeedIntake(
             "merged sessions",
             table,
             FeedIntake.MAX_KEYS,
-            new IngestQueueCounters(),
+            counters,
             ingest::onChangesQueued,
             () -> {},
             ingest::clusterSupportsStablePoundServiceIds);
-    intake.setRecordFilter(record -> shouldMerge(record, localTimeTable, aliases));
+    intake.setRecordFilter(this::shouldMerge);
     ingest.addHighPriorityQueue(intake);
   }
 
@@ -47,31 +53,42 @@ public final class ForwardedRecordMerger {
    * Returns whether a forwarded record is newer than the replicated one. Returns false for a record
    * that an operator has cleared or purged since its last use.
    */
-  private static boolean shouldMerge(
-      SessionRecord record, TableView table, HostRecords keyAliasLookup) {
-    SessionRecord held = table.get(record.key());
-    if (held == null) {
-      held = keyAliasLookup.other(record.key(), table);
-    }
+  private boolean shouldMerge(SessionRecord record) {
+    SessionRecord held = findReplicatedVersion(record);
     return held == null
-        ? !table.isStaleCopyOfDeletedRecord(record)
+        ? !localTimeTable.isStaleCopyOfDeletedRecord(record)
         : record.usedMs() > held.usedMs();
+  }
+
+  private @Nullable SessionRecord findReplicatedVersion(SessionRecord record) {
+    SessionRecord held = localTimeTable.get(record.key());
+    return held != null ? held : aliases.other(record.key(), localTimeTable);
+  }
+
+  /** Returns the records whose keys are replicated, or an empty list if the term has ended. */
+  public List<SessionRecord> filterReplicated(List<SessionRecord> records) {
+    return intake.isClosed()
+        ? List.of()
+        : records.stream().filter(record -> findReplicatedVersion(record) != null).toList();
   }
 
   /**
    * Merges records into the replicated state. Idempotent.
    *
    * @return true once each record is committed or rejected as outdated; false if the caller must
-   *     retry, because the term ended, the queue is full or a member does not support these records
-   *     yet
+   *     retry, because the term ended, the queue is full, a record limit is reached or a member
+   *     does not support these records yet
    */
   public CompletableFuture<Boolean> merge(List<SessionRecord> records) {
+    long refusedBefore = counters.refusedRecordCount();
     for (SessionRecord record : records) {
       if (!isSupportedByAllMembers(record) || !intake.enqueueIfNewer(new Mutation.Put(record))) {
         return CompletableFuture.completedFuture(false);
       }
     }
-    return ingest.whenDrained(intake).thenApply(drained -> !intake.isClosed());
+    return ingest
+        .whenDrained(intake)
+        .thenApply(drained -> !intake.isClosed() && counters.refusedRecordCount() == refusedBefore);
   }
 
   private boolean isSupportedByAllMembers(SessionRecord record) {
