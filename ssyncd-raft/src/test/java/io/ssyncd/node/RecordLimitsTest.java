@@ -80,7 +80,7 @@ class RecordLimitsTest {
             () ->
                 follower.restore(
                     new ByteArrayInputStream(backup.toByteArray()), /* otherCluster= */ false))
-        .withMessageContaining("ssyncdctl clear");
+        .withMessageContaining("exceed the limit");
     await()
         .atMost(AWAIT_TIMEOUT)
         .until(() -> leaderQueue("record bytes").depth() == CAPACITY_BYTES * 60 / CAPACITY);

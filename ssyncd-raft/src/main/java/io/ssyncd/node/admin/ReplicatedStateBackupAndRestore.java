@@ -234,7 +234,7 @@ public final class ReplicatedStateBackupAndRestore {
         throw new RestoreRefusedException(
             "the restored and the current records together exceed the limit of "
                 + (size.max() >> 20)
-                + " MiB (use ssyncdctl clear to delete the current records first)");
+                + " MiB");
       }
     }
 

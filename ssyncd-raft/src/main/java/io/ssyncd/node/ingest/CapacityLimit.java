@@ -4,9 +4,9 @@ import io.ssyncd.node.NodeStatus;
 import java.util.function.LongSupplier;
 
 /**
- * One limit on the replicated state, such as the number of Pound sessions. Once the limit is
- * reached, it counts as full until usage falls below the low watermark. Rejected records are not
- * read again before then, so a failover would still lose them. Thread-safe.
+ * One limit on the replicated state, such as the number of Pound sessions. After this member has
+ * rejected a record, the limit counts as full until usage falls below the low watermark. Rejected
+ * records are not read again before then, so a failover would still lose them. Thread-safe.
  */
 public final class CapacityLimit {
   /** The fraction of the limit below which rejected records are read again from their source. */
@@ -14,7 +14,7 @@ public final class CapacityLimit {
 
   private final LongSupplier used;
   private final LongSupplier max;
-  private boolean full;
+  private boolean awaitingLowWatermark;
   private long rejected;
 
   CapacityLimit(LongSupplier used, LongSupplier max) {
@@ -30,10 +30,15 @@ public final class CapacityLimit {
     return max.getAsLong();
   }
 
-  /** Returns whether usage has reached the limit and not yet fallen below the low watermark. */
+  /**
+   * Returns whether usage is at the limit, or rejected records still wait for the low watermark.
+   */
   public synchronized boolean isFull() {
-    full = used() >= max() || (full && !isBelowLowWatermark());
-    return full;
+    boolean atLimit = used() >= max();
+    // A rejection precedes the commit of the batch that fills the state. A call in between may
+    // clear the flag, so set it again at the limit.
+    awaitingLowWatermark = atLimit ? rejected > 0 : awaitingLowWatermark && !isBelowLowWatermark();
+    return atLimit || awaitingLowWatermark;
   }
 
   /** Returns how many changes this member has rejected at this limit since it started. */
@@ -51,7 +56,7 @@ public final class CapacityLimit {
   }
 
   synchronized void recordRejection() {
-    full = true;
+    awaitingLowWatermark = true;
     rejected++;
   }
 }

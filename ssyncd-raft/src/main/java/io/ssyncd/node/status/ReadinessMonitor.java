@@ -248,14 +248,14 @@ public final class ReadinessMonitor {
     }
     if (inputs.limits().sizeLimit().isFull()) {
       return Readiness.notReplicating(
-          "the size limit of the replicated state is reached, so new records are not replicated");
+          "the size limit of the replicated state was reached, so some records are not replicated");
     }
     for (Kind kind : Kind.values()) {
       if (inputs.limits().countLimit(kind).isFull()) {
         return Readiness.notReplicating(
             "the limit on "
                 + kind.word()
-                + " records is reached, so new records are not replicated");
+                + " records was reached, so some records are not replicated");
       }
     }
     return Readiness.READY;

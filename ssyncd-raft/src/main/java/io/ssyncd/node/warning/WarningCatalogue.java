@@ -563,9 +563,9 @@ public enum WarningCatalogue {
       WarningPrivacy.PUBLIC,
       "The limit on replicated records is reached",
       "Raise http.max-sessions, recent.max-entries or nft.max-entries.",
-      "`http.max-sessions`, `recent.max-entries` or `nft.max-entries` is reached. New records are"
-          + " not replicated. Below 95% of the limit, the leader replicates the missing records"
-          + " and the warning clears.",
+      "`http.max-sessions`, `recent.max-entries` or `nft.max-entries` was reached."
+          + " Records were rejected and are not replicated. Below 95% of the limit, the warning"
+          + " clears and the leader reads those records again.",
       "Raise the limit, or find out what creates so many records."),
   STATE_TOO_LARGE(
       WarningTopic.WRITES,
@@ -573,11 +573,11 @@ public enum WarningCatalogue {
       WarningPrivacy.PUBLIC,
       "The replicated state has reached its maximum size",
       "Shorten the lifetime of sessions, or move farms to another cluster.",
-      "The records occupy 960 MiB, the most that fits in a Raft snapshot. New records are not"
-          + " replicated. Below 95% of that size, the leader replicates the missing records and"
-          + " the warning clears.",
-      "Shorten the lifetime of sessions, or move farms to another cluster. This limit cannot be"
-          + " raised."),
+      "The records reached 960 MiB. The rest of a 1 GiB Raft snapshot is reserved for other data."
+          + " Records were rejected and are not replicated. Below 95% of the limit, the warning"
+          + " clears and the leader reads those records again.",
+      "If `restore-unfinished` is raised too, run `ssyncdctl snapshot abandon`. Otherwise shorten"
+          + " the lifetime of sessions, or move farms to another cluster."),
   UNFIT_CHANGES(
       WarningTopic.WRITES,
       Severity.DEGRADED,

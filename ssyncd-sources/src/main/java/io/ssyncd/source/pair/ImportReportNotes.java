@@ -69,8 +69,8 @@ final class ImportReportNotes {
     if (report.tableFull() > 0) {
       notes.add(
           report.tableFull()
-              + " records were dropped because the cluster reached http.max-sessions or"
-              + " recent.max-entries.");
+              + " records were dropped because the cluster reached http.max-sessions,"
+              + " recent.max-entries or the size limit of the replicated state.");
     }
     return notes;
   }

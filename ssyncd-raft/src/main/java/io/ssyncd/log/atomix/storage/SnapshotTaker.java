@@ -277,10 +277,11 @@ public final class SnapshotTaker {
     long logBytes = files.totalSegmentBytes();
     snapshotDueAboveBytes = logBytes + thresholdBytes;
     log.error(
-        "Cannot take a snapshot, because {}. The Raft log ({} bytes) keeps growing until the state"
-            + " is smaller. Delete records with ssyncdctl clear.",
+        "Cannot take a snapshot, because {}. The Raft log cannot be compacted. Reduce the number"
+            + " of records. The next attempt starts when the log has grown from {} to {} bytes.",
         cause.getMessage(),
-        logBytes);
+        logBytes,
+        snapshotDueAboveBytes);
     LogUnavailableException failure =
         new LogUnavailableException("no snapshot was taken, because " + cause.getMessage());
     removeCurrentWaiters().forEach(future -> future.completeExceptionally(failure));
