@@ -42,7 +42,7 @@ public final class CapacityLimit {
   }
 
   /** Returns how many changes this member has rejected at this limit since it started. */
-  public synchronized long rejectedCount() {
+  private synchronized long rejectedCount() {
     return rejected;
   }
 

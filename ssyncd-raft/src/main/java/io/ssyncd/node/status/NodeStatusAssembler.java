@@ -218,9 +218,7 @@ public final class NodeStatusAssembler {
                     + count.max()
                     + " "
                     + kind.word()
-                    + " records was reached. "
-                    + count.rejectedCount()
-                    + " new records were not replicated."));
+                    + " records was reached. Records beyond the limit are not replicated."));
       }
     }
     CapacityLimit size = limits.sizeLimit();
@@ -229,9 +227,7 @@ public final class NodeStatusAssembler {
           WarningCatalogue.STATE_TOO_LARGE.createWarning(
               "The replicated records reached their limit of "
                   + (size.max() >> 20)
-                  + " MiB. "
-                  + size.rejectedCount()
-                  + " new or enlarged records were not replicated."));
+                  + " MiB. Records beyond the limit are not replicated."));
     }
     for (LocalFeed local : feeds.allFeeds()) {
       String subject = WarningSubjectNames.subjectForFeed(local.feed());
