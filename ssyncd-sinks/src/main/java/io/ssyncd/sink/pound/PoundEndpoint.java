@@ -133,6 +133,7 @@ public final class PoundEndpoint implements Endpoint {
             ReadinessPoller.INTERVAL,
             this::scanForUnrestorableSessions);
     schedulePeriodically(farm::refresh, REFRESH_MS);
+    schedulePeriodically(sink::recoverIgnoredSessionsIfPossible, REFRESH_MS);
     schedulePeriodically(sink::checkThatPoundctlCanRun, REFRESH_MS);
     schedulePeriodically(() -> config.clock().millis(), CLOCK_CHECK_INTERVAL_MS);
     schedulePeriodically(

@@ -8,13 +8,15 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Schedules a dump (a full listing) of Pound's sessions after ssyncd has written to Pound. Pound
- * drops its session events during a write, and the dump reveals the changes that ssyncd missed.
+ * drops its session events during a write, and the dump reveals the changes that ssyncd missed. A
+ * dump also recovers the sessions that ssyncd ignored at {@code http.max-sessions}.
  *
  * <p>Dumps are kept rare, because frequent dumps under load have crashed Pound 2.8a.15, and a dump
  * delays the next write. A burst of writes gets only one dump, and the interval between dumps grows
@@ -54,6 +56,7 @@ final class PoundSessionDumpScheduler {
   private long firstWriteNanos;
   private long lastWriteNanos = System.nanoTime() - BACKOFF_RESET_NANOS;
   private long notBeforeNanos;
+  private long nextRecoveryNanos = System.nanoTime();
   private final Backoff spacing = new Backoff(FIRST_SPACING, LONGEST_SPACING);
 
   /**
@@ -87,27 +90,48 @@ final class PoundSessionDumpScheduler {
   }
 
   private void requestSessionDumpIfDue() {
-    if (!writeLock.tryLock()) {
+    if (!tryRequestDump(this::claimConnectionIfDumpIsDue)) {
       scheduleNextCheck();
-      return;
+    }
+  }
+
+  /** Requests a dump if there is space again for sessions that were ignored. Call periodically. */
+  void recoverIgnoredSessionsIfPossible() {
+    if (link.mirror().hasSpaceForMissingSessions()) {
+      boolean unused = tryRequestDump(this::claimConnectionIfRecoveryIsDue);
+    }
+  }
+
+  private synchronized @Nullable PoundConnection claimConnectionIfRecoveryIsDue() {
+    PoundConnection pound = link.currentConnection();
+    long now = System.nanoTime();
+    if (pound == null || pound.isDumping() || now - nextRecoveryNanos < 0) {
+      return null;
+    }
+    nextRecoveryNanos = now + LONGEST_SPACING.toNanos();
+    return pound;
+  }
+
+  /** Requests a dump on the supplied connection, if any. Returns false if a write is running. */
+  private boolean tryRequestDump(Supplier<@Nullable PoundConnection> connection) {
+    if (!writeLock.tryLock()) {
+      return false;
     }
     try {
-      PoundConnection pound = claimConnectionIfDumpIsDue();
+      PoundConnection pound = connection.get();
       if (pound != null) {
         var unused = pound.request();
       }
     } catch (IOException e) {
       // The failed dump request is not retried, because the next connection to Pound starts with a
       // session dump anyway.
-      log.debug(
-          "Farm {}: cannot request a session dump from Pound after a write.",
-          link.config().farm(),
-          e);
+      log.debug("Farm {}: cannot request a session dump from Pound.", link.config().farm(), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
       writeLock.unlock();
     }
+    return true;
   }
 
   /**

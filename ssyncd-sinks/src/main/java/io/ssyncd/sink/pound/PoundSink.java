@@ -514,4 +514,8 @@ public final class PoundSink implements SessionSink {
     maintenance.flatMap(MaintenanceLink::warning).ifPresent(all::add);
     return all;
   }
+
+  void recoverIgnoredSessionsIfPossible() {
+    catchUp.recoverIgnoredSessionsIfPossible();
+  }
 }

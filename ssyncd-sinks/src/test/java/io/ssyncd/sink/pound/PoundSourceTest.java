@@ -366,6 +366,34 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
+  void warnsUntilSessionIgnoredAtLimitIsReplicated() throws Exception {
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startIngest(endpoint(config().withMaxSessions(100)));
+    for (int i = 0; i <= 100; i++) {
+      pound.routeClientRequestToBackend(0, 0, key("k" + i));
+    }
+    awaitWithTimeout().until(() -> endpoint.link().status().overflows() == 1);
+
+    pound.deleteSession(0, 0, key("k0"));
+    awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 99);
+    assertThat(table.get(httpKey(0, 0, "k100"))).isNull();
+    assertThat(endpoint.source().status().warnings())
+        .extracting(Warning::code)
+        .contains("pound-sessions-limit");
+
+    for (int i = 1; i < 6; i++) {
+      pound.deleteSession(0, 0, key("k" + i));
+    }
+    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "k100")) != null);
+    awaitWithTimeout()
+        .untilAsserted(
+            () ->
+                assertThat(endpoint.source().status().warnings())
+                    .extracting(Warning::code)
+                    .doesNotContain("pound-sessions-limit"));
+  }
+
+  @Test
   void readsPoundEventsThatArriveOneByteAtATime() throws Exception {
     ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
     pound.fragmentBytes = 1;

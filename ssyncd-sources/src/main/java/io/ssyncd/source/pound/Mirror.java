@@ -33,6 +33,9 @@ public final class Mirror {
   private PackedMap sessions = new PackedMap(Mirrored.KEY_PREFIX_BYTES);
   private long overflows;
 
+  /** The latest dump's sequence number when a session was last ignored; null if none is missing. */
+  private @Nullable Long dumpAtLastOverflow;
+
   /** Identifies a service by its listener and service positions in pound.cfg. */
   record ServiceId(long listener, long service) {
     static ServiceId of(HttpKey key) {
@@ -137,6 +140,23 @@ public final class Mirror {
     return overflows;
   }
 
+  /** Returns whether sessions were ignored at the capacity, and have not been read again since. */
+  synchronized boolean isMissingSessions() {
+    return dumpAtLastOverflow != null;
+  }
+
+  /** Returns whether sessions are missing and this copy is less than 95% full again. */
+  public synchronized boolean hasSpaceForMissingSessions() {
+    return isMissingSessions() && sessions.size() < 0.95 * capacity;
+  }
+
+  /** Marks this copy as complete, unless a session was ignored after the dump was requested. */
+  synchronized void onDumpComplete(long dumpSequenceNumber) {
+    if (dumpAtLastOverflow != null && dumpAtLastOverflow < dumpSequenceNumber) {
+      dumpAtLastOverflow = null;
+    }
+  }
+
   synchronized boolean containsSession(HttpKey key) {
     return sessions.get(encodeKey(key), (from, at, length) -> true) != null;
   }
@@ -180,6 +200,7 @@ public final class Mirror {
     if (known == null) {
       if (sessions.size() >= capacity) {
         overflows++;
+        dumpAtLastOverflow = dumpSequenceNumber;
         return null;
       }
       countByService.merge(ServiceId.of(key), 1, Integer::sum);
@@ -278,5 +299,6 @@ public final class Mirror {
   synchronized void clear() {
     sessions = new PackedMap(Mirrored.KEY_PREFIX_BYTES);
     countByService.clear();
+    dumpAtLastOverflow = null;
   }
 }

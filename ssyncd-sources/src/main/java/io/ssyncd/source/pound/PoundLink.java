@@ -125,7 +125,7 @@ public final class PoundLink implements AutoCloseable {
     return other.equals(connection);
   }
 
-  @Nullable PoundConnection currentConnection() {
+  public @Nullable PoundConnection currentConnection() {
     return connection;
   }
 
@@ -364,10 +364,9 @@ public final class PoundLink implements AutoCloseable {
     PeerProcess process = dumpedConnection.peer().process();
     if (dump.liveness() == Dump.Liveness.DEAF) {
       int consecutiveFailures = eventStreamCheck.recordFailedCheck(process, System.nanoTime());
-      if (consecutiveFailures
-          // The check for session events repeats indefinitely, so log only its first two
-          // consecutive failures to avoid flooding the log.
-          <= 2) {
+      // The check for session events repeats indefinitely, so log only its first two consecutive
+      // failures to avoid flooding the log.
+      if (consecutiveFailures <= 2) {
         log.warn(
             "Farm {}: Pound (pid {}) sends no session events, so its sessions are not replicated."
                 + " {}",
@@ -415,6 +414,7 @@ public final class PoundLink implements AutoCloseable {
       }
     }
     listener.onDumpComplete(dump, absent);
+    mirror.onDumpComplete(dump.generation());
   }
 
   /** Runs a task on the link's executor. The task is skipped if the executor has shut down. */

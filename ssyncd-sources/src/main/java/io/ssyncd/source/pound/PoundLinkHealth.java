@@ -81,7 +81,7 @@ final class PoundLinkHealth {
     if (connection != null) {
       addConnectionWarnings(connection, all);
     }
-    if (mirror.size() >= mirror.bound()) {
+    if (mirror.size() >= mirror.bound() || mirror.isMissingSessions()) {
       all.add(
           WarningCatalogue.POUND_SESSIONS_LIMIT.createWarning(
               config.socket()
