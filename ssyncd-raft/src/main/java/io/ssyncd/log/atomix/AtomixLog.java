@@ -192,12 +192,7 @@ public final class AtomixLog implements ReplicatedLog {
     if (member == null || member.isStopped()) {
       return logNotRunningFailure();
     }
-    return member.raftServer.takeSnapshot(
-        () -> {
-          // Atomix completes a snapshot only after it has applied a later log entry. A read barrier
-          // commits a no-op entry, which serves that purpose.
-          var unused = barrier();
-        });
+    return member.raftServer.takeSnapshot();
   }
 
   @Override

@@ -10,9 +10,11 @@ import java.time.Duration;
  *     deletes only complete segments
  * @param compactBytes the log size above which a snapshot is taken
  * @param proposalTimeout the timeout of a proposal or read barrier, including its time in the queue
- * @param sessionTimeout the idle time after which a member's Raft client session expires
+ * @param sessionTimeout the idle time after which a member's Raft client session expires; each
+ *     member appends five keep-alive entries to the log in this time
  * @param startTimeout the timeout for opening the log and the port
- * @param probeInterval how often members exchange status messages and clock samples
+ * @param probeInterval how often members exchange status messages and clock samples; a changed
+ *     status message is sent at once
  * @param minFreeBytes the free disk space below which a member stops or refuses to start; a warning
  *     is raised below twice this value
  */
@@ -55,9 +57,9 @@ public record AtomixTuning(
         Integer.getInteger("ssyncd.log.segment-bytes", 32 * 1024 * 1024),
         Long.getLong("ssyncd.log.compact-bytes", 256L * 1024 * 1024),
         Duration.ofSeconds(5),
-        Duration.ofSeconds(10),
+        Duration.ofMinutes(15),
         Duration.ofSeconds(60),
-        Duration.ofMillis(250),
+        Duration.ofMillis(500),
         DEFAULT_MIN_FREE_BYTES);
   }
 

@@ -36,8 +36,8 @@ final class ClusterStatus {
   /**
    * Creates the status reporter of the local member.
    *
-   * @param maxCommitAge the time without a commit after which the status reports that there is no
-   *     quorum
+   * @param maxCommitAge the time with pending entries but without a commit after which the status
+   *     reports that there is no quorum
    */
   ClusterStatus(
       LogConfig config,
@@ -75,8 +75,7 @@ final class ClusterStatus {
   private boolean hasQuorum(RaftRoleLeaderAndTerm raftState) {
     Duration window = config.electionTimeout().multipliedBy(QUORUM_TIMEOUTS);
     String leader = raftState.leader();
-    if (leader == null
-        || !lastContact.hasLeaderCommittedEntryWithin(raftState.term(), maxCommitAge)) {
+    if (leader == null || !lastContact.hadCommitProgressWithin(raftState.term(), maxCommitAge)) {
       return false;
     }
     if (raftState.role() != Role.LEADER) {

@@ -5,7 +5,6 @@ import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.cluster.RaftMember;
 import io.atomix.protocols.raft.partition.impl.RaftServerCommunicator;
 import io.atomix.protocols.raft.storage.log.RaftLog;
-import io.atomix.utils.concurrent.Scheduled;
 import io.atomix.utils.concurrent.ThreadModel;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogUnavailableException;
@@ -25,6 +24,7 @@ import io.ssyncd.log.atomix.guard.CheckQuorum;
 import io.ssyncd.log.atomix.guard.CommitIndexAdvancer;
 import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
+import io.ssyncd.log.atomix.guard.LeaderHeartbeats;
 import io.ssyncd.log.atomix.guard.LeakedLogReaderCloser;
 import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
 import io.ssyncd.log.atomix.guard.RaftStallWatchdog;
@@ -44,8 +44,10 @@ import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.IdleLogReaderAdvancer;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.SnapshotTaker;
+import io.ssyncd.log.concurrent.AdaptiveTicker;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -73,6 +75,9 @@ final class EmbeddedRaftServer {
   private static final Duration TAKEOVER_REQUEST_WINDOW = Duration.ofSeconds(7);
   private static final Duration TICK_INTERVAL = Duration.ofMillis(50);
 
+  /** The longest interval of the periodic tasks while no entry is committed. */
+  private static final Duration MAX_IDLE_TICK_INTERVAL = Duration.ofMillis(250);
+
   private final ServerContext context;
   private final VoteAndAckFiles ledgers;
   private final DurabilityTrackingLogWriter.LogWriteComponents guards;
@@ -85,7 +90,7 @@ final class EmbeddedRaftServer {
   private final Consumer<RaftRoleLeaderAndTerm> onViewChanged;
   private final String name;
   private final RaftStateReader stateReader;
-  private final PeriodicRaftTasks periodicTasks;
+  private final AdaptiveTicker ticker;
   private volatile RaftRoleLeaderAndTerm view = RaftRoleLeaderAndTerm.NONE;
   private volatile boolean started;
   private volatile long lastProgressNanos;
@@ -94,8 +99,6 @@ final class EmbeddedRaftServer {
 
   /** Whether the log files have been closed. Accessed only on the Raft thread. */
   private boolean closed;
-
-  private @Nullable Scheduled tickSchedule;
 
   /**
    * The collaborators of the Raft server.
@@ -172,7 +175,7 @@ final class EmbeddedRaftServer {
             commitNotifier,
             dependencies.lastContact());
     protocol.setElectionEligibility(eligibility);
-    context.setCommitListener(commitNotifier::sendCommitIndexToFollowers);
+
     joinState =
         new ClusterJoiner(
             context,
@@ -198,6 +201,12 @@ final class EmbeddedRaftServer {
             dependencies.serviceType().stateMachineAdapter(),
             files,
             tuning.compactBytes(),
+            () -> {
+              var unused =
+                  dependencies
+                      .submitOperation()
+                      .apply(PendingOperation.forReadBarrier(tuning.proposalTimeout()));
+            },
             guards.fatalErrorHandler());
     stateReader =
         new RaftStateReader(
@@ -214,8 +223,7 @@ final class EmbeddedRaftServer {
                 eligibility.mayStandForElection()
                     && dependencies.transport().membershipRejectionReason() == null);
     CommitIndexAdvancer commits =
-        new CommitIndexAdvancer(
-            context, dependencies.lastContact(), eligibility.leaderCommitInvoker());
+        new CommitIndexAdvancer(context, dependencies.lastContact(), eligibility.leaderInternals());
     CheckQuorum quorum =
         new CheckQuorum(
             context,
@@ -224,7 +232,7 @@ final class EmbeddedRaftServer {
                     .lastContact()
                     .hadQuorumContactWithin(stateReader.voters(), name, config.electionTimeout()),
             System.nanoTime());
-    periodicTasks =
+    PeriodicRaftTasks periodicTasks =
         new PeriodicRaftTasks(guards.counters().failedTicks)
             .add("check the commit index", commits::advanceCommitIndex)
             .add("update the cluster view", this::refreshRoleLeaderAndTerm)
@@ -237,6 +245,18 @@ final class EmbeddedRaftServer {
             .add("take snapshots", snapshots::finalizeOrStartSnapshotIfDue)
             .add("apply membership changes", reconfiguration::advanceReconfigurationIfLeader)
             .add("record acknowledged entries", this::storeAcknowledgedIndexIfFsyncIsDisabled);
+    // The stall detectors must run at least once per election timeout.
+    Duration idleInterval =
+        Collections.min(List.of(MAX_IDLE_TICK_INTERVAL, config.electionTimeout().dividedBy(2)));
+    ticker =
+        new AdaptiveTicker(
+            context.getThreadContext()::schedule, TICK_INTERVAL, idleInterval, periodicTasks::run);
+    context.setCommitListener(
+        () -> {
+          commitNotifier.onCommit();
+          commits.recordCommitProgress();
+          ticker.onEvent();
+        });
   }
 
   /**
@@ -244,7 +264,13 @@ final class EmbeddedRaftServer {
    * part in Raft.
    */
   void start(Duration timeout) throws TimeoutException {
+    LeaderHeartbeats heartbeats = eligibility.heartbeats();
+    PeriodicRaftTasks sendHeartbeats =
+        new PeriodicRaftTasks(guards.counters().failedTicks)
+            .add("send heartbeats", heartbeats::sendHeartbeats);
+    context.addRoleChangeListener(role -> heartbeats.onRoleChanged(sendHeartbeats::run));
     context.addRoleChangeListener(role -> refreshRoleLeaderAndTerm());
+    context.setLeaderLostListener(this::refreshRoleLeaderAndTerm);
     context.getCluster().addLeaderElectionListener(member -> refreshRoleLeaderAndTerm());
     thread.runAndWait(
         () -> {
@@ -256,8 +282,7 @@ final class EmbeddedRaftServer {
           if (joinState.hasJoined()) {
             context.transition(context.getCluster().getMember().getType());
           }
-          tickSchedule =
-              context.getThreadContext().schedule(TICK_INTERVAL, TICK_INTERVAL, periodicTasks::run);
+          ticker.start();
           refreshRoleLeaderAndTerm();
         },
         timeout);
@@ -319,6 +344,7 @@ final class EmbeddedRaftServer {
     RaftRoleLeaderAndTerm now = stateReader.readRoleLeaderAndTerm();
     if (!now.equals(view)) {
       view = now;
+      ticker.onEvent();
       onViewChanged.accept(now);
     }
   }
@@ -376,8 +402,9 @@ final class EmbeddedRaftServer {
   /**
    * Requests a snapshot regardless of the log's size, see {@link SnapshotTaker#requestSnapshot}.
    */
-  CompletableFuture<Void> takeSnapshot(Runnable noOpEntryAppender) {
-    return snapshots.requestSnapshot(noOpEntryAppender);
+  CompletableFuture<Void> takeSnapshot() {
+    ticker.onEvent();
+    return snapshots.requestSnapshot();
   }
 
   /**
@@ -423,9 +450,7 @@ final class EmbeddedRaftServer {
 
   private void stopPeriodicTasks() {
     started = false;
-    if (tickSchedule != null) {
-      tickSchedule.cancel();
-    }
+    ticker.stop();
   }
 
   /**

@@ -64,7 +64,7 @@ final class LocalRaftMember {
 
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(2);
-  private static final Duration DISK_CHECK_INTERVAL = Duration.ofMillis(250);
+  private static final Duration DISK_CHECK_INTERVAL = Duration.ofMillis(500);
 
   private final LogConfig config;
   private final AtomixTuning tuning;

@@ -24,7 +24,9 @@ import io.ssyncd.log.atomix.storage.FastSeekingRaftLog;
 import io.ssyncd.log.atomix.storage.SnapshotTaker;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.reflect.Field;
 import java.nio.file.Path;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,6 +58,7 @@ public final class ServerContext extends RaftContext {
   private final @Nullable CrashSafeSnapshotStore snapshots;
   private final @Nullable ChecksummedRaftConfigurationStore members;
   private @Nullable Runnable commitListener;
+  private @Nullable Runnable leaderLostListener;
 
   ServerContext(
       String name,
@@ -86,6 +89,56 @@ public final class ServerContext extends RaftContext {
     ThreadContext idle = new SingleThreadContext("raft-load-" + name);
     highLoadMonitor = new AlwaysHighLoadMonitor(idle);
     idle.close();
+    discardCancelledTimers();
+  }
+
+  /**
+   * Removes cancelled timers from the Raft thread's queue. A follower cancels its election timer on
+   * every append, and each cancelled timer would otherwise still wake the thread.
+   */
+  private void discardCancelledTimers() {
+    try {
+      Field executor = SingleThreadContext.class.getDeclaredField("executor");
+      executor.setAccessible(true);
+      ((ScheduledThreadPoolExecutor) executor.get(getThreadContext()))
+          .setRemoveOnCancelPolicy(true);
+    } catch (ReflectiveOperationException e) {
+      close();
+      throw new IllegalStateException("unsupported Atomix version; ssyncd requires 3.1.12", e);
+    }
+  }
+
+  /**
+   * Sets the listener that runs on the Raft thread when the term changes or the leader becomes
+   * unknown. Atomix announces neither.
+   */
+  void setLeaderLostListener(Runnable listener) {
+    leaderLostListener = listener;
+  }
+
+  @Override
+  public void setLeader(@Nullable MemberId leader) {
+    boolean lost = leader == null && getLeader() != null;
+    super.setLeader(leader);
+    if (lost) {
+      notifyLeaderLost();
+    }
+  }
+
+  @Override
+  public void setTerm(long term) {
+    boolean newer = term > getTerm();
+    super.setTerm(term);
+    if (newer) {
+      notifyLeaderLost();
+    }
+  }
+
+  private void notifyLeaderLost() {
+    if (leaderLostListener != null) {
+      // Atomix is in the middle of a state change, so let it finish first.
+      getThreadContext().execute(leaderLostListener);
+    }
   }
 
   /** Sets the listener that runs on the Raft thread whenever the commit index advances. */

@@ -15,7 +15,7 @@ public class AtomixLogTest extends ReplicatedLogContract {
           AtomixTuning.MIN_SEGMENT_BYTES,
           4L * AtomixTuning.MIN_SEGMENT_BYTES,
           Duration.ofSeconds(5),
-          Duration.ofSeconds(10),
+          AtomixTuning.defaults().sessionTimeout(),
           Duration.ofSeconds(20),
           Duration.ofMillis(100),
           3L * AtomixTuning.MIN_SEGMENT_BYTES);

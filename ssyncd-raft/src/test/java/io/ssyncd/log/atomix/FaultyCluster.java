@@ -43,7 +43,7 @@ final class FaultyCluster implements AutoCloseable {
           AtomixTuning.MIN_SEGMENT_BYTES,
           2L * AtomixTuning.MIN_SEGMENT_BYTES,
           Duration.ofMillis(1500),
-          Duration.ofSeconds(2),
+          AtomixTuning.defaults().sessionTimeout(),
           Duration.ofSeconds(20),
           Duration.ofMillis(100),
           1);

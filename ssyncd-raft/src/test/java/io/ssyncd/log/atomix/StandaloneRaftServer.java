@@ -196,7 +196,9 @@ public final class StandaloneRaftServer implements AutoCloseable {
             () -> false,
             new CommitIndexNotifier(context, guards::sendAppendWithoutLogSync),
             lastContact));
-    taker = new SnapshotTaker(context, type.stateMachineAdapter(), files, Long.MAX_VALUE, halt);
+    taker =
+        new SnapshotTaker(
+            context, type.stateMachineAdapter(), files, Long.MAX_VALUE, () -> {}, halt);
     new RaftThreadExecutor(context)
         .runAndWait(
             () -> {
@@ -392,7 +394,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
    * Requests a snapshot. To complete it, the test must call {@link #tick} and commit a later entry.
    */
   public CompletableFuture<Void> takeSnapshot() {
-    return taker.requestSnapshot(() -> {});
+    return taker.requestSnapshot();
   }
 
   public void tick() throws TimeoutException {

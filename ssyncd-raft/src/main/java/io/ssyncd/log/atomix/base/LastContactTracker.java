@@ -42,52 +42,40 @@ public final class LastContactTracker {
    * This member itself always counts.
    */
   public boolean hadQuorumContactWithin(List<String> voters, String self, Duration window) {
-    long contactedVoters =
-        voters.stream()
-            .filter(voter -> voter.equals(self) || hadContactWithin(voter, window))
-            .count();
+    int contactedVoters = 0;
+    for (String voter : voters) {
+      if (voter.equals(self) || hadContactWithin(voter, window)) {
+        contactedVoters++;
+      }
+    }
     return contactedVoters > voters.size() / 2;
   }
 
   /**
-   * Records the commit index that the leader of a term has reported. A higher index counts as a new
-   * commit, which shows that the leader has a quorum.
+   * Records the commit index of a term's leader, which may be this member. A leader makes progress
+   * if its commit index grows, or if it has nothing left to commit. The first index of a term does
+   * not count as growth, because the leader may have inherited it from an earlier term.
    *
-   * <p>The first index reported in a term proves nothing by itself, because the leader may have
-   * inherited it from an earlier term. It counts as a new commit only if {@code
-   * leaderCommittedInOwnTerm} is true. With that flag, a member that has just reconnected can
-   * report a quorum without waiting for the next commit.
-   *
-   * @param leaderCommittedInOwnTerm whether the leader is known to have committed an entry in its
-   *     own term
+   * @param nothingPending whether the leader has committed an entry in its own term, and all
+   *     entries that it has replicated so far are committed
    */
   public synchronized void recordLeaderCommitIndex(
-      long leaderTerm, long index, boolean leaderCommittedInOwnTerm) {
+      long leaderTerm, long index, boolean nothingPending) {
     boolean isNewTerm = leaderTerm > term;
-    if (!isNewTerm && (leaderTerm < term || index <= commitIndex)) {
+    if (!isNewTerm && (leaderTerm < term || (index <= commitIndex && !nothingPending))) {
       return;
     }
     term = leaderTerm;
-    commitIndex = index;
-    hasCommittedInTerm = !isNewTerm || leaderCommittedInOwnTerm;
+    commitIndex = isNewTerm ? index : Math.max(commitIndex, index);
+    hasCommittedInTerm = !isNewTerm || nothingPending;
     lastCommitNanos = nanoTime.getAsLong();
   }
 
   /**
-   * Records this member's commit index while it is the leader. The first value in a term does not
-   * count as commit progress, because a new leader inherits that index from an earlier term. Only a
-   * later increase counts.
+   * Returns whether, within the given time, the leader of a term committed an entry or had none
+   * pending. The result is false for a leader that sends heartbeats but cannot commit.
    */
-  public void recordLocalCommitIndexAsLeader(long leaderTerm, long index) {
-    recordLeaderCommitIndex(leaderTerm, index, /* leaderCommittedInOwnTerm= */ false);
-  }
-
-  /**
-   * Returns whether the leader of the given term committed an entry within the given time.
-   * Heartbeats alone do not prove that a leader can commit. This check also works in an idle
-   * cluster, because Raft client sessions regularly commit keep-alive entries.
-   */
-  public synchronized boolean hasLeaderCommittedEntryWithin(long leaderTerm, Duration window) {
+  public synchronized boolean hadCommitProgressWithin(long leaderTerm, Duration window) {
     return hasCommittedInTerm
         && leaderTerm == term
         && nanoTime.getAsLong() - lastCommitNanos <= window.toNanos();

@@ -3,6 +3,7 @@ package io.ssyncd.log.atomix.client;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.atomix.base.ProposalResponse;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
+import io.ssyncd.log.concurrent.DeadlineTimer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
@@ -31,7 +32,12 @@ import org.slf4j.LoggerFactory;
 public final class ProposalPipeline {
   private static final Logger log = LoggerFactory.getLogger(ProposalPipeline.class);
 
-  private static final Duration TICK_INTERVAL = Duration.ofMillis(25);
+  /**
+   * Every member caches each command's result until a keep-alive confirms its receipt. This limits
+   * the number of cached results.
+   */
+  private static final int MAX_COMMANDS_PER_KEEP_ALIVE = 1024;
+
   private static final long RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
   /** A request is retried if no response arrives within this time. */
@@ -43,6 +49,7 @@ public final class ProposalPipeline {
   private final RaftLogEventCounters counters;
   private final long keepAliveNanos;
   private final ProposalQueue queue;
+  private final DeadlineTimer timer;
 
   private @Nullable PendingOperation current;
   private long clientSessionId;
@@ -69,7 +76,8 @@ public final class ProposalPipeline {
    *
    * @param requests sends the Raft client requests
    * @param thread the executor that runs this pipeline; the caller must shut it down
-   * @param leaderKnown returns whether a leader is known; no request is sent while it returns false
+   * @param leaderKnown returns whether a leader is known; no request is sent while it returns
+   *     false. The caller must announce each change through {@link #onLeaderChanged}.
    * @param queueCapacity the maximum number of queued operations
    * @param sessionTimeout the idle time after which the cluster expires the Raft client session
    */
@@ -86,16 +94,12 @@ public final class ProposalPipeline {
     this.counters = counters;
     this.queue = new ProposalQueue(queueCapacity);
     this.keepAliveNanos = sessionTimeout.toNanos() / 5;
+    this.timer = DeadlineTimer.on(thread, this::checkTimeoutsAndSendNextRequest);
   }
 
-  /** Starts the periodic task that handles timeouts, retries and keep-alives. */
+  /** Opens the Raft client session as soon as a leader is known. */
   public void start() {
-    var unused =
-        thread.scheduleWithFixedDelay(
-            this::checkTimeoutsAndSendNextRequest,
-            TICK_INTERVAL.toMillis(),
-            TICK_INTERVAL.toMillis(),
-            TimeUnit.MILLISECONDS);
+    execute(this::sendNextRequest);
   }
 
   /**
@@ -176,8 +180,8 @@ public final class ProposalPipeline {
       }
       sendNextRequest();
     } catch (RuntimeException e) {
-      // An uncaught exception would cancel the periodic task permanently.
-      log.error("The periodic check of pending proposals failed.", e);
+      log.error("The check of pending proposals failed and will be repeated.", e);
+      timer.runBy(System.nanoTime() + ATTEMPT_TIMEOUT_NANOS);
     }
   }
 
@@ -194,6 +198,32 @@ public final class ProposalPipeline {
   /** Sends the next request, if there is one and none is in flight. */
   private void sendNextRequest() {
     long now = System.nanoTime();
+    try {
+      sendRequestIfPossible(now);
+    } finally {
+      scheduleNextCheck(now);
+    }
+  }
+
+  /** Arms the timer for the next timeout, retry or keep-alive. */
+  private void scheduleNextCheck(long now) {
+    if (queue.closeReason() != null) {
+      return;
+    }
+    if (inFlight) {
+      timer.runBy(sentAtNanos + ATTEMPT_TIMEOUT_NANOS);
+    } else if (retryAtNanos != 0 && now - retryAtNanos < 0) {
+      timer.runBy(retryAtNanos);
+    } else if (now - lastKeepAliveNanos <= keepAliveNanos) {
+      timer.runBy(lastKeepAliveNanos + keepAliveNanos);
+    }
+    if (current != null) {
+      timer.runBy(current.deadlineNanos);
+    }
+    queue.earliestDeadlineNanos().ifPresent(timer::runBy);
+  }
+
+  private void sendRequestIfPossible(long now) {
     if (inFlight || queue.closeReason() != null || now - retryAtNanos < 0 && retryAtNanos != 0) {
       return;
     }
@@ -293,6 +323,7 @@ public final class ProposalPipeline {
       }
       case COMMAND -> {
         lastCompletedSequence++;
+        keepAliveNeeded |= lastCompletedSequence % MAX_COMMANDS_PER_KEEP_ALIVE == 0;
         PendingOperation operation = current;
         current = null;
         if (operation != null) {

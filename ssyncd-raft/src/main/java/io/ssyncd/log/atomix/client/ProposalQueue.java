@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -67,6 +68,22 @@ final class ProposalQueue {
       }
     }
     return expired;
+  }
+
+  /**
+   * Returns when {@link #removeOverdueOperations} next has work, or empty if the queue is empty.
+   */
+  synchronized OptionalLong earliestDeadlineNanos() {
+    OptionalLong earliest = OptionalLong.empty();
+    for (PendingOperation operation : operations) {
+      if (earliest.isEmpty() || operation.deadlineNanos - earliest.getAsLong() < 0) {
+        earliest = OptionalLong.of(operation.deadlineNanos);
+      }
+      if (!operation.urgent) {
+        break;
+      }
+    }
+    return earliest;
   }
 
   /** Rejects all further operations, and removes and returns the queued ones. */

@@ -17,10 +17,10 @@ import io.ssyncd.log.atomix.base.LastContactTracker;
 public final class CommitIndexAdvancer {
   private final RaftContext context;
   private final LastContactTracker lastContact;
-  private final AtomixLeaderCommitInvoker appends;
+  private final AtomixLeaderInternals appends;
 
   public CommitIndexAdvancer(
-      RaftContext context, LastContactTracker lastContact, AtomixLeaderCommitInvoker appends) {
+      RaftContext context, LastContactTracker lastContact, AtomixLeaderInternals appends) {
     this.context = context;
     this.lastContact = lastContact;
     this.appends = appends;
@@ -33,6 +33,16 @@ public final class CommitIndexAdvancer {
     if (context.getCommitIndex() < context.getLogWriter().getLastIndex()) {
       appends.commitReplicatedEntries();
     }
-    lastContact.recordLocalCommitIndexAsLeader(context.getTerm(), context.getCommitIndex());
+    recordCommitProgress();
+  }
+
+  /** Reports the commit index to {@link LastContactTracker} if this member is the leader. */
+  public void recordCommitProgress() {
+    if (context.getRole() == RaftServer.Role.LEADER) {
+      // A leader starts its term by appending an entry, so its last entry is always its own.
+      long index = context.getCommitIndex();
+      lastContact.recordLeaderCommitIndex(
+          context.getTerm(), index, index >= context.getLogWriter().getLastIndex());
+    }
   }
 }

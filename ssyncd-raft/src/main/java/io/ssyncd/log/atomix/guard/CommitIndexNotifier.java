@@ -6,6 +6,8 @@ import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.protocol.AppendRequest;
 import io.atomix.protocols.raft.protocol.AppendResponse;
+import io.atomix.utils.concurrent.Scheduled;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.Map;
 import java.util.Set;
@@ -26,11 +28,19 @@ import org.slf4j.LoggerFactory;
  * that entry rejects the request and changes nothing. The response never affects the leader's match
  * indexes.
  *
+ * <p>A busy leader omits these requests, because its next entries carry the commit index.
+ *
  * <p>At most one such request per member is in flight. A failed request is not retried, because the
  * next heartbeat carries the commit index.
  */
 public final class CommitIndexNotifier {
   private static final Logger log = LoggerFactory.getLogger(CommitIndexNotifier.class);
+
+  /**
+   * The leader counts as busy while its commits follow each other within this time. The value
+   * exceeds the default commit interval of 20 ms.
+   */
+  private static final Duration BUSY_INTERVAL = Duration.ofMillis(35);
 
   private final RaftContext context;
   private final BiFunction<MemberId, AppendRequest, CompletableFuture<AppendResponse>> send;
@@ -40,6 +50,11 @@ public final class CommitIndexNotifier {
 
   private final Set<MemberId> membersInFlight = ConcurrentHashMap.newKeySet();
   private volatile long latestCommitIndex;
+
+  // The following fields are confined to the Raft thread.
+  private long lastCommitNanos = System.nanoTime() - BUSY_INTERVAL.toNanos();
+  private long latestCommitTerm;
+  private @Nullable Scheduled delayedSend;
 
   /**
    * Creates the notifier.
@@ -58,12 +73,38 @@ public final class CommitIndexNotifier {
     sentCommitIndexes.put(member, commitIndex);
   }
 
-  /**
-   * Sends the commit index to the followers that have not received it yet. Called on the Raft
-   * thread after the commit index advances.
-   */
-  public void sendCommitIndexToFollowers() {
+  /** Called on the Raft thread after the commit index advances. */
+  public void onCommit() {
     if (context.getRole() != RaftServer.Role.LEADER) {
+      return;
+    }
+    long now = System.nanoTime();
+    boolean busy = now - lastCommitNanos < BUSY_INTERVAL.toNanos();
+    lastCommitNanos = now;
+    latestCommitTerm = context.getTerm();
+    if (delayedSend != null) {
+      delayedSend.cancel();
+      delayedSend = null;
+    }
+    if (busy) {
+      delayedSend =
+          context.getThreadContext().schedule(BUSY_INTERVAL, this::sendCommitIndexToFollowers);
+    } else {
+      sendCommitIndexToFollowers();
+    }
+  }
+
+  /**
+   * Sends the commit index even if the leader is busy, because a follower is waiting to apply its
+   * own proposal. Thread-safe.
+   */
+  void onFollowerProposalCompleted() {
+    context.getThreadContext().execute(this::sendCommitIndexToFollowers);
+  }
+
+  private void sendCommitIndexToFollowers() {
+    // A re-elected leader's commit index belongs to an earlier term until it commits again.
+    if (context.getRole() != RaftServer.Role.LEADER || context.getTerm() != latestCommitTerm) {
       return;
     }
     long index = context.getCommitIndex();

@@ -35,8 +35,9 @@ public final class ElectionEligibility {
   private final CompactedLogEntryFilter prefixGuard;
   private final StaleResponseFilter staleResponses;
   private final SuccessorCatchUpWaiter transferCatchUp;
-  private final AtomixLeaderCommitInvoker appends;
+  private final AtomixLeaderInternals appends;
   private final CommitIndexNotifier commitNotifier;
+  private final LeaderHeartbeats heartbeats;
   private final LeaderStickiness stickiness;
 
   /**
@@ -60,8 +61,9 @@ public final class ElectionEligibility {
     this.prefixGuard = new CompactedLogEntryFilter(context);
     this.staleResponses = new StaleResponseFilter(context);
     this.transferCatchUp = new SuccessorCatchUpWaiter(context);
-    this.appends = new AtomixLeaderCommitInvoker(context);
+    this.appends = new AtomixLeaderInternals(context);
     this.commitNotifier = commitNotifier;
+    this.heartbeats = new LeaderHeartbeats(context, appends);
     this.stickiness = new LeaderStickiness(context, lastContact);
   }
 
@@ -85,8 +87,12 @@ public final class ElectionEligibility {
     return transferCatchUp;
   }
 
-  public AtomixLeaderCommitInvoker leaderCommitInvoker() {
+  public AtomixLeaderInternals leaderInternals() {
     return appends;
+  }
+
+  public LeaderHeartbeats heartbeats() {
+    return heartbeats;
   }
 
   CommitIndexNotifier commitIndexNotifier() {

@@ -102,6 +102,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     requireElectionEligibility()
         .commitIndexNotifier()
         .recordSentCommitIndex(member, request.commitIndex());
+    requireElectionEligibility().heartbeats().recordAppendSent(member);
     CompletableFuture<Void> syncCompleted = syncer.whenSynced();
     CompletableFuture<AppendResponse> responseFuture =
         super.append(member, request)
@@ -302,10 +303,10 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
       AppendRequest request, AppendResponse raftResponse) {
     if (isOk(raftResponse) && raftResponse.term() == request.term()) {
       lastContact.recordContact(request.leader().id());
-      boolean committedInTerm =
+      boolean nothingPending =
           request.prevLogTerm() == request.term()
               && request.prevLogIndex() <= request.commitIndex();
-      lastContact.recordLeaderCommitIndex(request.term(), request.commitIndex(), committedInTerm);
+      lastContact.recordLeaderCommitIndex(request.term(), request.commitIndex(), nothingPending);
     }
     return syncer.whenSynced().thenApply(synced -> raftResponse);
   }
@@ -398,7 +399,16 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     Function<CommandRequest, CompletableFuture<CommandResponse>> guarded =
         request -> handler.apply(request).thenCompose(this::awaitLogSyncIfSoleVoter);
     local.command = guarded;
-    super.registerCommandHandler(guarded);
+    super.registerCommandHandler(
+        rejectRequestsUntilClusterJoined(
+            request ->
+                guarded
+                    .apply(request)
+                    .whenComplete(
+                        (response, error) ->
+                            requireElectionEligibility()
+                                .commitIndexNotifier()
+                                .onFollowerProposalCompleted())));
   }
 
   /**

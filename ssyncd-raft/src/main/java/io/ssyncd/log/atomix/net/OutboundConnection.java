@@ -7,6 +7,7 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
+import io.ssyncd.log.concurrent.DeadlineTimer;
 import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -62,6 +63,7 @@ final class OutboundConnection {
   private final TransportCounters counters;
   private final @Nullable Tls tls;
   private final PendingRequests pending;
+  private final DeadlineTimer timeoutTimer;
 
   private volatile boolean blockedByLoopback;
 
@@ -98,6 +100,7 @@ final class OutboundConnection {
     this.counters = counters;
     this.tls = authentication.tls();
     this.pending = new PendingRequests(peerName, counters);
+    this.timeoutTimer = DeadlineTimer.on(bootstrap.config().group(), this::checkTimeouts);
     this.bootstrap.handler(
         new ChannelInitializer<Channel>() {
           @Override
@@ -131,6 +134,7 @@ final class OutboundConnection {
                   + " requests are pending)"));
     }
     PendingRequest request = pending.add(frame, timeout);
+    timeoutTimer.runBy(request.deadlineNanos());
     Channel open;
     synchronized (lock) {
       open = ready ? channel : null;
@@ -328,22 +332,25 @@ final class OutboundConnection {
     }
   }
 
-  /**
-   * Fails overdue requests, closes an unresponsive connection, and reconnects after a certificate
-   * renewal. Called every 25 ms.
-   */
-  void checkTimeouts() {
+  /** Opens a replacement connection if the current one was made with an older certificate. */
+  void reconnectIfCertificateWasRenewed() {
     long now = System.nanoTime();
-    boolean unresponsive = pending.expireOverdueRequests(now, lastContactNanos);
-    Channel dead = null;
     synchronized (lock) {
-      if (unresponsive && ready) {
-        dead = channel;
-      } else if (ready
+      if (ready
           && channelTlsGeneration != certificateReloadCount()
           && now - lastAttemptNanos > RENEWAL_RETRY_NANOS) {
         tryStartConnect(now);
       }
+    }
+  }
+
+  /** Fails overdue requests, and closes the connection if it is unresponsive. */
+  private void checkTimeouts() {
+    boolean unresponsive = pending.expireOverdueRequests(System.nanoTime(), lastContactNanos);
+    pending.all().forEach(request -> timeoutTimer.runBy(request.deadlineNanos()));
+    Channel dead;
+    synchronized (lock) {
+      dead = unresponsive && ready ? channel : null;
     }
     if (dead != null) {
       log.info(

@@ -48,8 +48,9 @@ public final class Transport {
   /** The number of unsent bytes at which a connection stops accepting further messages. */
   private static final int SEND_BUFFER_LIMIT_BYTES = 4 * 1024 * 1024;
 
-  private static final int THREADS = 2;
-  private static final long TIMEOUT_CHECK_MILLIS = 25;
+  /** One thread serves all connections, so a message to all followers costs one wake-up. */
+  private static final int THREADS = 1;
+
   private static final long CERTIFICATE_CHECK_MILLIS = 2000;
 
   private final TransportIdentity identity;
@@ -278,12 +279,7 @@ public final class Transport {
       }
       throw new IOException(e);
     }
-    var unused =
-        loops.scheduleWithFixedDelay(
-            () -> outgoing.values().forEach(OutboundConnection::checkTimeouts),
-            TIMEOUT_CHECK_MILLIS,
-            TIMEOUT_CHECK_MILLIS,
-            TimeUnit.MILLISECONDS);
+
     if (tls != null) {
       scheduleCertificateChecks(tls);
     }
@@ -340,6 +336,7 @@ public final class Transport {
         }
       }
       outgoing.values().forEach(each -> each.revalidatePeerCertificate(tlsContext));
+      outgoing.values().forEach(OutboundConnection::reconnectIfCertificateWasRenewed);
     } catch (RuntimeException e) {
       // Log the failure, and let the next scheduled check try again.
       log.error("The periodic check of the TLS certificates failed.", e);

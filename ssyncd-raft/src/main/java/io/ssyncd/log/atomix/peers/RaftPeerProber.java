@@ -3,15 +3,16 @@ package io.ssyncd.log.atomix.peers;
 import io.ssyncd.log.ClockOffset;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.atomix.net.Transport;
+import io.ssyncd.log.concurrent.DeadlineTimer;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -33,10 +34,14 @@ public final class RaftPeerProber {
   private static final byte[] NONE = new byte[0];
 
   private final Transport transport;
-  private final ScheduledExecutorService thread;
+
   private final String self;
   private final Map<String, RaftPeer> peers = new ConcurrentHashMap<>();
+  private final DeadlineTimer timer;
   private volatile byte[] statusMessage = NONE;
+
+  /** The time between two probes of a member, or null while the prober is not running. */
+  private volatile @Nullable Duration probeInterval;
 
   /**
    * @param thread the executor that sends the periodic probes
@@ -44,7 +49,7 @@ public final class RaftPeerProber {
   public RaftPeerProber(LogConfig config, Transport transport, ScheduledExecutorService thread) {
     this.self = config.member();
     this.transport = transport;
-    this.thread = thread;
+    this.timer = DeadlineTimer.on(thread, this::probeAll);
   }
 
   /** Replaces the set of members to probe. The local member's name is ignored. */
@@ -71,18 +76,20 @@ public final class RaftPeerProber {
           log.info("{} requested that this member become leader.", from);
           return takeOverLeadership.get().thenApply(done -> NONE);
         });
-    var unused =
-        thread.scheduleWithFixedDelay(
-            this::probeAll, 0, interval.toMillis(), TimeUnit.MILLISECONDS);
+    probeInterval = interval;
+    timer.runWithin(Duration.ZERO);
   }
 
   public void stop() {
+    probeInterval = null;
     transport.unregisterHandler(PROBE_SUBJECT);
     transport.unregisterHandler(TAKEOVER_SUBJECT);
   }
 
+  /** Replaces the status message, and sends it to the other members at once. */
   public void setLocalStatusMessage(byte[] newStatusMessage) {
     statusMessage = newStatusMessage.clone();
+    timer.runWithin(Duration.ZERO);
   }
 
   public byte[] localStatusMessage() {
@@ -122,6 +129,11 @@ public final class RaftPeerProber {
   }
 
   private void probeAll() {
+    Duration interval = probeInterval;
+    if (interval == null) {
+      return;
+    }
+    timer.runWithin(interval);
     for (RaftPeer peer : peers.values()) {
       if (peer.tryStartProbe()) {
         sendProbe(peer);
@@ -130,11 +142,21 @@ public final class RaftPeerProber {
   }
 
   private void sendProbe(RaftPeer peer) {
-    byte[] request = new PeerProbeMessage(monotonicMicros(), 0, 0, statusMessage).encode();
+    byte[] sentStatus = statusMessage;
+    byte[] request = new PeerProbeMessage(monotonicMicros(), 0, 0, sentStatus).encode();
     var unused =
         transport
             .sendRequest(peer.name, PROBE_SUBJECT, request, PROBE_TIMEOUT)
-            .whenComplete((bytes, error) -> onProbeResponse(peer, bytes, error));
+            .whenComplete(
+                (bytes, error) -> {
+                  onProbeResponse(peer, bytes, error);
+                  if (error == null
+                      && !Arrays.equals(sentStatus, statusMessage)
+                      && peer.tryStartProbe()) {
+                    // The status changed while this probe was in flight.
+                    sendProbe(peer);
+                  }
+                });
   }
 
   private void onProbeResponse(RaftPeer peer, byte @Nullable [] bytes, @Nullable Throwable error) {
@@ -157,6 +179,10 @@ public final class RaftPeerProber {
     RaftPeer peer = peers.get(senderName);
     if (peer != null) {
       peer.onProbeRequest(request);
+      if (!peer.isReachable() && peer.tryStartProbe()) {
+        // The member has just started or reconnected, so do not wait for the next periodic probe.
+        sendProbe(peer);
+      }
     }
     return CompletableFuture.completedFuture(
         new PeerProbeMessage(request.sentMicros(), received, wallClockMicros(), statusMessage)

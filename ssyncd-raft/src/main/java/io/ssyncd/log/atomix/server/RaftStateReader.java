@@ -6,6 +6,7 @@ import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.storage.snapshot.Snapshot;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.LongAccumulator;
 import java.util.function.BooleanSupplier;
@@ -95,9 +96,12 @@ public final class RaftStateReader {
 
   /** Returns the names of the voting members. May be called from any thread. */
   public List<String> voters() {
-    return context.getCluster().getMembers().stream()
-        .filter(member -> member.getType() == RaftMember.Type.ACTIVE)
-        .map(member -> member.memberId().id())
-        .toList();
+    List<String> names = new ArrayList<>();
+    for (RaftMember member : context.getCluster().getMembers()) {
+      if (member.getType() == RaftMember.Type.ACTIVE) {
+        names.add(member.memberId().id());
+      }
+    }
+    return names;
   }
 }

@@ -70,13 +70,14 @@ public final class SnapshotTaker {
   private final StateMachineAdapter replica;
   private final LogFiles files;
   private final long thresholdBytes;
+  private final Runnable appendNoOp;
   private final FatalErrorHandler halt;
   private final ThreadPoolExecutor writer;
   private final List<CompletableFuture<Void>> currentWaiters = new ArrayList<>();
   private final List<CompletableFuture<Void>> nextWaiters = new ArrayList<>();
   private final Set<CompletableFuture<Void>> pendingRequests = ConcurrentHashMap.newKeySet();
   private volatile boolean stopped;
-  private Runnable onWritten = () -> {};
+
   private boolean writing;
   private @Nullable WrittenSnapshot awaitingFinalization;
   private long snapshotDueAboveBytes;
@@ -87,12 +88,15 @@ public final class SnapshotTaker {
   /**
    * @param files the directory with the log segments and snapshots
    * @param thresholdBytes the log size above which a snapshot is taken
+   * @param appendNoOp appends a no-op log entry. A written snapshot waits for one more entry to be
+   *     applied before it is finalised, and an idle cluster would produce none.
    */
   public SnapshotTaker(
       RaftContext context,
       StateMachineAdapter replica,
       LogFiles files,
       long thresholdBytes,
+      Runnable appendNoOp,
       FatalErrorHandler halt) {
     this.context = context;
     this.replica = replica;
@@ -100,6 +104,7 @@ public final class SnapshotTaker {
     this.thresholdBytes = thresholdBytes;
     this.snapshotDueAboveBytes = thresholdBytes;
     this.halt = halt;
+    this.appendNoOp = appendNoOp;
     this.writer =
         new ThreadPoolExecutor(
             1,
@@ -130,26 +135,22 @@ public final class SnapshotTaker {
   /**
    * Requests a snapshot regardless of the log's size.
    *
-   * @param appendNoOp appends a no-op log entry. A written snapshot waits for one more entry to be
-   *     applied before it is finalised, and an idle cluster would produce none.
    * @return completes when a snapshot started after this call is finalised and the log is
    *     compacted; fails with {@link LogUnavailableException} if the log closes first or the state
    *     is too large
    */
-  public CompletableFuture<Void> requestSnapshot(Runnable appendNoOp) {
+  public CompletableFuture<Void> requestSnapshot() {
     CompletableFuture<Void> done = new CompletableFuture<>();
     pendingRequests.add(done);
     var unused = done.whenComplete((ok, error) -> pendingRequests.remove(done));
-    executeUnlessStopped(
-        () -> addWaiterForNextSnapshot(done, appendNoOp), context.getThreadContext());
+    executeUnlessStopped(() -> addWaiterForNextSnapshot(done), context.getThreadContext());
     if (stopped) {
       stop();
     }
     return done;
   }
 
-  private void addWaiterForNextSnapshot(CompletableFuture<Void> done, Runnable appendNoOp) {
-    onWritten = appendNoOp;
+  private void addWaiterForNextSnapshot(CompletableFuture<Void> done) {
     // A snapshot that is already in progress may lack recent entries. In that case, make the caller
     // wait for the next snapshot instead of the current one.
     (writing || awaitingFinalization != null ? nextWaiters : currentWaiters).add(done);
@@ -290,8 +291,8 @@ public final class SnapshotTaker {
   private void onSnapshotWritten(Snapshot snapshot, long bytes) {
     writing = false;
     awaitingFinalization = new WrittenSnapshot(snapshot, bytes, System.nanoTime());
-    if (!currentWaiters.isEmpty()) {
-      onWritten.run();
+    if (context.getLastApplied() <= snapshot.index()) {
+      appendNoOp.run();
     }
   }
 

@@ -45,34 +45,35 @@ class LastContactTrackerTest {
   @Test
   void commitsFromEarlierTermsDoNotCountAsRecent() {
     tracker.recordLeaderCommitIndex(7, 40, false);
-    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).as("an earlier term's").isFalse();
+    assertThat(tracker.hadCommitProgressWithin(7, WINDOW)).as("an earlier term's").isFalse();
     tracker.recordLeaderCommitIndex(7, 40, false);
-    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isFalse();
+    assertThat(tracker.hadCommitProgressWithin(7, WINDOW)).isFalse();
     tracker.recordLeaderCommitIndex(7, 41, false);
-    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isTrue();
+    assertThat(tracker.hadCommitProgressWithin(7, WINDOW)).isTrue();
     tracker.recordLeaderCommitIndex(6, 50, false);
     tracker.recordLeaderCommitIndex(7, 41, false);
     clock.addAndGet(WINDOW.toNanos());
-    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isTrue();
+    assertThat(tracker.hadCommitProgressWithin(7, WINDOW)).isTrue();
     clock.incrementAndGet();
-    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isFalse();
+    assertThat(tracker.hadCommitProgressWithin(7, WINDOW)).isFalse();
     tracker.recordLeaderCommitIndex(7, 42, false);
-    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isTrue();
-    assertThat(tracker.hasLeaderCommittedEntryWithin(8, WINDOW)).isFalse();
+    assertThat(tracker.hadCommitProgressWithin(7, WINDOW)).isTrue();
+    assertThat(tracker.hadCommitProgressWithin(8, WINDOW)).isFalse();
     tracker.recordLeaderCommitIndex(8, 42, false);
-    assertThat(tracker.hasLeaderCommittedEntryWithin(8, WINDOW)).isFalse();
+    assertThat(tracker.hadCommitProgressWithin(8, WINDOW)).isFalse();
   }
 
-  /**
-   * A reconnecting member learns from its first message that an entry of the current term is
-   * committed.
-   */
   @Test
-  void repeatedCommitIndexDoesNotCountAsLeaderProgress() {
-    tracker.recordLeaderCommitIndex(7, 40, true);
-    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isTrue();
+  void idleLeaderMakesProgressOnlyWhileNothingIsPending() {
+    tracker.recordLeaderCommitIndex(7, 40, /* nothingPending= */ true);
+    assertThat(tracker.hadCommitProgressWithin(7, WINDOW)).isTrue();
+
     clock.addAndGet(WINDOW.toNanos() + 1);
-    tracker.recordLeaderCommitIndex(7, 40, true);
-    assertThat(tracker.hasLeaderCommittedEntryWithin(7, WINDOW)).isFalse();
+    tracker.recordLeaderCommitIndex(7, 40, /* nothingPending= */ true);
+    assertThat(tracker.hadCommitProgressWithin(7, WINDOW)).isTrue();
+
+    clock.addAndGet(WINDOW.toNanos() + 1);
+    tracker.recordLeaderCommitIndex(7, 40, /* nothingPending= */ false);
+    assertThat(tracker.hadCommitProgressWithin(7, WINDOW)).isFalse();
   }
 }

@@ -68,9 +68,7 @@ class CommitIndexAdvancerTest {
   private static void runCommitCheck(StandaloneRaftServer server) throws Exception {
     CommitIndexAdvancer check =
         new CommitIndexAdvancer(
-            server.context,
-            new LastContactTracker(),
-            new AtomixLeaderCommitInvoker(server.context));
+            server.context, new LastContactTracker(), new AtomixLeaderInternals(server.context));
     new RaftThreadExecutor(server.context).runAndWait(check::advanceCommitIndex, SOON);
   }
 

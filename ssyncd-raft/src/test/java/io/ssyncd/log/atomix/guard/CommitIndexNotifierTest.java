@@ -46,7 +46,7 @@ class CommitIndexNotifierTest {
               server.context,
               (member, request) ->
                   server.context.getProtocol().append(member, wire.decode(wire.encode(request))));
-      server.context.setCommitListener(notifier::sendCommitIndexToFollowers);
+      server.context.setCommitListener(notifier::onCommit);
       server.stubResponse(
           "configure", ConfigureResponse.builder().withStatus(RaftResponse.Status.OK).build());
       server.stubResponse("append", appendSuccess(1));

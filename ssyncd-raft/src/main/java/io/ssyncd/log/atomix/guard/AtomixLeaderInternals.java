@@ -1,5 +1,6 @@
 package io.ssyncd.log.atomix.guard;
 
+import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.roles.LeaderRole;
 import java.lang.reflect.Field;
@@ -7,33 +8,58 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 
 /**
- * Calls the private commit logic of Atomix's leader through reflection. Must be used on the Raft
- * thread while this member is the leader.
+ * Calls private methods of Atomix's leader through reflection. Must be used on the Raft thread
+ * while this member is the leader.
  */
-final class AtomixLeaderCommitInvoker {
+final class AtomixLeaderInternals {
   private final RaftContext context;
   private final Field roleField;
   private final Field appenderField;
   private final Method commitMethod;
+  private final Method appendMethod;
+  private final Method cancelTimerMethod;
 
-  AtomixLeaderCommitInvoker(RaftContext context) {
+  AtomixLeaderInternals(RaftContext context) {
     this.context = context;
     try {
       roleField = RaftContext.class.getDeclaredField("role");
       appenderField = LeaderRole.class.getDeclaredField("appender");
       commitMethod = appenderField.getType().getDeclaredMethod("commitEntries");
+      appendMethod =
+          appenderField.getType().getDeclaredMethod("appendEntries", RaftMemberContext.class);
+      cancelTimerMethod = LeaderRole.class.getDeclaredMethod("cancelAppendTimer");
     } catch (ReflectiveOperationException e) {
       throw new IllegalStateException("unsupported Atomix version; ssyncd requires 3.1.12", e);
     }
     roleField.setAccessible(true);
     appenderField.setAccessible(true);
     commitMethod.setAccessible(true);
+    appendMethod.setAccessible(true);
+    cancelTimerMethod.setAccessible(true);
   }
 
   /** Commits the entries that a majority has stored. */
   void commitReplicatedEntries() {
+    invoke(() -> commitMethod.invoke(appenderField.get(roleField.get(context))));
+  }
+
+  /** Sends a member the entries that it lacks, or a heartbeat if it lacks none. */
+  void sendAppend(RaftMemberContext member) {
+    invoke(() -> appendMethod.invoke(appenderField.get(roleField.get(context)), member));
+  }
+
+  /** Stops Atomix's own heartbeats for the rest of this term. */
+  void cancelHeartbeatTimer() {
+    invoke(() -> cancelTimerMethod.invoke(roleField.get(context)));
+  }
+
+  private interface ReflectiveCall {
+    void run() throws InvocationTargetException, IllegalAccessException;
+  }
+
+  private static void invoke(ReflectiveCall call) {
     try {
-      commitMethod.invoke(appenderField.get(roleField.get(context)));
+      call.run();
     } catch (InvocationTargetException e) {
       if (e.getCause() instanceof Error error) {
         // Rethrow the Error itself instead of wrapping it in an exception. It signals that this

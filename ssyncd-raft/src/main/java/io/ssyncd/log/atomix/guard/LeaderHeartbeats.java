@@ -1,0 +1,64 @@
+package io.ssyncd.log.atomix.guard;
+
+import io.atomix.cluster.MemberId;
+import io.atomix.protocols.raft.RaftServer;
+import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.utils.concurrent.Scheduled;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends the leader's heartbeats (Raft paper, section 5.2) in place of Atomix's timer.
+ *
+ * <p>Atomix sends each heartbeat at least twice, because it waits for the response to a request
+ * that was sent in a later millisecond. It also sends heartbeats to members that have just received
+ * entries. This class does neither. Runs on the Raft thread.
+ */
+public final class LeaderHeartbeats {
+  private final RaftContext context;
+  private final AtomixLeaderInternals leader;
+  private final Map<MemberId, Long> lastAppendNanos = new HashMap<>();
+  private @Nullable Scheduled timer;
+
+  LeaderHeartbeats(RaftContext context, AtomixLeaderInternals leader) {
+    this.context = context;
+    this.leader = leader;
+  }
+
+  /**
+   * Starts or stops the heartbeats after a role change.
+   *
+   * @param send calls {@link #sendHeartbeats} and handles its failures, which would otherwise
+   *     cancel the timer
+   */
+  public void onRoleChanged(Runnable send) {
+    if (timer != null) {
+      timer.cancel();
+      timer = null;
+    }
+    lastAppendNanos.clear();
+    if (context.getRole() == RaftServer.Role.LEADER) {
+      leader.cancelHeartbeatTimer();
+      timer =
+          context.getThreadContext().schedule(Duration.ZERO, context.getHeartbeatInterval(), send);
+    }
+  }
+
+  void recordAppendSent(MemberId member) {
+    lastAppendNanos.put(member, System.nanoTime());
+  }
+
+  /** Sends a heartbeat to each member that was sent nothing in the last quarter of an interval. */
+  public void sendHeartbeats() {
+    long recent = System.nanoTime() - context.getHeartbeatInterval().toNanos() / 4;
+    for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
+      Long sent = lastAppendNanos.get(member.getMember().memberId());
+      if (context.getRole() == RaftServer.Role.LEADER && (sent == null || sent - recent < 0)) {
+        leader.sendAppend(member);
+      }
+    }
+  }
+}
