@@ -30,6 +30,9 @@ import java.util.Set;
  *     replicated records to its own proxy and kernel
  * @param clockLimit the clock offset to another member above which a warning is raised
  * @param warnings configuration warnings to show in every status
+ * @param commitInterval the minimum time between two batches of the leader's changes. A change
+ *     after a quiet period is committed at once, and so is a backlog. A longer interval uses less
+ *     CPU time, but a crash of the leader loses more changes.
  */
 public record NodeConfig(
     Path dataDirectory,
@@ -40,7 +43,11 @@ public record NodeConfig(
     Duration digestEvery,
     Materialise materialise,
     Duration clockLimit,
-    List<Warning> warnings) {
+    List<Warning> warnings,
+    Duration commitInterval) {
+
+  /** The default of {@link #commitInterval}. */
+  public static final Duration COMMIT_INTERVAL = Duration.ofMillis(20);
 
   /**
    * The default interval at which the members compare checksums of their replicated state, see
@@ -54,6 +61,33 @@ public record NodeConfig(
   public NodeConfig {
     feeds = List.copyOf(feeds);
     warnings = List.copyOf(warnings);
+    if (commitInterval.isNegative()) {
+      throw new IllegalArgumentException("the commit interval is negative: " + commitInterval);
+    }
+  }
+
+  /** Creates a configuration with the default {@link #commitInterval}. */
+  public NodeConfig(
+      Path dataDirectory,
+      LogConfig log,
+      List<Feed> feeds,
+      Promotion promotion,
+      Limits limits,
+      Duration digestEvery,
+      Materialise materialise,
+      Duration clockLimit,
+      List<Warning> warnings) {
+    this(
+        dataDirectory,
+        log,
+        feeds,
+        promotion,
+        limits,
+        digestEvery,
+        materialise,
+        clockLimit,
+        warnings,
+        COMMIT_INTERVAL);
   }
 
   /**
@@ -115,7 +149,23 @@ public record NodeConfig(
         digestEvery,
         standbySync,
         clockLimit,
-        warnings);
+        warnings,
+        commitInterval);
+  }
+
+  /** Returns a copy with the given {@link #commitInterval}. */
+  public NodeConfig withCommitInterval(Duration interval) {
+    return new NodeConfig(
+        dataDirectory,
+        log,
+        feeds,
+        promotion,
+        limits,
+        digestEvery,
+        materialise,
+        clockLimit,
+        warnings,
+        interval);
   }
 
   /**
@@ -354,7 +404,16 @@ public record NodeConfig(
     List<Warning> all = new ArrayList<>(warnings);
     all.addAll(more);
     return new NodeConfig(
-        dataDirectory, other, feeds, promotion, limits, digestEvery, materialise, clockLimit, all);
+        dataDirectory,
+        other,
+        feeds,
+        promotion,
+        limits,
+        digestEvery,
+        materialise,
+        clockLimit,
+        all,
+        commitInterval);
   }
 
   /** Returns the local member's name. */

@@ -14,6 +14,7 @@ import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.AfterEach;
@@ -68,6 +69,39 @@ class IngestTest {
     cluster.awaitSessionCountOnAll(10);
     assertThat(batches()).extracting(batch -> batch.mutations().size()).containsExactly(1, 10);
     assertThat(cluster.node("b").table().get(session("k9", 0).key())).isEqualTo(session("k9", 999));
+  }
+
+  @Test
+  void commitsFirstChangeAtOnceAndHoldsTheNextForTheCommitInterval() throws Exception {
+    cluster.commitInterval = Duration.ofDays(1);
+    ScriptedEndpoint pound = startLeaderAndGetPound();
+
+    pound.putRecord(session("first", 1));
+    cluster.awaitSessionCountOnAll(1);
+    pound.putRecord(session("second", 1));
+
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .during(NodeConfig.COMMIT_INTERVAL.multipliedBy(10))
+        .until(() -> batches().size() == 1);
+    assertThat(cluster.node("a").status().queues())
+        .contains(new NodeStatus.QueueStatus("intake http f1", 1, FeedIntake.MAX_KEYS, 0));
+  }
+
+  @Test
+  void commitsBacklogWithoutWaitingForTheCommitInterval() throws Exception {
+    cluster.commitInterval = Duration.ofDays(1);
+    ScriptedEndpoint pound = startLeaderAndGetPound();
+    pound.putRecord(session("first", 1));
+    cluster.awaitSessionCountOnAll(1);
+
+    for (int i = 0; i < 5 * EntryCodec.MAX_MUTATIONS; i++) {
+      pound.putRecord(session("k" + i, 1));
+    }
+
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> cluster.node("b").table().count(Kind.HTTP) > 4 * EntryCodec.MAX_MUTATIONS);
   }
 
   @Test

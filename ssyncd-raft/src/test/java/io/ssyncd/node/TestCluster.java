@@ -62,6 +62,7 @@ public final class TestCluster implements AutoCloseable {
   Duration holdDown = Duration.ofMillis(60);
   Duration deadline = Duration.ofSeconds(10);
   public NodeConfig.Gate gate = NodeConfig.Gate.PRIORITY;
+  Duration commitInterval = NodeConfig.COMMIT_INTERVAL;
   Duration digestEvery = Duration.ofDays(1);
   public NodeConfig.Materialise materialise = NodeConfig.Materialise.ON_PROMOTION;
   public NodeConfig.Limits limits = new NodeConfig.Limits(1_000_000, 1_000_000);
@@ -149,7 +150,8 @@ public final class TestCluster implements AutoCloseable {
         digestEvery,
         materialise,
         NodeConfig.CLOCK_LIMIT,
-        List.of());
+        List.of(),
+        commitInterval);
   }
 
   /**

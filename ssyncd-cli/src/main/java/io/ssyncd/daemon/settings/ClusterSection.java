@@ -75,6 +75,7 @@ final class ClusterSection {
             "min-free", minFree, MIN_FREE_LOWER_LIMIT_BYTES, MIN_FREE_UPPER_LIMIT_BYTES);
     List<AddressRange> allow = readAllowedRanges(cluster);
     cluster.has("digest-interval");
+    cluster.has("commit-interval");
     cluster.has("clock-limit");
     Optional<MemberName> self =
         SettingsFile.isValidClusterOrMemberName(name) && members.containsKey(memberName)

@@ -143,6 +143,12 @@ final class SettingDescriptions {
         "Sets how often the members compare digests of their replicated state to detect"
             + " differences. The comparison runs while the state is changing.");
     describeKey(
+        "cluster.commit-interval",
+        "Sets how long a busy leader collects changes before it commits them together. A longer"
+            + " interval uses less CPU time, but a crash of the leader loses the sessions of up to"
+            + " one interval more. A change after a quiet period is committed at once, and so is a"
+            + " backlog.");
+    describeKey(
         "cluster.clock-limit",
         "Sets the largest tolerated difference between this host's clock and another member's"
             + " clock. If the difference is larger, ssyncdctl status shows a warning.");

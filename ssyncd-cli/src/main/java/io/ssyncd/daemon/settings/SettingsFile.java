@@ -147,6 +147,14 @@ public final class SettingsFile {
                 NodeConfig.DIGEST_EVERY,
                 Duration.ofSeconds(1),
                 Duration.ofDays(1));
+    Duration commitInterval =
+        ssyncd
+            .section("cluster")
+            .duration(
+                "commit-interval",
+                NodeConfig.COMMIT_INTERVAL,
+                Duration.ZERO,
+                Duration.ofMillis(250));
     Duration clockLimit =
         ssyncd
             .section("cluster")
@@ -201,7 +209,8 @@ public final class SettingsFile {
             digestEvery,
             buildStandbySyncConfig(kinds, cpuPercent),
             clockLimit,
-            List.of());
+            List.of(),
+            commitInterval);
     return new Settings(
         nodeConfig,
         cluster.minFreeBytes(),

@@ -1,6 +1,7 @@
 package io.ssyncd.node.ingest;
 
 import io.ssyncd.log.BatchBuilder;
+import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.RecordCodec;
 import io.ssyncd.node.Intake;
 import io.ssyncd.session.Kind;
@@ -60,6 +61,7 @@ public final class FeedIntake implements Intake {
 
   private Predicate<SessionRecord> admissionFilter = record -> true;
   private Consumer<SessionRecord> uncommitted = record -> {};
+  private Runnable onFullBatch = () -> {};
   private long bytes;
   private boolean overflowed;
   private boolean refused;
@@ -141,6 +143,9 @@ public final class FeedIntake implements Intake {
       }
       pending.put(key, mutation);
       bytes += addedBytes;
+      if (before == null && pending.size() == EntryCodec.MAX_MUTATIONS) {
+        onFullBatch.run();
+      }
       counters.setQueueDepth(pending.size());
     }
     onChangeQueued.run();
@@ -254,6 +259,19 @@ public final class FeedIntake implements Intake {
       boolean was = refused;
       refused = false;
       return was;
+    }
+  }
+
+  /** Sets the callback that runs when {@link #holdsFullBatch} becomes true. It must not block. */
+  void setFullBatchListener(Runnable listener) {
+    synchronized (pending) {
+      onFullBatch = listener;
+    }
+  }
+
+  boolean holdsFullBatch() {
+    synchronized (pending) {
+      return pending.size() >= EntryCodec.MAX_MUTATIONS;
     }
   }
 

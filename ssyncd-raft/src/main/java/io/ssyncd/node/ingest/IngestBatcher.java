@@ -6,6 +6,7 @@ import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.node.base.FailureCause;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeLoop;
@@ -32,25 +33,14 @@ import org.slf4j.LoggerFactory;
  * flight; new changes queue meanwhile. An unconfirmed batch is proposed again unchanged, which is
  * safe because each sequence number is applied only once (Raft paper, section 8).
  *
- * <p>After a small batch, the next batch waits for {@link #COMMIT_INTERVAL} to collect more
- * changes. This saves CPU time, because a commit costs every member about as much as forty records
- * do. After an idle period, a change is proposed immediately.
+ * <p>Unless a batch is full, the next batch waits for the commit interval to collect more changes.
+ * This saves CPU time, because a commit costs every member about as much as forty records do. After
+ * an idle period, a change is proposed immediately.
  *
  * <p>State is confined to the ingest thread unless noted otherwise.
  */
 public final class IngestBatcher {
   private static final Duration UPGRADE_POLL_INTERVAL = Duration.ofSeconds(1);
-
-  /** The minimum time from the proposal of a small batch to the proposal of the next batch. */
-  private static final Duration COMMIT_INTERVAL = Duration.ofMillis(20);
-
-  /**
-   * A batch counts as large if it has at least this many changes or {@link #LARGE_BATCH_BYTES}
-   * bytes. After a large batch, the next one does not wait for {@link #COMMIT_INTERVAL}.
-   */
-  private static final int LARGE_BATCH = 512;
-
-  private static final int LARGE_BATCH_BYTES = EntryCodec.MAX_ENTRY_BYTES / 2;
 
   private static final Logger log = LoggerFactory.getLogger(IngestBatcher.class);
 
@@ -64,6 +54,9 @@ public final class IngestBatcher {
   private final Consumer<String> onFailure;
   private final Consumer<FeedIntake> onCapacityAvailable;
   private final Backoff backoff;
+  private final long commitIntervalNanos;
+  private final int maxBatchBytes;
+  private final DeadlineTimer pauseTimer;
   private final BatchBuilder builder;
 
   private final List<FeedIntake> intakes = new CopyOnWriteArrayList<>();
@@ -77,7 +70,7 @@ public final class IngestBatcher {
   private int roundRobinOffset;
   private boolean pollScheduled;
   private long nextBatchNanos = System.nanoTime();
-  private boolean pauseScheduled;
+
   private final List<DrainRequest> drains = new ArrayList<>();
 
   private record InFlightBatch(
@@ -103,6 +96,7 @@ public final class IngestBatcher {
    * been applied.
    *
    * @param thread the thread that builds and proposes batches (the ingest thread)
+   * @param commitInterval see {@link io.ssyncd.node.NodeConfig#commitInterval}
    * @param onFailure called once on the ingest thread if this term's batches are rejected
    * @param onCapacityAvailable called on the ingest thread when a queue that overflowed has space
    *     again
@@ -115,6 +109,7 @@ public final class IngestBatcher {
       RollingUpgradeGate gate,
       NodeLoop thread,
       NodeTuning tuning,
+      Duration commitInterval,
       IngestCounters counters,
       Consumer<String> onFailure,
       Consumer<FeedIntake> onCapacityAvailable) {
@@ -128,7 +123,9 @@ public final class IngestBatcher {
     this.onFailure = onFailure;
     this.onCapacityAvailable = onCapacityAvailable;
     this.backoff = new Backoff(tuning.proposeRetry(), tuning.proposeRetryMax());
-    int maxBatchBytes = Math.min(proposer.maxEntryBytes(), EntryCodec.MAX_ENTRY_BYTES);
+    this.commitIntervalNanos = commitInterval.toNanos();
+    this.pauseTimer = new DeadlineTimer(thread::schedule, this::proposeNextBatch);
+    this.maxBatchBytes = Math.min(proposer.maxEntryBytes(), EntryCodec.MAX_ENTRY_BYTES);
     this.builder = new BatchBuilder(maxBatchBytes, EntryCodec.MAX_MUTATIONS);
   }
 
@@ -147,6 +144,7 @@ public final class IngestBatcher {
 
   /** Registers a queue whose changes are included in future batches. Thread-safe. */
   public void addQueue(FeedIntake intake) {
+    intake.setFullBatchListener(this::onFullBatchQueued);
     intakes.add(intake);
   }
 
@@ -170,6 +168,20 @@ public final class IngestBatcher {
     if (!batchInFlight && !ended && batchScheduled.compareAndSet(false, true)) {
       thread.execute(this::proposeNextBatch);
     }
+  }
+
+  /** Ends the pause between two batches, because a queue holds a full batch. Thread-safe. */
+  private void onFullBatchQueued() {
+    thread.execute(this::proposeNextBatch);
+  }
+
+  private boolean hasFullBatchQueued() {
+    for (FeedIntake intake : intakes) {
+      if (intake.holdsFullBatch()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /**
@@ -206,8 +218,10 @@ public final class IngestBatcher {
       return;
     }
     long now = System.nanoTime();
-    if (nextBatchNanos - now > 0 && drains.isEmpty()) {
-      delayNextBatch(nextBatchNanos - now);
+    if (nextBatchNanos - now > 0 && drains.isEmpty() && !hasFullBatchQueued()) {
+      // Mark the batch as scheduled, so that new changes do not wake this thread during the pause.
+      batchScheduled.set(true);
+      pauseTimer.runBy(nextBatchNanos);
       return;
     }
     builder.clear();
@@ -216,30 +230,16 @@ public final class IngestBatcher {
     if (builder.mutations() > 0) {
       byte[] bytes = builder.encode(member, leaderTerm.firstEntryIndex(), sequence + 1);
       batchInFlight = true;
-      boolean large = builder.mutations() >= LARGE_BATCH || bytes.length >= LARGE_BATCH_BYTES;
-      nextBatchNanos = large ? now : now + COMMIT_INTERVAL.toNanos();
+      // A batch above half the size limit may already have been too full for a large record.
+      boolean full =
+          builder.mutations() >= EntryCodec.MAX_MUTATIONS || bytes.length >= maxBatchBytes / 2;
+      nextBatchNanos = full ? now : now + commitIntervalNanos;
       currentBatch = InFlightBatch.firstAttempt(sequence + 1, bytes, builder.mutations(), from);
       propose(currentBatch);
     } else {
       completeQueueDrainFutures();
       notifyCapacityAvailable();
       schedulePollForMemberUpgrades();
-    }
-  }
-
-  private void delayNextBatch(long nanos) {
-    // Mark the next batch as scheduled, so that new changes do not wake this thread during the
-    // pause. The timer below proposes that batch.
-    batchScheduled.set(true);
-    if (!pauseScheduled) {
-      pauseScheduled = true;
-      NodeLoop.Timer unused =
-          thread.schedule(
-              Duration.ofNanos(nanos),
-              () -> {
-                pauseScheduled = false;
-                proposeNextBatch();
-              });
     }
   }
 

@@ -91,6 +91,7 @@ public final class LeaderTermComponentFactory implements PromotionActions {
             gate,
             ingestThread,
             tuning,
+            config.commitInterval(),
             ingested,
             why -> loop.execute(() -> promotion.onIngestFailed(leaderTerm, why)),
             intake -> loop.execute(() -> resyncAfterQueueOverflow(promotion, intake)));

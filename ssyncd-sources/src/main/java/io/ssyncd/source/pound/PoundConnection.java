@@ -11,6 +11,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -48,6 +49,10 @@ public final class PoundConnection {
   private final PoundFrameSender sender;
   private final DumpSocketAdapter wire = new DumpSocketAdapter();
   private final ReentrantLock dumpRequestLock = new ReentrantLock();
+
+  /** Confined to the reader thread. */
+  private int framesInLastRead;
+
   private volatile boolean stopRequested;
   private volatile @Nullable SessionDumpEndDetector dump;
   private volatile @Nullable Dump lastDump;
@@ -148,6 +153,7 @@ public final class PoundConnection {
    * @throws MalformedFrameException if Pound sends invalid data
    */
   void readLoop(ByteBuffer buffer, DumpHandler onDump) throws IOException {
+    EventReadPacer pacer = new EventReadPacer(System.nanoTime());
     while (!stopRequested && !sender.hasPartiallySentFrame()) {
       SessionDumpEndDetector activeDump = dump;
       int ready =
@@ -164,7 +170,12 @@ public final class PoundConnection {
           if (activeDump == null || !activeDump.isDumpRequestUnreadByPound()) {
             progressNanos = System.nanoTime();
           }
-          decoder.feed(buffer.flip(), frame -> frames.onFrame(frame, dump));
+          framesInLastRead = 0;
+          decoder.feed(buffer.flip(), this::onFrame);
+          long pauseNanos = pacer.pauseAfterRead(framesInLastRead, System.nanoTime());
+          if (pauseNanos > 0 && dump == null) {
+            LockSupport.parkNanos(pauseNanos);
+          }
         }
       }
       if (activeDump != null && !completeDumpIfEndDetected(activeDump, bytes, onDump)) {
@@ -175,6 +186,11 @@ public final class PoundConnection {
         sender.clearStalledFlag();
       }
     }
+  }
+
+  private void onFrame(Frame frame) {
+    framesInLastRead++;
+    frames.onFrame(frame, dump);
   }
 
   private boolean completeDumpIfEndDetected(
