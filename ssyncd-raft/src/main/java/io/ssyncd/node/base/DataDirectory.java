@@ -191,15 +191,14 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Returns a warning if the last {@link #saveLastUpToDateTime} found the directory removed or
-   * replaced, or null. The Raft log keeps writing to its open files in that case, but the data is
-   * lost at the next start.
+   * Returns a warning if the last check found the directory removed or replaced, or null. The Raft
+   * log keeps writing to its open files in that case, but the data is lost at the next start.
    */
   public @Nullable Warning removedOrReplacedWarning() {
     return missingDirectoryWarning;
   }
 
-  private void warnIfDirectoryRemovedOrReplaced() {
+  void warnIfDirectoryRemovedOrReplaced() {
     if (Objects.equals(fileKey(directory.resolve("lock")), lockKey)) {
       missingDirectoryWarning = null;
     } else if (missingDirectoryWarning == null) {
@@ -215,13 +214,12 @@ public final class DataDirectory implements AutoCloseable {
   }
 
   /**
-   * Saves when this member was last up to date, and checks that the directory still exists.
+   * Saves when this member was last up to date.
    *
    * @param upToDateAtMs the time in Unix milliseconds
    * @param appliedIndex the applied log index at that time
    */
   void saveLastUpToDateTime(long upToDateAtMs, long appliedIndex) {
-    warnIfDirectoryRemovedOrReplaced();
     Path file = directory.resolve("current");
     Path next = directory.resolve("current.next");
     try {

@@ -61,13 +61,15 @@ public final class NodeLoop implements Executor, AutoCloseable {
    * rate-limited.
    */
   public void scheduleRepeating(Duration delayBetweenRuns, Runnable task) {
-    RepeatedFailure failure = new RepeatedFailure();
     var unused =
         executor.scheduleWithFixedDelay(
-            () -> runAndLogFailure(task, failure),
-            0,
-            delayBetweenRuns.toNanos(),
-            TimeUnit.NANOSECONDS);
+            loggingFailures(task), 0, delayBetweenRuns.toNanos(), TimeUnit.NANOSECONDS);
+  }
+
+  /** Wraps a repeating task so that its failures are logged, at a limited rate, and not thrown. */
+  public static Runnable loggingFailures(Runnable task) {
+    RepeatedFailure failure = new RepeatedFailure();
+    return () -> runAndLogFailure(task, failure);
   }
 
   /** Rejects new tasks and cancels the timers, without waiting for the running task. */

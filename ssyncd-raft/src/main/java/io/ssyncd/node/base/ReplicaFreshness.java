@@ -10,10 +10,17 @@ import java.time.Duration;
 public final class ReplicaFreshness {
   private static final Duration SAVE_INTERVAL = Duration.ofSeconds(5);
 
+  /**
+   * The interval while the index does not change. It spares an idle member's disk. After a restart,
+   * the reported age can be too high by this much.
+   */
+  private static final Duration IDLE_SAVE_INTERVAL = Duration.ofMinutes(1);
+
   private final DataDirectory directory;
   private volatile long upToDateAtMs;
   private volatile long index;
   private volatile long savedAtMs;
+  private volatile long savedIndex;
 
   public ReplicaFreshness(DataDirectory directory) {
     this.directory = directory;
@@ -21,6 +28,7 @@ public final class ReplicaFreshness {
     this.index = directory.readLastUpToDateLogIndex();
     // The timestamp was just read from disk, so mark it as already saved.
     this.savedAtMs = upToDateAtMs;
+    this.savedIndex = index;
   }
 
   /**
@@ -36,14 +44,18 @@ public final class ReplicaFreshness {
   }
 
   /**
-   * Saves the time and index to disk if the time has advanced by at least five seconds. May block
-   * on disk I/O.
+   * Saves the time and index to disk if they are due, and checks that the data directory still
+   * exists. May block on disk I/O.
    */
   public void saveLastUpToDateTimeIfDue() {
     long current = upToDateAtMs;
-    if (Math.abs(current - savedAtMs) >= SAVE_INTERVAL.toMillis()) {
+    long currentIndex = index;
+    directory.warnIfDirectoryRemovedOrReplaced();
+    Duration interval = currentIndex == savedIndex ? IDLE_SAVE_INTERVAL : SAVE_INTERVAL;
+    if (Math.abs(current - savedAtMs) >= interval.toMillis()) {
       savedAtMs = current;
-      directory.saveLastUpToDateTime(current, index);
+      savedIndex = currentIndex;
+      directory.saveLastUpToDateTime(current, currentIndex);
     }
   }
 

@@ -6,6 +6,7 @@ import io.ssyncd.log.Role;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeLoop;
 import java.time.Duration;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,6 +27,7 @@ public final class LeaderLeaseRenewer {
   private long lastTick = System.nanoTime();
   private @Nullable LeaderTerm unconfirmedTerm;
   private boolean barrierInFlight;
+  private @Nullable LeaderTerm lastTickTerm;
 
   public LeaderLeaseRenewer(ReplicatedLog raft, NodeLoop loop, Duration lease) {
     this.raft = raft;
@@ -36,8 +38,10 @@ public final class LeaderLeaseRenewer {
   /** Renews the lease if possible. Call several times per lease period. */
   public void tick(LogStatus status, @Nullable LeaderTerm leaderTerm) {
     long now = System.nanoTime();
-    long gap = now - lastTick;
+    // An idle follower calls rarely, so the gap before a term's first call indicates no pause.
+    long gap = Objects.equals(leaderTerm, lastTickTerm) ? now - lastTick : 0;
     lastTick = now;
+    lastTickTerm = leaderTerm;
     if (leaderTerm == null || status.role() != Role.LEADER || status.term() != leaderTerm.term()) {
       return;
     }

@@ -1,8 +1,12 @@
 package io.ssyncd.node.lifecycle;
 
+import io.ssyncd.log.Entry;
 import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.Outcome;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.concurrent.AdaptiveTicker;
 import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LeaderFeeds;
@@ -15,6 +19,7 @@ import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Bytes;
+import io.ssyncd.table.TableListener;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
@@ -29,12 +34,21 @@ import org.slf4j.LoggerFactory;
 /**
  * Drives a member's components: runs their periodic tasks, and dispatches events from the Raft log,
  * the replicated state and the VIP monitor.
+ *
+ * <p>A member is idle while it is ready, has a quorum, and receives no event. It then evaluates its
+ * state only twice a second, to collect the results of the readiness checks and the status messages
+ * of the other members.
  */
 public final class NodeEventDispatcher {
   private static final Duration FEED_REOPEN_INTERVAL = Duration.ofSeconds(30);
+
   private static final Logger log = LoggerFactory.getLogger(NodeEventDispatcher.class);
 
   private final NodeComponents components;
+  private volatile @Nullable AdaptiveTicker ticker;
+  private long nextStatusRefreshNanos = System.nanoTime();
+  private boolean leaseCheckScheduled;
+  private boolean hadQuorumAtLastTick;
   private volatile @Nullable Warning haltWarning;
   private String loggedMembershipProblems = "";
   private String lastLeader = "";
@@ -52,6 +66,18 @@ public final class NodeEventDispatcher {
   public void initializeBeforeRaftLogStarts() {
     components.table.onApplied(
         new ClusterChangeListener(components.threads.node(), this::reconcileWithReplicatedState));
+    components.table.onApplied(
+        new TableListener() {
+          @Override
+          public void applied(long index, @Nullable Entry entry, Outcome outcome) {
+            leaveIdleState();
+          }
+
+          @Override
+          public void restored(long index) {
+            leaveIdleState();
+          }
+        });
     components.table.onApplied(components.clears);
     components.table.onApplied(components.purgeCompactor);
     components.table.onApplied(components.standbySync);
@@ -83,10 +109,13 @@ public final class NodeEventDispatcher {
       components.clears.determineCommitIndexAtStartup();
       loop.scheduleRepeating(FEED_REOPEN_INTERVAL, components.feeds::retryFailedOpens);
     }
-    Duration tick = components.config.log().electionTimeout().dividedBy(5);
-    loop.scheduleRepeating(tick, this::tick);
-    loop.scheduleRepeating(
-        components.tuning.memberStatusInterval(), this::refreshClusterViewAndPublishStatus);
+    Duration activeInterval = components.tuning.memberStatusInterval().dividedBy(2);
+    Duration idleInterval = components.tuning.memberStatusInterval().multipliedBy(2);
+    AdaptiveTicker periodic =
+        new AdaptiveTicker(
+            loop::schedule, activeInterval, idleInterval, NodeLoop.loggingFailures(this::onTimer));
+    ticker = periodic;
+    periodic.start();
     components
         .threads
         .vipPoller()
@@ -96,7 +125,8 @@ public final class NodeEventDispatcher {
         .threads
         .persistence()
         .scheduleRepeating(
-            components.tuning.vipPollInterval(), components.freshness::saveLastUpToDateTimeIfDue);
+            components.tuning.vipPollInterval().multipliedBy(2),
+            components.freshness::saveLastUpToDateTimeIfDue);
   }
 
   /**
@@ -114,6 +144,7 @@ public final class NodeEventDispatcher {
             () -> {
               log.debug("This member's Raft role is {} in term {}.", role, term);
               components.promotion.onRoleChanged(role, term);
+              leaveIdleState();
               tick();
             });
   }
@@ -160,12 +191,14 @@ public final class NodeEventDispatcher {
 
   /** Re-evaluates the member's state and publishes it after the VIP arrived or left. */
   void onVipMoved() {
+    leaveIdleState();
     tick();
     components.statusPublisher.publish();
   }
 
   /** Notifies the listeners, keepalived and the other members of a new promotion state. */
   void onPromotionStateChanged() {
+    leaveIdleState();
     if (components.promotion.isLeader()) {
       // Remember immediately that this member was the leader, because the periodic leader check
       // could miss a very short term.
@@ -190,11 +223,68 @@ public final class NodeEventDispatcher {
     }
   }
 
+  private void leaveIdleState() {
+    AdaptiveTicker running = ticker;
+    if (running != null) {
+      running.onEvent();
+    }
+  }
+
+  private void onTimer() {
+    long now = System.nanoTime();
+    try {
+      tick();
+    } finally {
+      if (now - nextStatusRefreshNanos >= 0) {
+        nextStatusRefreshNanos = now + components.tuning.memberStatusInterval().toNanos();
+        refreshClusterViewAndPublishStatus();
+      }
+    }
+    if (!isSettled()) {
+      leaveIdleState();
+    }
+  }
+
+  private boolean isSettled() {
+    NodeState state = components.promotion.stateSnapshot().state();
+    return (state == NodeState.FOLLOWER || state == NodeState.INGESTING)
+        && components.readiness.reportedReadiness().resourcesWithProblems().isEmpty();
+  }
+
+  /**
+   * Renews a leader's lease and checks its quorum five times per election timeout, even if the
+   * leader is idle.
+   */
+  private void scheduleLeaseCheckIfLeader() {
+    if (!leaseCheckScheduled && components.promotion.isLeader()) {
+      leaseCheckScheduled = true;
+      NodeLoop.Timer unused =
+          components
+              .threads
+              .node()
+              .schedule(components.config.log().electionTimeout().dividedBy(5), this::checkLease);
+    }
+  }
+
+  private void checkLease() {
+    leaseCheckScheduled = false;
+    scheduleLeaseCheckIfLeader();
+    LogStatus now = components.raft.status();
+    if (now.quorum() == hadQuorumAtLastTick) {
+      components.lease.tick(now, components.promotion.leaderTerm());
+    } else {
+      leaveIdleState();
+      tick();
+    }
+  }
+
   private void tick() {
     tickedNanos = System.nanoTime();
     LogStatus now = components.raft.status();
     VipWatch vip = components.vipMonitor.vipWatch();
     LeaderPromotion promotion = components.promotion;
+    hadQuorumAtLastTick = now.quorum();
+    scheduleLeaseCheckIfLeader();
     components.lease.tick(now, promotion.leaderTerm());
     promotion.tick(now, vip.mayHoldVip());
     components.readiness.recompute();
@@ -273,10 +363,8 @@ public final class NodeEventDispatcher {
       copyBackendStatesFromLeader();
     }
     propagateLeaderConfigDigests();
-    // Publish an up-to-date readiness, because a leader with a fault soon hands over to a member
-    // that reports none. If this member has just developed the same fault, an outdated report would
-    // cause a useless handover.
-    components.readiness.recompute();
+    // The preceding tick has just computed the readiness. An outdated report could make a faulty
+    // leader hand over to this member, although this member has the same fault.
     components.statusPublisher.publish();
     components.readinessLog.logChanges(
         components.members.readinessByMember(components.readiness.reportedReadiness()));

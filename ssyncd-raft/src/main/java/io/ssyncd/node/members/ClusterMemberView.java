@@ -16,6 +16,8 @@ import io.ssyncd.session.Bytes;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.Deque;
 import java.util.List;
@@ -24,6 +26,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -59,6 +62,9 @@ public final class ClusterMemberView {
   private final Deque<CommitIndexSample> samples = new ArrayDeque<>();
   private @Nullable String lastLeader;
   private long ledNanos;
+
+  /** Each member's last status message, which is decoded again only when its bytes change. */
+  private final Map<String, MemberInfo> lastDecoded = new ConcurrentHashMap<>();
 
   /** The commit index at one point in time. */
   private record CommitIndexSample(long atNanos, long index) {}
@@ -152,7 +158,24 @@ public final class ClusterMemberView {
 
   /** Returns all members, including this one, with their latest status messages. */
   public List<MemberInfo> listMembers() {
-    return raft.members().stream().map(MemberInfo::of).toList();
+    List<MemberInfo> all = new ArrayList<>();
+    for (LogMember member : raft.members()) {
+      all.add(withStatusMessage(member));
+    }
+    if (lastDecoded.size() > all.size()) {
+      lastDecoded.clear(); // A member was removed.
+    }
+    return all;
+  }
+
+  private MemberInfo withStatusMessage(LogMember member) {
+    MemberInfo last = lastDecoded.get(member.name());
+    if (last != null && Arrays.equals(last.member().notice(), member.notice())) {
+      return new MemberInfo(member, last.statusMessage());
+    }
+    MemberInfo decoded = MemberInfo.of(member);
+    lastDecoded.put(member.name(), decoded);
+    return decoded;
   }
 
   /** Returns the member of that name, if there is one. */
@@ -160,7 +183,7 @@ public final class ClusterMemberView {
     return raft.members().stream()
         .filter(member -> member.name().equals(name))
         .findFirst()
-        .map(MemberInfo::of);
+        .map(this::withStatusMessage);
   }
 
   /**

@@ -216,6 +216,13 @@ public final class ReadinessMonitor {
    * to its own proxy or kernel.
    */
   private Readiness readinessOfSessionForwarding(long nowNanos) {
+    long records = 0;
+    for (LocalFeed local : inputs.feeds().allFeeds()) {
+      records += local.changeForwardingSwitch().countOverdueForwardedRecords(nowNanos);
+    }
+    if (records == 0) {
+      return Readiness.READY;
+    }
     // Ignore the backlog of sessions to forward if the leader runs ssyncd 1.0.0, because that
     // release never accepts sessions from a standby. Such a leader is recognised by its status
     // message, which contains no readiness.
@@ -225,11 +232,7 @@ public final class ReadinessMonitor {
             .find(inputs.raft().status().leader())
             .filter(leader -> leader.readiness().reported())
             .isPresent();
-    long records = 0;
-    for (LocalFeed local : inputs.feeds().allFeeds()) {
-      records += local.changeForwardingSwitch().countOverdueForwardedRecords(nowNanos);
-    }
-    return records == 0 || !leaderMerges
+    return !leaderMerges
         ? Readiness.READY
         : Readiness.catchingUp(
             "sessions that were created on a standby are still being merged into the replicated"

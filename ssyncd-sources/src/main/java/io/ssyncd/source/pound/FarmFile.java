@@ -34,6 +34,7 @@ public final class FarmFile {
   private final LoadedPoundConfigTracker runningConfigs;
   private volatile ConfigFileReadResult lastRead = new ConfigFileReadResult(null, null);
   private volatile @Nullable PoundProcessAndConfig connected;
+  private volatile @Nullable PoundFarm pendingConfig;
 
   /** The last valid configuration, and the current problem with the file, if any. */
   private record ConfigFileReadResult(@Nullable PoundFarm farm, @Nullable Warning problem) {}
@@ -86,6 +87,7 @@ public final class FarmFile {
     ConfigFileReadResult before = lastRead;
     ConfigFileReadResult now = readConfigFile(before.farm());
     lastRead = now;
+    updatePendingConfig();
     if (now.problem() != null && !now.problem().equals(before.problem())) {
       log.warn("Farm {}: {}", farm, now.problem().text());
     }
@@ -124,6 +126,7 @@ public final class FarmFile {
   synchronized void onConnected(Peer peer) {
     PoundFarm read = runningConfigs.configLoadedBy(peer);
     connected = new PoundProcessAndConfig(peer, read);
+    updatePendingConfig();
   }
 
   /** Returns the last valid configuration read from disk, or null if there is none. */
@@ -155,9 +158,13 @@ public final class FarmFile {
    * otherwise.
    */
   public @Nullable PoundFarm pending() {
+    return pendingConfig;
+  }
+
+  private void updatePendingConfig() {
     PoundFarm running = running();
     PoundFarm file = lastRead.farm();
-    return running == null || file == null || running.hasSameStructure(file) ? null : file;
+    pendingConfig = running == null || file == null || running.hasSameStructure(file) ? null : file;
   }
 
   /** Returns the farm's name exactly as Pound uses it; see {@link FarmConfig#name}. */
