@@ -54,16 +54,24 @@ final class ClusterSection {
       ConfigSection cluster, ConfigSection rootSection, String memberName, Path dataDir) {
     String name = cluster.string("name", "ssyncd");
     SortedMap<String, LogConfig.MemberAddress> members = readMembers(cluster);
+    RaftTimers timers = cluster.word("timers", RaftTimers.STANDARD, RaftTimers.class);
     Duration election =
         cluster.duration(
             "election-timeout",
-            LogConfig.ELECTION_TIMEOUT,
+            timers.electionTimeout,
             Duration.ofMillis(100),
             Duration.ofMinutes(1));
     Duration heartbeat =
         cluster.duration(
-            "heartbeat", LogConfig.HEARTBEAT, Duration.ofMillis(10), Duration.ofSeconds(20));
-    if (heartbeat.multipliedBy(2).compareTo(election) > 0) {
+            "heartbeat", timers.heartbeat, Duration.ofMillis(10), Duration.ofSeconds(20));
+    // Older example files set both timers explicitly, which would silently cancel the short timers.
+    if (timers == RaftTimers.SHORT
+        && !(election.equals(timers.electionTimeout) && heartbeat.equals(timers.heartbeat))) {
+      cluster.wrong(
+          "timers",
+          "is short, which conflicts with cluster.election-timeout or cluster.heartbeat; remove"
+              + " those two keys");
+    } else if (heartbeat.multipliedBy(2).compareTo(election) > 0) {
       cluster.wrong(
           "heartbeat",
           "must be at most half of cluster.election-timeout, or followers would start needless"

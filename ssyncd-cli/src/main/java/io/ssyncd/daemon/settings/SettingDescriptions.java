@@ -106,6 +106,12 @@ final class SettingDescriptions {
         "Chooses whether the member NAME is a witness, which votes but never serves traffic. A"
             + " witness lets a cluster with two balancers keep its quorum when one fails.");
     describeKey(
+        "cluster.timers",
+        "Chooses how quickly a failed leader is replaced. The value short sets"
+            + " cluster.election-timeout to 150 ms and cluster.heartbeat to 30 ms; leave those two"
+            + " keys unset. With short timers, a leader that pauses for 150 ms can lose its"
+            + " leadership.");
+    describeKey(
         "cluster.election-timeout",
         "Sets how long followers wait without contact from the leader before they elect a new"
             + " leader.");

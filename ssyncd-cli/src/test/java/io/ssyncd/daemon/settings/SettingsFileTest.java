@@ -77,6 +77,24 @@ class SettingsFileTest {
     assertThat(settings.node().feeds()).isEmpty();
   }
 
+  @Test
+  void shortTimersSetElectionTimeoutAndHeartbeat() throws Exception {
+    Settings settings = SettingsFile.read(file(MINIMAL_CONFIG + "ssyncd.cluster.timers = short"));
+
+    assertThat(settings.node().log().electionTimeout()).isEqualTo(Duration.ofMillis(150));
+    assertThat(settings.node().log().heartbeat()).isEqualTo(Duration.ofMillis(30));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"election-timeout = 500 ms", "heartbeat = 100 ms"})
+  void rejectsShortTimersThatAnotherKeyWouldOverride(String line) throws Exception {
+    Path config = file(MINIMAL_CONFIG + "ssyncd.cluster { timers = short, " + line + " }");
+
+    assertThatThrownBy(() -> SettingsFile.read(config))
+        .hasMessageContaining("cluster.timers")
+        .hasMessageContaining("remove those two keys");
+  }
+
   private static RecentConfig recent(Settings settings) {
     return settings.kind(RecentEndpoints.class).config();
   }
