@@ -1,5 +1,7 @@
 package io.ssyncd.session;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * Identifies a Pound sticky session by its farm, listener and service, and the key that Pound
  * derived from the client's request.
@@ -96,5 +98,21 @@ public record HttpKey(String farm, long listener, long service, Bytes key)
   @Override
   public String toString() {
     return "http " + farm + " " + listener + "/" + service + " key of " + key.length() + " bytes";
+  }
+
+  // These two methods are written out for speed; see the package documentation.
+  @Override
+  public boolean equals(@Nullable Object other) {
+    return this == other
+        || (other instanceof HttpKey that
+            && listener == that.listener
+            && service == that.service
+            && key.equals(that.key)
+            && farm.equals(that.farm));
+  }
+
+  @Override
+  public int hashCode() {
+    return ((farm.hashCode() * 31 + (int) listener) * 31 + (int) service) * 31 + key.hashCode();
   }
 }

@@ -1,5 +1,7 @@
 package io.ssyncd.session;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * An immutable Pound sticky session, which binds a client to a backend.
  *
@@ -46,5 +48,21 @@ public record HttpSession(HttpKey key, long backend, Bytes address, long lastAcc
     return other instanceof HttpSession that
         && backend == that.backend
         && address.equals(that.address);
+  }
+
+  // These two methods are written out for speed; see the package documentation.
+  @Override
+  public boolean equals(@Nullable Object other) {
+    return this == other
+        || (other instanceof HttpSession that
+            && lastAccessMs == that.lastAccessMs
+            && sameTarget(that)
+            && key.equals(that.key));
+  }
+
+  @Override
+  public int hashCode() {
+    return ((key.hashCode() * 31 + (int) backend) * 31 + address.hashCode()) * 31
+        + Long.hashCode(lastAccessMs);
   }
 }

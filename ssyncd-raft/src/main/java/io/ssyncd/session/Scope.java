@@ -1,6 +1,7 @@
 package io.ssyncd.session;
 
 import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Identifies one Pound farm, xt_recent table or nftables map. Records are counted, compared,
@@ -90,5 +91,17 @@ public record Scope(Kind kind, String name) implements Comparable<Scope> {
               }
             });
     return out.append(name.length() > 64 ? "...\"" : "\"").toString();
+  }
+
+  // These two methods are written out for speed; see the package documentation.
+  @Override
+  public boolean equals(@Nullable Object other) {
+    return this == other
+        || (other instanceof Scope that && kind == that.kind && name.equals(that.name));
+  }
+
+  @Override
+  public int hashCode() {
+    return kind.ordinal() * 31 + name.hashCode();
   }
 }

@@ -4,6 +4,10 @@
  *
  * <p>The types are immutable values that validate their arguments. Times are wall-clock
  * milliseconds. No {@code toString} method shows a session key, because the key may be a secret.
+ *
+ * <p>The records that are compared for every session implement {@code equals} and {@code hashCode}
+ * explicitly. The generated methods use method handles, which are slow with the daemon's only JIT
+ * compiler, C1.
  */
 @NullMarked
 package io.ssyncd.session;

@@ -47,6 +47,10 @@ public final class FrameDecoder {
   private final byte[] partialBytes = new byte[FrameEncoder.MAX_FRAME];
   private final ByteBuffer partialFrame =
       ByteBuffer.wrap(partialBytes).order(ByteOrder.LITTLE_ENDIAN).limit(0);
+
+  /** Holds one key or address while it is checked. Its length field has one byte. */
+  private final byte[] fieldBytes = new byte[255];
+
   private final Interner interner = new Interner();
   private long offset;
   private @Nullable Frame frame;
@@ -282,16 +286,14 @@ public final class FrameDecoder {
   private Bytes readCString(ByteBuffer in, int at, int action, String fieldName)
       throws MalformedFrameException {
     int declaredLength = in.get(at) & 0xff;
+    in.get(at + 1, fieldBytes, 0, declaredLength);
     int length = 0;
-    while (length < declaredLength && in.get(at + 1 + length) != 0) {
+    while (length < declaredLength && fieldBytes[length] != 0) {
       length++;
     }
     if (length < declaredLength && action != ACTION_WRITE) {
       throw new MalformedFrameException(offset, "has a NUL byte in its " + fieldName);
     }
-    int position = in.position();
-    Bytes text = Bytes.read(in.position(at + 1), length);
-    in.position(position);
-    return text;
+    return Bytes.of(fieldBytes, 0, length);
   }
 }

@@ -171,6 +171,7 @@ public final class PoundConnection {
             progressNanos = System.nanoTime();
           }
           framesInLastRead = 0;
+          frames.onBytesReceived();
           decoder.feed(buffer.flip(), this::onFrame);
           long pauseNanos = pacer.pauseAfterRead(framesInLastRead, System.nanoTime());
           if (pauseNanos > 0 && dump == null) {

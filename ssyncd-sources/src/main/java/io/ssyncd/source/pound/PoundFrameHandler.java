@@ -19,6 +19,7 @@ final class PoundFrameHandler {
   private final FarmFile farm;
   private final HostClock clock;
   private final PoundTimestampConverter time;
+  private PoundTimestampConverter.ClockReading lastRead;
   private volatile PoundLinkListener listener = PoundLinkListener.NONE;
   private volatile Consumer<HttpKey> deletionCallback = key -> {};
   private final AtomicLong generation = new AtomicLong();
@@ -39,6 +40,7 @@ final class PoundFrameHandler {
     this.farm = farm;
     this.clock = clock;
     this.time = time;
+    this.lastRead = time.readClock();
   }
 
   /** Sets the single listener for session events, replacing any previous listener. */
@@ -99,6 +101,11 @@ final class PoundFrameHandler {
     return global.get();
   }
 
+  /** Reads the clock for the frames that have just been read from the socket. */
+  void onBytesReceived() {
+    lastRead = time.readClock();
+  }
+
   /**
    * Processes one frame from Pound.
    *
@@ -108,11 +115,12 @@ final class PoundFrameHandler {
     events.incrementAndGet();
     if (frame instanceof Frame.Add add) {
       onSession(
-          time.toClusterTime(add.session()),
+          time.toClusterTime(add.session(), lastRead),
           activeDump,
           activeDump != null ? SessionReportOrigin.DUMP : SessionReportOrigin.EVENT);
     } else if (frame instanceof Frame.Update update) {
-      onSession(time.toClusterTime(update.session()), activeDump, SessionReportOrigin.EVENT);
+      onSession(
+          time.toClusterTime(update.session(), lastRead), activeDump, SessionReportOrigin.EVENT);
     } else if (frame instanceof Frame.Delete delete) {
       onSessionDeleteFrame(delete, activeDump);
     } else {
@@ -142,7 +150,7 @@ final class PoundFrameHandler {
     }
     // Ignore a session that has already expired. Pound dumps its sessions without a lock, so a dump
     // can include an expired session whose deletion Pound has already reported.
-    if (farm.isExpired(session, clock)) {
+    if (farm.isExpiredAt(session, lastRead.clusterTimeMs(), clock)) {
       late.incrementAndGet();
       return;
     }

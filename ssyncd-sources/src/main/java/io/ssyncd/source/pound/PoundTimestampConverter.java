@@ -4,6 +4,7 @@ import io.ssyncd.node.HostClock;
 import io.ssyncd.session.HttpSession;
 import java.util.NavigableSet;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Converts between Pound's timestamps, which follow this host's wall clock, and {@linkplain
@@ -65,11 +66,26 @@ public final class PoundTimestampConverter {
    * <p>A result in the future means that the wall clock was set back after Pound recorded the time.
    * The conversion then uses a remembered offset from before that step, if there is one.
    */
-  synchronized HttpSession toClusterTime(HttpSession session) {
-    long error = clockOffsetMs();
-    long leastPossibleError = session.lastAccessMs() - clock.clusterTimeMillis() - TOLERANCE_MS;
-    Long earlier = error < leastPossibleError ? pastOffsetsMs.ceiling(leastPossibleError) : null;
+  HttpSession toClusterTime(HttpSession session, ClockReading now) {
+    long error = now.offsetMs();
+    long leastPossibleError = session.lastAccessMs() - now.clusterTimeMs() - TOLERANCE_MS;
+    Long earlier =
+        error < leastPossibleError ? smallestPastOffsetAtLeast(leastPossibleError) : null;
     return shiftLastAccess(session, -(earlier == null ? error : earlier));
+  }
+
+  private synchronized @Nullable Long smallestPastOffsetAtLeast(long offsetMs) {
+    return pastOffsetsMs.ceiling(offsetMs);
+  }
+
+  /**
+   * The cluster time and the wall clock's offset from it. One reading serves all sessions that were
+   * received before it.
+   */
+  record ClockReading(long offsetMs, long clusterTimeMs) {}
+
+  ClockReading readClock() {
+    return new ClockReading(clockOffsetMs(), clock.clusterTimeMillis());
   }
 
   /**
