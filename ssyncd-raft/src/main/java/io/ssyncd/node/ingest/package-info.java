@@ -15,9 +15,9 @@
  *
  * <h2>Batches</h2>
  *
- * <p>At most one batch is in flight. After a batch of fewer than 512 changes, the next batch waits
- * 20 ms, because the fixed cost of a commit far exceeds the cost of a few records. Revisit this
- * design if full batches (4,096 changes or 128 KiB) become common.
+ * <p>At most one batch is in flight. The next batch waits for the commit interval, because the
+ * fixed cost of a commit far exceeds the cost of a few records. A backlog that fills batches (4,096
+ * changes or 128 KiB) is committed without that pause.
  *
  * <p>If the leader does not know whether a batch was committed, it proposes the identical batch
  * again. If the batches' sequence numbers show a gap or an unexpected duplicate, the leader starts
