@@ -32,6 +32,18 @@ final class BenchmarkResults {
         : (sorted.get(middle - 1) + sorted.get(middle)) / 2;
   }
 
+  /** Returns the mean of the named measurement, or NaN if it has no values. */
+  double mean(String measurementName) {
+    return values.getOrDefault(measurementName, List.of()).stream()
+        .mapToDouble(Double::doubleValue)
+        .average()
+        .orElse(Double.NaN);
+  }
+
+  void writeMeans(ObjectNode to) {
+    values.keySet().forEach(name -> to.put(name, roundForReport(mean(name))));
+  }
+
   /**
    * Writes the median of each measurement to the JSON object, and the individual values to the
    * object's {@code rounds} field.

@@ -2,6 +2,7 @@ package io.ssyncd.bench;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.Host;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -15,20 +16,28 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 
 /**
  * A three-member etcd cluster with default settings, for comparison with ssyncd. A put is
  * acknowledged once it is on the disks of two members.
  */
-final class EtcdCluster implements AutoCloseable {
+final class EtcdCluster implements MeasuredCluster {
   private static final int CLIENT_PORT = Host.PORT + 1;
   private static final int CONNECTIONS = 4;
+
+  /** More concurrent puts do not increase etcd's throughput. */
+  private static final int CONCURRENT_PUTS = 1024;
+
   private static final int START_SECONDS = 60;
   private static final ObjectMapper JSON = new ObjectMapper();
 
   private final List<MeasuredProcess> processes = new ArrayList<>();
   private final List<Host> hosts = Host.createLoopbackHosts(3);
+  private final HttpClient client = HttpClient.newHttpClient();
   private final Host leader;
+  private final long term;
+  private long putCount;
 
   /** Starts the etcd members and waits until one is the leader. */
   EtcdCluster(Path directory) throws IOException, InterruptedException {
@@ -53,6 +62,7 @@ final class EtcdCluster implements AutoCloseable {
     }
     try {
       leader = awaitLeader();
+      term = readStatus(hosts.indexOf(leader)).required("raftTerm").asLong();
     } catch (IOException | InterruptedException | RuntimeException e) {
       close();
       throw e;
@@ -64,18 +74,12 @@ final class EtcdCluster implements AutoCloseable {
   }
 
   private Host awaitLeader() throws IOException, InterruptedException {
-    HttpClient client = HttpClient.newHttpClient();
     long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(START_SECONDS);
     while (System.nanoTime() < deadline) {
       for (int i = 0; i < hosts.size(); i++) {
         processes.get(i).requireAlive();
         try {
-          HttpRequest status =
-              HttpRequest.newBuilder(URI.create(url(i, CLIENT_PORT) + "/v3/maintenance/status"))
-                  .POST(HttpRequest.BodyPublishers.ofString("{}"))
-                  .build();
-          JsonNode response =
-              JSON.readTree(client.send(status, HttpResponse.BodyHandlers.ofString()).body());
+          JsonNode response = readStatus(i);
           String leaderId = response.path("leader").asText();
           if (!leaderId.isEmpty()
               && leaderId.equals(response.path("header").path("member_id").asText())) {
@@ -90,13 +94,24 @@ final class EtcdCluster implements AutoCloseable {
     throw new IOException("no etcd leads after " + START_SECONDS + " s");
   }
 
-  /**
-   * Writes {@code count} new keys to the etcd leader and returns the rate in keys per second.
-   *
-   * @param clients the total number of concurrent requests over all connections
-   */
-  double measurePutRate(SessionKeyGenerator keys, int count, int clients) {
-    long start = System.nanoTime();
+  private JsonNode readStatus(int memberIndex) throws IOException, InterruptedException {
+    HttpRequest request =
+        HttpRequest.newBuilder(URI.create(url(memberIndex, CLIENT_PORT) + "/v3/maintenance/status"))
+            .POST(HttpRequest.BodyPublishers.ofString("{}"))
+            .build();
+    return JSON.readTree(client.send(request, HttpResponse.BodyHandlers.ofString()).body());
+  }
+
+  @Override
+  public List<Long> memberPids() {
+    int first = hosts.indexOf(leader);
+    return IntStream.range(first, first + hosts.size())
+        .mapToObj(i -> processes.get(i % hosts.size()).pid())
+        .toList();
+  }
+
+  @Override
+  public void createRecords(SessionKeyGenerator keys, int count) {
     List<CompletableFuture<Void>> senders = new ArrayList<>();
     for (int i = 0; i < CONNECTIONS; i++) {
       int sender = i;
@@ -107,7 +122,7 @@ final class EtcdCluster implements AutoCloseable {
               () -> {
                 try (EtcdPutClient puts =
                     new EtcdPutClient(new InetSocketAddress(leader.address(), CLIENT_PORT))) {
-                  puts.putKeyRange(keys, sender, CONNECTIONS, count, clients / CONNECTIONS);
+                  puts.putKeyRange(keys, sender, CONNECTIONS, count, CONCURRENT_PUTS / CONNECTIONS);
                   done.complete(null);
                 } catch (IOException e) {
                   done.completeExceptionally(e);
@@ -118,7 +133,34 @@ final class EtcdCluster implements AutoCloseable {
       thread.start();
     }
     senders.forEach(CompletableFuture::join);
-    return count * 1e9 / (System.nanoTime() - start);
+    putCount += count;
+  }
+
+  @Override
+  public void createRecordsAtRate(SessionKeyGenerator keys, int perSecond, int seconds)
+      throws IOException, InterruptedException {
+    try (EtcdPutClient puts =
+        new EtcdPutClient(new InetSocketAddress(leader.address(), CLIENT_PORT))) {
+      puts.putOnSchedule(keys, perSecond * seconds, Schedule.perSecond(perSecond));
+    }
+    putCount += (long) perSecond * seconds;
+  }
+
+  @Override
+  public void verify() throws IOException, InterruptedException {
+    long deadline = System.nanoTime() + DaemonCluster.TIMEOUT.toNanos();
+    for (int i = 0; i < hosts.size(); i++) {
+      // The revision starts at 1, and each put increments it.
+      while (readStatus(i).at("/header/revision").asLong() != 1 + putCount) {
+        if (System.nanoTime() - deadline > 0) {
+          throw new IOException("etcd has not applied " + putCount + " puts: " + readStatus(i));
+        }
+        TimeUnit.MILLISECONDS.sleep(50);
+      }
+      if (readStatus(i).required("raftTerm").asLong() != term) {
+        throw new IOException("etcd has left term " + term + ", so the results are invalid.");
+      }
+    }
   }
 
   @Override

@@ -35,6 +35,8 @@ final class EtcdPutClient implements AutoCloseable {
   private static final byte[] VALUE =
       "1/0/3 10.0.0.17 17666666".getBytes(StandardCharsets.US_ASCII);
 
+  private static final int RESPONSE_TIMEOUT_MS = 60_000;
+
   private final Socket socket;
   private final DataInputStream in;
   private final OutputStream out;
@@ -47,6 +49,7 @@ final class EtcdPutClient implements AutoCloseable {
   EtcdPutClient(InetSocketAddress address) throws IOException {
     socket = new Socket(address.getAddress(), address.getPort());
     socket.setTcpNoDelay(true);
+    socket.setSoTimeout(RESPONSE_TIMEOUT_MS);
     in = new DataInputStream(new BufferedInputStream(socket.getInputStream(), 64 * 1024));
     out = socket.getOutputStream();
     headers = encodeHeaders(address.getHostString());
@@ -124,6 +127,33 @@ final class EtcdPutClient implements AutoCloseable {
       }
       if (nextFrameCompletesPut()) {
         inFlight--;
+      }
+    }
+  }
+
+  /**
+   * Sends each put when it is due, without waiting for earlier responses, and then waits for all
+   * responses.
+   */
+  void putOnSchedule(SessionKeyGenerator keys, int count, Schedule schedule)
+      throws IOException, InterruptedException {
+    int sent = 0;
+    int completed = 0;
+    while (completed < count) {
+      boolean canSend = sent < count && window > WINDOW / 2;
+      if (canSend) {
+        schedule.awaitDue(sent);
+        queuePutRequest(keys.key(sent++));
+      }
+      pending.writeTo(out);
+      pending.reset();
+      if (!canSend && nextFrameCompletesPut()) {
+        completed++;
+      }
+      while (in.available() > 0) {
+        if (nextFrameCompletesPut()) {
+          completed++;
+        }
       }
     }
   }

@@ -1,5 +1,6 @@
 package io.ssyncd.bench;
 
+import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.Host;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -24,14 +25,11 @@ import java.util.regex.Pattern;
  * Three HAProxy peers that replicate one stick table, in memory and without a quorum, for
  * comparison with ssyncd.
  *
- * <p>HTTP requests create the entries through {@code http-request track-sc}, with one to three keys
- * per request, and HAProxy responds without a backend. That is faster than {@code set table} on the
+ * <p>HTTP requests create the entries through {@code http-request track-sc}, with one key per
+ * request, and HAProxy responds without a backend. That is faster than {@code set table} on the
  * runtime socket.
  */
-final class HaproxyPeers implements AutoCloseable {
-  /** The number of stick counters that HAProxy can track per request by default. */
-  static final int MAX_KEYS_PER_REQUEST = 3;
-
+final class HaproxyPeers implements MeasuredCluster {
   private static final int CONNECTIONS = 4;
 
   /**
@@ -51,6 +49,7 @@ final class HaproxyPeers implements AutoCloseable {
 
   private final Path directory;
   private final List<MeasuredProcess> processes = new ArrayList<>();
+  private long entryCount;
 
   /** Starts the HAProxy processes and waits until the peers are connected. */
   HaproxyPeers(Path directory) throws IOException, InterruptedException {
@@ -79,8 +78,6 @@ final class HaproxyPeers implements AutoCloseable {
           frontend clients
             bind unix@%s
             http-request track-sc0 req.hdr(a) table sessions
-            http-request track-sc1 req.hdr(b) table sessions
-            http-request track-sc2 req.hdr(c) table sessions
             http-request return status 200
           """
               .formatted(
@@ -106,18 +103,17 @@ final class HaproxyPeers implements AutoCloseable {
    * them.
    */
   private void awaitPeersConnected() throws IOException, InterruptedException {
-    sendRequestsOverOneConnection(SessionKeyGenerator.withPaddedPrefix("first"), 1, 1, 0, 1);
-    awaitEntryCount(1);
+    createRecords(SessionKeyGenerator.withPaddedPrefix("first"), 1);
   }
 
-  /**
-   * Creates stick table entries and returns the rate per second, measured from the first request
-   * until all three peers hold all entries.
-   */
-  double measureInsertRate(SessionKeyGenerator keys, int entries, int keysPerRequest)
+  @Override
+  public List<Long> memberPids() {
+    return processes.stream().map(MeasuredProcess::pid).toList();
+  }
+
+  @Override
+  public void createRecords(SessionKeyGenerator keys, int count)
       throws IOException, InterruptedException {
-    long before = readStickTableEntryCount(0);
-    long start = System.nanoTime();
     List<CompletableFuture<Void>> senders = new ArrayList<>();
     for (int i = 0; i < CONNECTIONS; i++) {
       int sender = i;
@@ -127,7 +123,7 @@ final class HaproxyPeers implements AutoCloseable {
           new Thread(
               () -> {
                 try {
-                  sendRequestsOverOneConnection(keys, entries, keysPerRequest, sender, CONNECTIONS);
+                  sendRequestsOverOneConnection(keys, count, sender);
                   done.complete(null);
                 } catch (IOException | InterruptedException e) {
                   done.completeExceptionally(e);
@@ -138,48 +134,48 @@ final class HaproxyPeers implements AutoCloseable {
       thread.start();
     }
     senders.forEach(CompletableFuture::join);
-    awaitEntryCount(before + entries);
-    return entries * 1e9 / (System.nanoTime() - start);
+    entryCount += count;
+    verify();
   }
 
-  /**
-   * Opens one connection and sends its share of the requests. The requests are split into batches,
-   * which are assigned round-robin to {@code connectionCount} connections.
-   */
-  private void sendRequestsOverOneConnection(
-      SessionKeyGenerator keys,
-      int totalEntryCount,
-      int keysPerRequest,
-      int connectionIndex,
-      int connectionCount)
+  @Override
+  public void createRecordsAtRate(SessionKeyGenerator keys, int perSecond, int seconds)
       throws IOException, InterruptedException {
+    int count = perSecond * seconds;
     try (SocketChannel channel = connect(directory.resolve("clients0"))) {
-      InputStream responses = Channels.newInputStream(channel);
-      int batch = PIPELINED * keysPerRequest;
-      for (int from = connectionIndex * batch;
-          from < totalEntryCount;
-          from += connectionCount * batch) {
-        StringBuilder requests = new StringBuilder();
-        int count = 0;
-        for (int i = from; i < Math.min(from + batch, totalEntryCount); i += keysPerRequest) {
-          requests.append("GET / HTTP/1.1\r\n");
-          for (int key = i; key < Math.min(i + keysPerRequest, totalEntryCount); key++) {
-            requests
-                .append((char) ('a' + key - i))
-                .append(':')
-                .append(keys.key(key))
-                .append("\r\n");
-          }
-          requests.append("\r\n");
-          count++;
-        }
-        ByteBuffer out = ByteBuffer.wrap(requests.toString().getBytes(StandardCharsets.US_ASCII));
-        while (out.hasRemaining()) {
-          channel.write(out);
-        }
-        awaitResponses(responses, count);
+      Schedule schedule = Schedule.perSecond(perSecond);
+      for (int i = 0; i < count; i++) {
+        schedule.awaitDue(i);
+        exchange(channel, keys, i, i + 1);
       }
     }
+    entryCount += count;
+  }
+
+  /** Sends one connection's share of the requests. Batches are assigned round-robin. */
+  private void sendRequestsOverOneConnection(
+      SessionKeyGenerator keys, int count, int connectionIndex)
+      throws IOException, InterruptedException {
+    try (SocketChannel channel = connect(directory.resolve("clients0"))) {
+      for (int from = connectionIndex * PIPELINED; from < count; from += CONNECTIONS * PIPELINED) {
+        exchange(channel, keys, from, Math.min(from + PIPELINED, count));
+      }
+    }
+  }
+
+  /** Sends one request for each key in the range, and then reads the responses. */
+  private static void exchange(
+      SocketChannel channel, SessionKeyGenerator keys, int from, int toExclusive)
+      throws IOException {
+    StringBuilder requests = new StringBuilder();
+    for (int i = from; i < toExclusive; i++) {
+      requests.append("GET / HTTP/1.1\r\na:").append(keys.key(i)).append("\r\n\r\n");
+    }
+    ByteBuffer out = ByteBuffer.wrap(requests.toString().getBytes(StandardCharsets.US_ASCII));
+    while (out.hasRemaining()) {
+      channel.write(out);
+    }
+    awaitResponses(Channels.newInputStream(channel), toExclusive - from);
   }
 
   /**
@@ -207,9 +203,15 @@ final class HaproxyPeers implements AutoCloseable {
     }
   }
 
-  private void awaitEntryCount(long entries) throws IOException, InterruptedException {
+  @Override
+  public void verify() throws IOException, InterruptedException {
+    long deadline = System.nanoTime() + DaemonCluster.TIMEOUT.toNanos();
     for (int i = 0; i < processes.size(); i++) {
-      while (readStickTableEntryCount(i) < entries) {
+      while (readStickTableEntryCount(i) < entryCount) {
+        if (System.nanoTime() - deadline > 0) {
+          throw new IOException(
+              "HAProxy peer " + i + " has fewer than " + entryCount + " entries.");
+        }
         processes.get(i).requireAlive();
         TimeUnit.MILLISECONDS.sleep(2);
       }

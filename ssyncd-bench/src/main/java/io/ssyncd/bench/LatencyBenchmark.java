@@ -9,27 +9,24 @@ import java.nio.file.Path;
 import java.util.function.Function;
 
 /**
- * Measures, in several rounds, a cluster's startup time, its replication latency just after startup
- * and in steady state, and the catch-up time of a killed follower.
+ * Measures, in several rounds, a cluster's startup time, its replication latency under light load,
+ * and the catch-up time of a killed follower.
  *
  * <p>A session's latency is the time from its scheduled creation until all three members have
  * reported it in their {@code ssyncdctl watch} streams. The JSON results include:
  *
  * <ul>
  *   <li>{@code startS}: the time from starting the daemons until a leader replicates sessions.
- *   <li>{@code first15sP50Ms}: the median latency in the first 15 s, at 1,000 sessions per second.
- *   <li>{@code p50Ms}, {@code p99Ms}: the latency percentiles in the next 8 s, at the same rate.
- *   <li>{@code toMajorityP50Ms}: the median time until two members have reported a session.
  *   <li>{@code p50MsAt20}: the median latency during 4 s at 20 sessions per second.
- *   <li>{@code toldLateP99Ms}: how far behind schedule the load generator created the sessions.
+ *   <li>{@code toMajorityP50MsAt20}: the median time until two members have reported a session.
+ *   <li>{@code generatorDelayP50Ms}: how far behind schedule the sessions were created.
  *   <li>{@code killedMemberAgreesS}: the time from restarting a killed follower until its log index
  *       and state checksum match those of the other members.
  * </ul>
  */
 final class LatencyBenchmark {
-  private static final int RATE = 1_000;
-  private static final int FIRST_SECONDS = 15;
-  private static final int SECONDS = 8;
+  private static final int WARM_UP_RATE = 1_000;
+  private static final int WARM_UP_SECONDS = 5;
   private static final int SLOW_RATE = 20;
   private static final int SLOW_SECONDS = 4;
 
@@ -60,16 +57,11 @@ final class LatencyBenchmark {
     TestClusterMember leader = cluster.start().awaitLeader();
     rounds.add("startS", secondsSince(start));
     ReplicationLatencyProbe latency = new ReplicationLatencyProbe(cluster, leader);
-    ReplicationLatencyProbe.Latencies first = latency.measure("first", RATE, FIRST_SECONDS);
-    rounds.add("first15sP50Ms", first.untilSeenOnAllMembers().percentileMs(50));
-    ReplicationLatencyProbe.Latencies steadyState = latency.measure("then", RATE, SECONDS);
-    rounds.add("p50Ms", steadyState.untilSeenOnAllMembers().percentileMs(50));
-    rounds.add("p99Ms", steadyState.untilSeenOnAllMembers().percentileMs(99));
-    rounds.add("toMajorityP50Ms", steadyState.untilSeenOnQuorum().percentileMs(50));
-    rounds.add("toldLateP99Ms", steadyState.untilInLeaderPound().percentileMs(99));
-    rounds.add(
-        "p50MsAt20",
-        latency.measure("slow", SLOW_RATE, SLOW_SECONDS).untilSeenOnAllMembers().percentileMs(50));
+    latency.measure("warm", WARM_UP_RATE, WARM_UP_SECONDS);
+    ReplicationLatencyProbe.Latencies slow = latency.measure("slow", SLOW_RATE, SLOW_SECONDS);
+    rounds.add("p50MsAt20", slow.untilSeenOnAllMembers().percentileMs(50));
+    rounds.add("toMajorityP50MsAt20", slow.untilSeenOnQuorum().percentileMs(50));
+    rounds.add("generatorDelayP50Ms", slow.untilInLeaderPound().percentileMs(50));
     TestClusterMember killed = cluster.followers().get(0);
     killed.kill();
     start = System.nanoTime();

@@ -5,6 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /**
  * A process of a product that ssyncd is compared with, such as HAProxy or etcd. The process is
@@ -27,6 +28,24 @@ final class MeasuredProcess implements AutoCloseable {
             .start();
     onShutdown = new Thread(process::destroyForcibly, "end-measured");
     Runtime.getRuntime().addShutdownHook(onShutdown);
+  }
+
+  /** Returns whether the command is on the PATH, and prints a notice if it is not. */
+  static boolean isInstalled(String command) {
+    boolean found =
+        Stream.of(System.getenv("PATH").split(":", -1))
+            .anyMatch(each -> Files.isExecutable(Path.of(each, command)));
+    if (!found) {
+      System.err.println(
+          "bench: "
+              + command
+              + " is not installed, so it is not measured: scripts/install-packages benchmarks");
+    }
+    return found;
+  }
+
+  long pid() {
+    return process.pid();
   }
 
   /** Throws an exception with the last lines of the process's log if the process has exited. */

@@ -22,6 +22,11 @@ record SessionKeyGenerator(String prefix) {
         unpaddedPrefix + "-".repeat(LENGTH - 6 - unpaddedPrefix.length()));
   }
 
+  /** Returns whether the key has the padding of a short prefix, which ssyncd's canaries lack. */
+  static boolean isPadded(String key) {
+    return key.contains("--------");
+  }
+
   String key(int keyNumber) {
     return prefix + keyNumber;
   }

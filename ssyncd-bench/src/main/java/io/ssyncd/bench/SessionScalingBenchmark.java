@@ -117,14 +117,12 @@ final class SessionScalingBenchmark {
   private static void addSessionsAndMeasureRate(
       DaemonCluster cluster, int targetSessionCount, ObjectNode out) {
     TestClusterMember leader = cluster.awaitLeader();
-    int missing =
-        targetSessionCount - ThroughputBenchmark.awaitConvergenceAndCountSessions(cluster);
+    int missing = targetSessionCount - awaitConvergenceAndCountSessions(cluster);
     int timed = Math.min(MAX_TIMED_SESSIONS, missing / 2);
     String name = Integer.toString(targetSessionCount);
-    double unused =
-        ThroughputBenchmark.measureSessionRate(cluster, leader, "before" + name, missing - timed);
+    double unused = measureSessionRate(cluster, leader, "before" + name, missing - timed);
     long before = totalCpuNanos(cluster);
-    double rate = ThroughputBenchmark.measureSessionRate(cluster, leader, "timed" + name, timed);
+    double rate = measureSessionRate(cluster, leader, "timed" + name, timed);
     printAndRecordResult(out, "sessionsPerSecond", rate);
     printAndRecordResult(
         out, "processorUsASession", (totalCpuNanos(cluster) - before) / 1e3 / timed);
@@ -133,8 +131,40 @@ final class SessionScalingBenchmark {
   /** Returns the CPU time used by all daemons together. */
   private static long totalCpuNanos(DaemonCluster cluster) {
     return cluster.members().stream()
-        .mapToLong(member -> ThroughputBenchmark.cpuNanos(member.daemonProcess().pid()))
+        .mapToLong(member -> cpuNanos(member.daemonProcess().pid()))
         .sum();
+  }
+
+  /**
+   * Creates sessions and returns the rate per second, measured from the first request until all
+   * three members have applied all sessions.
+   */
+  private static double measureSessionRate(
+      DaemonCluster cluster, TestClusterMember leader, String keyPrefix, int sessions) {
+    int expectedSessions = sessions + awaitConvergenceAndCountSessions(cluster);
+    long start = System.nanoTime();
+    leader
+        .pound(SystemBench.FARM)
+        .simulateClientRequests(SessionKeyGenerator.withPaddedPrefix(keyPrefix).prefix(), sessions);
+    cluster.awaitSessionCount(SystemBench.FARM, expectedSessions);
+    return sessions * 1e9 / (System.nanoTime() - start);
+  }
+
+  /** Waits until the members have the same replicated state, and returns its number of sessions. */
+  private static int awaitConvergenceAndCountSessions(DaemonCluster cluster) {
+    return cluster
+        .awaitReplicatedStateConvergence()
+        .path("sessions")
+        .path("http")
+        .path(SystemBench.FARM)
+        .asInt();
+  }
+
+  private static long cpuNanos(long pid) {
+    return ProcessHandle.of(pid)
+        .flatMap(process -> process.info().totalCpuDuration())
+        .orElseThrow(() -> new IllegalStateException("no process " + pid))
+        .toNanos();
   }
 
   /**

@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 /**
  * Runs the system benchmarks on this machine, with three daemon processes that each have a Pound
  * simulator process. Prints the results as one JSON document, and the progress to standard error.
- * It enforces no performance limits, but exits with 1 if clients lost their backends.
+ * It enforces no performance limits, but exits with 1 if a benchmark's checks fail.
  */
 public final class SystemBench {
   static final String FARM = "bench";
@@ -59,16 +59,17 @@ public final class SystemBench {
     out.put("cpus", Runtime.getRuntime().availableProcessors());
     out.put("java", Runtime.version().toString());
     out.put("kernel", System.getProperty("os.version"));
+    out.put("daemonJavaOptions", System.getenv().getOrDefault("SSYNCD_JAVA_OPTS", ""));
     out.put("tls", TLS);
     out.put("durability", DURABILITY.name().toLowerCase(Locale.ROOT));
     for (String measurement : commaSeparatedBenchmarkNames.split(",", -1)) {
       System.err.println("bench: " + measurement);
       switch (measurement) {
+        case "cost" ->
+            passed &=
+                new CostBenchmark(directory, configuredRoundCount(5)).run(addResultSection("cost"));
         case "rates" ->
-            new ThroughputBenchmark(
-                    SystemBench::clusterWithoutStandbySync,
-                    SystemBench::clusterWithStandbySync,
-                    directory)
+            new ThroughputBenchmark(directory)
                 .run(configuredRoundCount(5), addResultSection("rates"));
         case "latency" ->
             new LatencyBenchmark(SystemBench::clusterWithStandbySync, directory)
@@ -142,14 +143,6 @@ public final class SystemBench {
     ClusterSpec spec =
         ClusterSpec.inDirectory(directory).addConfigLine("cluster.durability = " + DURABILITY);
     return TLS ? spec.enableTls() : spec;
-  }
-
-  /**
-   * Builds a cluster whose standbys write the replicated sessions to Pound only when they become
-   * the leader.
-   */
-  private static DaemonCluster clusterWithoutStandbySync(Path directory) {
-    return threeMemberSpec(directory).disableStandbySync().build();
   }
 
   /**

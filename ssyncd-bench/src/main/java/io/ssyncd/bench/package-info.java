@@ -2,9 +2,10 @@
  * Microbenchmarks and system benchmarks of ssyncd. Start with {@link SystemBench}, which runs the
  * selected benchmarks and prints their results as JSON.
  *
- * <p>A slow result never fails a run. Only two benchmarks check correctness and report a failure
- * with exit code 1. The {@code failover} benchmark fails if a client reaches the wrong backend. The
- * {@code upgrade} benchmark fails on a wrong backend or a failed request.
+ * <p>A slow result never fails a run. Failed checks do, with exit code 1. The {@code cost} and
+ * {@code rates} benchmarks fail on an election or a missing record, and {@code cost} also if its
+ * load falls behind. The {@code failover} benchmark fails if a client reaches the wrong backend.
+ * The {@code upgrade} benchmark fails on a wrong backend or a failed request.
  *
  * <p>JSON field names include their unit, such as {@code S} for seconds in {@code startS}. The less
  * obvious fields are explained in the class that measures them, such as {@link LatencyBenchmark}.
