@@ -10,9 +10,9 @@ import org.jspecify.annotations.Nullable;
  * @param term the current term
  * @param commitIndex the highest index that this member knows to be committed
  * @param appliedIndex the highest index applied to the local state machine
- * @param quorum whether the cluster is making progress: an entry was recently committed in this
- *     term, and within two election timeouts this member had contact with a majority (as leader) or
- *     with the leader (as follower)
+ * @param quorum whether the cluster is making progress: the leader has no pending entries or has
+ *     recently committed one in this term, and within two election timeouts this member had contact
+ *     with a majority (as leader) or with the leader (as follower)
  */
 public record LogStatus(
     Role role,

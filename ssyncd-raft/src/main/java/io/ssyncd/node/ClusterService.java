@@ -56,7 +56,7 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
    * dataset www}. A resource has the same name on all members. The default implementation reports
    * each resource that {@link #lacks} returns as unavailable.
    *
-   * <p>The node's thread calls this method about ten times a second, so it must not block.
+   * <p>The node's thread calls this method two to eight times a second, so it must not block.
    */
   default Map<String, Readiness> readiness() {
     Map<String, Readiness> subjects = new TreeMap<>();

@@ -111,9 +111,9 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    * implementation checks that the proxy responds, and that the required firewall rules, maps or
    * tables exist. The caller itself checks for pending writes, failed writes and rejected records.
    *
-   * <p>The node's thread calls this method about ten times a second, on leaders and followers. The
-   * method must not block or iterate over the records. Its result must reflect a change on the host
-   * within about two seconds.
+   * <p>The node's thread calls this method two to eight times a second, on leaders and followers.
+   * The method must not block or iterate over the records. Its result must reflect a change on the
+   * host within about two seconds.
    *
    * <p>An empty result selects the default rules. Kernel tables and maps count as ready. A proxy
    * counts as ready while it is connected, sends session events, and accepts all replicated

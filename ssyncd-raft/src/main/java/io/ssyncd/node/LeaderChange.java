@@ -4,8 +4,8 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A leader change as this member observed it. Times are accurate to a fifth of the election
- * timeout, plus half a second for events on other members.
+ * A leader change as this member observed it. Times are accurate to about 125 ms, plus half a
+ * second for events on other members.
  *
  * @param term the new leader's term
  * @param from the previous leader, or null if unknown

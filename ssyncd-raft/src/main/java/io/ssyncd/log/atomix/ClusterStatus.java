@@ -13,6 +13,7 @@ import io.ssyncd.log.atomix.peers.RaftPeerProber;
 import io.ssyncd.log.atomix.roster.Membership;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 
@@ -48,7 +49,10 @@ final class ClusterStatus {
       LastContactTracker lastContact,
       AppliedIndexTracker applied) {
     this.config = config;
-    this.maxCommitAge = maxCommitAge;
+    // An idle follower learns of progress only from heartbeats, which may be configured to be rare.
+    this.maxCommitAge =
+        Collections.max(
+            List.of(maxCommitAge, config.electionTimeout().multipliedBy(QUORUM_TIMEOUTS)));
     this.membership = membership;
     this.raftServer = raftServer;
     this.peers = peers;

@@ -50,10 +50,10 @@ public final class ClusterMemberView {
 
   /**
    * How long a former leader is not chosen as a successor, because it may have crashed and only
-   * appear reachable. Detecting a crash takes 1.5 s, and a new leader can be elected sooner than
+   * appear reachable. Detecting a crash takes 1.75 s, and a new leader can be elected sooner than
    * that.
    */
-  private static final Duration RECENT_LEADER_WINDOW = Duration.ofSeconds(2);
+  private static final Duration RECENT_LEADER_WINDOW = Duration.ofMillis(2500);
 
   private final ReplicatedLog raft;
   private final String self;
@@ -148,8 +148,8 @@ public final class ClusterMemberView {
   }
 
   /**
-   * Returns whether the member was the leader within the last two seconds. Such a member may have
-   * crashed and still appear reachable.
+   * Returns whether the member was the leader within {@link #RECENT_LEADER_WINDOW}. Such a member
+   * may have crashed and still appear reachable.
    */
   synchronized boolean wasRecentlyLeader(String member) {
     return member.equals(lastLeader)

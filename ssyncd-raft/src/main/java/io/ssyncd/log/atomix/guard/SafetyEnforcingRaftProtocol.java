@@ -301,14 +301,20 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
 
   private CompletableFuture<AppendResponse> processAppendResponse(
       AppendRequest request, AppendResponse raftResponse) {
+    CompletableFuture<Void> logSynced = syncer.whenSynced();
     if (isOk(raftResponse) && raftResponse.term() == request.term()) {
       lastContact.recordContact(request.leader().id());
       boolean nothingPending =
           request.prevLogTerm() == request.term()
               && request.prevLogIndex() <= request.commitIndex();
-      lastContact.recordLeaderCommitIndex(request.term(), request.commitIndex(), nothingPending);
+      // Progress counts only after the sync, so that a follower with a hung disk reports no quorum.
+      logSynced =
+          logSynced.thenRun(
+              () ->
+                  lastContact.recordLeaderCommitIndex(
+                      request.term(), request.commitIndex(), nothingPending));
     }
-    return syncer.whenSynced().thenApply(synced -> raftResponse);
+    return logSynced.thenApply(synced -> raftResponse);
   }
 
   @Override

@@ -5,6 +5,7 @@ import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,11 +18,18 @@ import org.jspecify.annotations.Nullable;
 public final class LogSyncer {
   private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
 
+  /**
+   * An unchanged log is still synced this often, so that an idle member notices a hung or failed
+   * disk. Such a sync writes no data.
+   */
+  private static final long IDLE_SYNC_NANOS = TimeUnit.SECONDS.toNanos(2);
+
   private final @Nullable FsyncTarget disk;
   private final Executor thread;
   private final FatalErrorHandler halt;
   private final RaftLogEventCounters counters;
   private boolean dirty;
+  private long lastSyncNanos = System.nanoTime();
   private @Nullable CompletableFuture<Void> running;
   private @Nullable CompletableFuture<Void> next;
 
@@ -62,6 +70,9 @@ public final class LogSyncer {
 
   /** Returns a future that completes when all log writes before this call are on disk. */
   public synchronized CompletableFuture<Void> whenSynced() {
+    if (running == null && System.nanoTime() - lastSyncNanos > IDLE_SYNC_NANOS) {
+      markLogUnsynced();
+    }
     if (!dirty) {
       return running == null ? DONE : running;
     }
@@ -85,6 +96,7 @@ public final class LogSyncer {
     @Nullable Throwable error = syncAndReturnFailure();
     synchronized (this) {
       running = null;
+      lastSyncNanos = System.nanoTime();
       // After a failed fsync, keep the log marked as unsynced, so that no entry is acknowledged
       // before the member halts.
       dirty |= error != null;

@@ -18,6 +18,7 @@ import io.ssyncd.log.atomix.net.NetworkFaultInjector;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -29,6 +30,8 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -140,6 +143,36 @@ public class DurabilityTest {
           .isInstanceOf(java.util.concurrent.TimeoutException.class);
       disks.get("m1").release();
       held.get(10, TimeUnit.SECONDS);
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void idleClusterNoticesHangingDisks() throws Exception {
+    try (LogCluster cluster = cluster(3).startAll()) {
+      Node leader = cluster.leader();
+      Node follower = cluster.followers().get(0);
+      AtomicLong index = new AtomicLong();
+      await()
+          .atMost(LogCluster.TIMEOUT)
+          .during(Duration.ofSeconds(1))
+          .until(
+              follower.log()::status,
+              status ->
+                  index.getAndSet(status.commitIndex()) == status.commitIndex() && status.quorum());
+
+      for (Node node : List.of(follower, leader)) {
+        disks.get(node.name()).hold();
+        try {
+          await()
+              .atMost(LogCluster.TIMEOUT)
+              .during(Duration.ofSeconds(2))
+              .until(() -> !node.log().status().quorum());
+        } finally {
+          disks.get(node.name()).release();
+        }
+        await().atMost(LogCluster.TIMEOUT).until(() -> node.log().status().quorum());
+      }
     }
   }
 
