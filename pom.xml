@@ -64,6 +64,7 @@
     <logback.version>1.6.10</logback.version>
     <config.version>1.4.10</config.version>
     <picocli.version>4.7.7</picocli.version>
+    <conscrypt.version>2.9.0</conscrypt.version>
     <jnr-unixsocket.version>0.39.9</jnr-unixsocket.version>
     <asm.version>9.11.1</asm.version>
     <jackson.version>2.23.1</jackson.version>
@@ -278,6 +279,11 @@
         <groupId>info.picocli</groupId>
         <artifactId>picocli</artifactId>
         <version>${picocli.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.conscrypt</groupId>
+        <artifactId>conscrypt-openjdk-uber</artifactId>
+        <version>${conscrypt.version}</version>
       </dependency>
       <dependency>
         <groupId>com.github.jnr</groupId>

@@ -12,6 +12,7 @@ import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
@@ -25,13 +26,8 @@ import org.slf4j.LoggerFactory;
 public final class DatasetTls {
   private static final Logger log = LoggerFactory.getLogger(DatasetTls.class);
 
-  /**
-   * ChaCha20 is preferred, because it is faster than AES without the C2 JIT compiler, which the
-   * daemon disables.
-   */
-  private static final String[] CIPHERS = {
-    "TLS_CHACHA20_POLY1305_SHA256", "TLS_AES_128_GCM_SHA256"
-  };
+  private static final String AES = "TLS_AES_128_GCM_SHA256";
+  private static final String CHACHA20 = "TLS_CHACHA20_POLY1305_SHA256";
 
   private final TlsFiles files;
   private final MemberName self;
@@ -66,7 +62,7 @@ public final class DatasetTls {
     socket.setUseClientMode(client);
     socket.setNeedClientAuth(true);
     socket.setEnabledProtocols(new String[] {"TLSv1.3"});
-    socket.setEnabledCipherSuites(CIPHERS);
+    setCipherPreference(socket, NativeAesGcm.install());
     socket.startHandshake();
     try {
       X509Certificate peerCertificate =
@@ -83,7 +79,21 @@ public final class DatasetTls {
     }
   }
 
-  private synchronized SSLContext getOrReloadSslContext() throws IOException {
+  /**
+   * Makes the handshake select AES only if both members have {@link NativeAesGcm}, because the
+   * JDK's AES takes five times as long as its ChaCha20 without the C2 JIT compiler. A server with
+   * native AES follows the client's preference. Any other server, including release 1.0.0, selects
+   * ChaCha20.
+   */
+  static void setCipherPreference(SSLSocket socket, boolean nativeAes) {
+    SSLParameters parameters = socket.getSSLParameters();
+    parameters.setCipherSuites(
+        nativeAes ? new String[] {AES, CHACHA20} : new String[] {CHACHA20, AES});
+    parameters.setUseCipherSuitesOrder(!nativeAes);
+    socket.setSSLParameters(parameters);
+  }
+
+  synchronized SSLContext getOrReloadSslContext() throws IOException {
     String now = files.fingerprint();
     if (context == null || !now.equals(fingerprint)) {
       fingerprint = now;

@@ -9,12 +9,17 @@ import io.ssyncd.log.tls.TlsFiles;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -87,6 +92,40 @@ class DatasetStreamTest {
           .hasMessageContaining("a different member, a,");
       known.set(false);
       assertThatThrownBy(() -> sendRequest(server, "a", "ours")).isInstanceOf(IOException.class);
+    }
+  }
+
+  @Test
+  void selectsAesOnlyIfBothMembersHaveTheNativeCipher() throws Exception {
+    Consumer<SSLSocket> withNative = socket -> DatasetTls.setCipherPreference(socket, true);
+    Consumer<SSLSocket> withoutNative = socket -> DatasetTls.setCipherPreference(socket, false);
+    Consumer<SSLSocket> firstRelease =
+        socket ->
+            socket.setEnabledCipherSuites(
+                new String[] {"TLS_CHACHA20_POLY1305_SHA256", "TLS_AES_128_GCM_SHA256"});
+
+    assertThat(negotiateCipher(withNative, withNative)).contains("AES");
+    for (Consumer<SSLSocket> other : List.of(withoutNative, firstRelease)) {
+      assertThat(negotiateCipher(withNative, other)).contains("CHACHA20");
+      assertThat(negotiateCipher(other, withNative)).contains("CHACHA20");
+    }
+  }
+
+  private static String negotiateCipher(
+      Consumer<SSLSocket> configureClient, Consumer<SSLSocket> configureServer) throws Exception {
+    SSLContext context = tls("ours").getOrReloadSslContext();
+    try (ServerSocket listener =
+            context.getServerSocketFactory().createServerSocket(0, 1, ANY.getAddress());
+        SSLSocket client =
+            (SSLSocket)
+                context.getSocketFactory().createSocket(ANY.getAddress(), listener.getLocalPort());
+        SSLSocket server = (SSLSocket) listener.accept()) {
+      configureClient.accept(client);
+      configureServer.accept(server);
+      CompletableFuture<String> onServer =
+          CompletableFuture.supplyAsync(() -> server.getSession().getCipherSuite());
+      client.startHandshake();
+      return onServer.get();
     }
   }
 
