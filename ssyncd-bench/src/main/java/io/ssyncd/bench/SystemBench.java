@@ -77,11 +77,9 @@ public final class SystemBench {
         case "filling" ->
             new FileSetInitialSyncBenchmark(directory)
                 .run(configuredRoundCount(3), addResultSection("filling"));
-        case "data" -> {
-          new DatasetCopyBenchmark(directory)
-              .run(configuredRoundCount(3), addResultSection("data"));
-          runLargeDatasetBenchmark();
-        }
+        case "data" ->
+            new DatasetCopyBenchmark(directory, configuredWorkloadSizes("1000")[0])
+                .run(configuredRoundCount(5), addResultSection("data"));
         case "data-large" -> runLargeDatasetBenchmark();
         case "growth" -> new SessionScalingBenchmark(directory).run(addResultSection("growth"));
         case "failover" ->
