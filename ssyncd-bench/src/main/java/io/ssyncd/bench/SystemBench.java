@@ -96,6 +96,9 @@ public final class SystemBench {
               new RollingUpgradeBenchmark(directory, from)
                   .run(configuredWorkloadSizes("10000")[0], addResultSection("upgrade"));
         }
+        case "pound-fill" ->
+            new PoundFillBenchmark(directory, configuredWorkloadSizes("50000")[0])
+                .run(configuredRoundCount(5), addResultSection("poundFill"));
         case "parser" -> ParserBenchmarkRunner.run(addResultSection("parser"));
         case "recent-sink" -> XtRecentWriteBenchmark.run(addResultSection("recentSink"));
         case "new-clients" ->

@@ -15,6 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -34,6 +35,10 @@ public final class PoundSimulatorProcess implements PoundProcess {
   private final Path log;
   private final Map<String, String> environment;
   private final String[] arguments;
+
+  /** A simulator with Pound's slow session socket also gets Pound's fast control socket. */
+  private final boolean hasControlSocket;
+
   private Process process;
   private BufferedReader responses;
   private BufferedWriter commands;
@@ -48,6 +53,8 @@ public final class PoundSimulatorProcess implements PoundProcess {
     this.config = directory.resolve(farm.name() + ".cfg");
     this.log = directory.resolve(farm.name() + ".log");
     this.arguments = arguments.clone();
+    this.hasControlSocket =
+        Collections.indexOfSubList(List.of(arguments), List.of("--moves-buffer", "true")) >= 0;
     writeConfigFile(farm);
     this.process = launch();
     this.responses = createStdoutReader(process);
@@ -227,7 +234,11 @@ public final class PoundSimulatorProcess implements PoundProcess {
 
   @Override
   public void writeConfigFile(Farm changed) throws IOException {
-    Files.writeString(config, PoundCfgWriter.write(changed, "Daemon 0", "LogFacility -"));
+    List<String> directives = new ArrayList<>(List.of("Daemon 0", "LogFacility -"));
+    if (hasControlSocket) {
+      directives.add("Control \"/tmp/" + changed.name() + ".ctl\"");
+    }
+    Files.writeString(config, PoundCfgWriter.write(changed, directives.toArray(String[]::new)));
     configured = changed;
   }
 

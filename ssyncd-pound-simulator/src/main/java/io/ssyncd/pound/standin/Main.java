@@ -18,7 +18,8 @@ import java.util.Map;
  *
  * <ul>
  *   <li>{@code --dir DIR}: the directory for the socket.
- *   <li>{@code --config pound.cfg}: the farm to serve.
+ *   <li>{@code --config pound.cfg}: the farm to serve. A {@code Control} line opens the control
+ *       socket, with DIR in place of {@code /tmp}.
  *   <li>{@code --farm NAME --spec SPEC}: an alternative to a file; see {@link Farm#ofSpec}. With
  *       {@code --config}, {@code --farm} overrides the file's {@code Name}.
  *   <li>{@code --clock SECONDS}: freezes the clock at this Unix time.
@@ -79,8 +80,14 @@ public final class Main {
               clock,
               longOption(options, "seed", 1),
               Boolean.parseBoolean(options.get("moves-buffer")));
-      return PoundSimulator.start(
-          farm, Path.of(options.getOrDefault("dir", "/tmp")), simulatorOptions);
+      Path directory = Path.of(options.getOrDefault("dir", "/tmp"));
+      String config = options.get("config");
+      Path control =
+          config == null ? null : PoundCfgReader.readControlSocket(Path.of(config)).orElse(null);
+      if (control != null && Path.of("/tmp").equals(control.getParent())) {
+        control = directory.resolve(control.getFileName());
+      }
+      return PoundSimulator.start(farm, directory, simulatorOptions, control);
     } catch (PoundCfgException e) {
       throw printErrorAndExit(CONFIGURATION, String.valueOf(e.getMessage()));
     } catch (IOException | IllegalArgumentException e) {

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -75,6 +76,18 @@ public final class PoundCfgReader {
       throw new PoundCfgException(file + ": the file has no Name directive");
     }
     return farm;
+  }
+
+  /** Returns the path in the file's {@code Control} line, if it has one. */
+  static Optional<Path> readControlSocket(Path file) throws PoundCfgException {
+    PoundCfgReader reader = new PoundCfgReader();
+    reader.sources.push(new ConfigFileCursor(file));
+    for (Directive line = reader.nextDirective(); line != null; line = reader.nextDirective()) {
+      if (line.hasKeyword("Control")) {
+        return Optional.of(Path.of(line.value));
+      }
+    }
+    return Optional.empty();
   }
 
   private Farm parseFarm() throws PoundCfgException {

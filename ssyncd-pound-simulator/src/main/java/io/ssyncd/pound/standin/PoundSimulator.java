@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Simulates the session socket and session tables of Pound 2.8a.15 started with {@code -s}. There
@@ -99,7 +100,6 @@ public final class PoundSimulator implements Closeable {
     this.socket = directory.resolve("ssync_" + farm.name() + ".socket");
     this.options = options;
     this.worker = openWorker();
-    this.worker.start();
   }
 
   /**
@@ -112,12 +112,27 @@ public final class PoundSimulator implements Closeable {
    */
   public static PoundSimulator start(Farm farm, Path directory, SimulatorOptions options)
       throws IOException {
+    return start(farm, directory, options, null);
+  }
+
+  /**
+   * Opens the control socket, if any, before it serves sessions. That socket stays open until the
+   * process exits.
+   */
+  static PoundSimulator start(
+      Farm farm, Path directory, SimulatorOptions options, @Nullable Path control)
+      throws IOException {
     int length = farm.name().getBytes(StandardCharsets.UTF_8).length;
     if (length == 0 || length >= Farm.FATAL_NAME_BYTES) {
       throw new IllegalArgumentException(
           "a farm name of " + length + " bytes crashes Pound; use 1 to 26 bytes");
     }
-    return new PoundSimulator(farm, directory, options);
+    PoundSimulator pound = new PoundSimulator(farm, directory, options);
+    if (control != null) {
+      pound.openControlSocket(control, SimulatorControlSocketServer.ADD_SESSION);
+    }
+    pound.worker.start();
+    return pound;
   }
 
   private SimulatedPoundWorker openWorker() throws IOException {
@@ -136,6 +151,18 @@ public final class PoundSimulator implements Closeable {
   /** Returns true unless the simulator has crashed. */
   public boolean isAlive() {
     return !crashReason.isDone();
+  }
+
+  /**
+   * Opens the control socket, which the caller must close. As in Pound, the socket and its queued
+   * commands survive {@link #restartWorker}.
+   *
+   * @param addCommand the number of "add session" in the simulated release
+   */
+  public SimulatorControlSocketServer openControlSocket(Path path, int addCommand)
+      throws IOException {
+    return new SimulatorControlSocketServer(
+        path, addCommand, () -> worker.tables(), crashReason::complete);
   }
 
   /** Returns the path of the session socket. */

@@ -278,6 +278,17 @@ public enum WarningCatalogue {
       "Check whether Pound hangs or its host is overloaded. If it stays hung, restart it. If Pound"
           + " runs as a monitor (parent) process and a worker process, you need not restart it: run"
           + " `kill -9` on the worker, and the monitor starts a new one."),
+  POUND_EXPIRY_OVERDUE(
+      WarningTopic.POUND,
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "Pound keeps restored sessions beyond their TTL",
+      "Check Pound's control socket; the daemon's log gives the cause.",
+      "Pound restarts the TTL of a session that ssyncd restores through the control socket, so"
+          + " ssyncd deletes the session when its real TTL ends. Some deletions are more than two"
+          + " minutes overdue. Their clients can keep their backends for up to one more TTL.",
+      "Check that the socket in the `Control` line of `pound.cfg` exists and that `poundctl` gets a"
+          + " response. The warning clears when ssyncd or Pound has deleted the sessions."),
   POUND_GARBAGE(
       WarningTopic.POUND,
       Severity.DEGRADED,

@@ -2,17 +2,13 @@ package io.ssyncd.sink.pound;
 
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.Mutation;
-import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.pound.PoundFarm;
 import io.ssyncd.table.TableView;
-import java.util.HashMap;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -102,17 +98,19 @@ final class DirtySessionKeys {
    */
   static List<SessionRecord> lookUpRecords(
       Set<HttpKey> keys, TableView table, @Nullable PoundFarm farm) {
-    Map<SessionKey, SessionRecord> records = new HashMap<>();
+    List<SessionRecord> records = new ArrayList<>(keys.size());
     for (HttpKey key : keys) {
-      Stream<HttpKey> names =
-          farm == null || key.isLabelled()
-              ? Stream.of(key)
-              : Stream.concat(Stream.of(key), farm.labelled(key).stream());
-      names
-          .map(table::get)
-          .filter(Objects::nonNull)
-          .forEach(record -> records.put(record.key(), record));
+      SessionRecord record = table.get(key);
+      if (record != null) {
+        records.add(record);
+      }
+      if (farm != null && !key.isLabelled()) {
+        farm.labelled(key)
+            .filter(labelled -> !keys.contains(labelled))
+            .map(table::get)
+            .ifPresent(records::add);
+      }
     }
-    return List.copyOf(records.values());
+    return records;
   }
 }

@@ -18,6 +18,7 @@ import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.pound.FarmConfig;
 import io.ssyncd.source.pound.FarmFile;
 import io.ssyncd.source.pound.MaintenanceLink;
+import io.ssyncd.source.pound.PoundControl;
 import io.ssyncd.source.pound.PoundFarm;
 import io.ssyncd.source.pound.PoundLink;
 import io.ssyncd.source.pound.PoundLinkConfig;
@@ -103,7 +104,8 @@ public final class PoundEndpoint implements Endpoint {
    * @param configuration the farm's pound.cfg, if known
    * @param tool the poundctl settings, if poundctl should also verify writes
    * @param kept a private directory in which the daemon caches the configuration that each Pound
-   *     loaded
+   *     loaded. Pound's control socket is used only with this directory, which also holds the real
+   *     timestamps of restored sessions.
    */
   public PoundEndpoint(
       PoundLinkConfig config,
@@ -118,7 +120,9 @@ public final class PoundEndpoint implements Endpoint {
     this.link = new PoundLink(config, farm, worker);
     this.source = new PoundSource(link, worker);
     this.maintenance = tool.map(found -> new MaintenanceLink(link, found, kept));
-    this.sink = new PoundSink(link, tool, maintenance);
+    Optional<PoundControl> control =
+        kept.map(directory -> new PoundControl(link, tool.map(PoundctlTool::socket), directory));
+    this.sink = new PoundSink(link, tool, maintenance, control);
     this.unmappableSessions = new UnrestorablePoundSessionDetector(link);
     sink.setChangeListener(unmappableSessions::onMutationsApplied);
     this.monitor = new PoundMonitor(link);
@@ -135,6 +139,7 @@ public final class PoundEndpoint implements Endpoint {
     schedulePeriodically(farm::refresh, REFRESH_MS);
     schedulePeriodically(sink::recoverIgnoredSessionsIfPossible, REFRESH_MS);
     schedulePeriodically(sink::checkThatPoundctlCanRun, REFRESH_MS);
+    schedulePeriodically(sink::deleteExpiredRestoredSessions, REFRESH_MS);
     schedulePeriodically(() -> config.clock().millis(), CLOCK_CHECK_INTERVAL_MS);
     schedulePeriodically(
         source::tick, Math.max(1, Math.min(MAX_TICK_MS, config.deleteHold().toMillis() / 4)));
@@ -203,7 +208,7 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Handles an operator's {@code clear} command. Pound has no command to delete sessions, so this
+   * Handles an operator's {@code clear} command. The session socket cannot delete sessions, so this
    * method deletes nothing and returns an empty map. It re-reads Pound's sessions, so that a
    * cleared session is replicated again if its client returns.
    */
@@ -214,7 +219,7 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Handles an operator's {@code purge} command. Pound has no command to delete sessions, so this
+   * Handles an operator's {@code purge} command. The session socket cannot delete sessions, so this
    * method deletes nothing and returns 0. If any of the keys belongs to this farm, the method
    * re-reads Pound's sessions. A purged session is then replicated again if its client returns.
    */
@@ -230,7 +235,7 @@ public final class PoundEndpoint implements Endpoint {
    * Re-reads all of Pound's sessions after an operator has deleted sessions from the replicated
    * state.
    *
-   * <p>Pound still holds those sessions, because it has no command to delete them. If a client
+   * <p>Pound still holds those sessions, because ssyncd does not delete them there. If a client
    * returns, Pound therefore reports only a timestamp update and not a new session. ssyncd
    * throttles timestamp updates, so without the re-read it would skip the update and not replicate
    * the session again.

@@ -17,6 +17,7 @@ import io.ssyncd.source.pound.FarmConfig;
 import io.ssyncd.source.pound.FarmFile;
 import io.ssyncd.source.pound.MaintenanceLink;
 import io.ssyncd.source.pound.PoundConnection;
+import io.ssyncd.source.pound.PoundControl;
 import io.ssyncd.source.pound.PoundFarm;
 import io.ssyncd.source.pound.PoundLink;
 import io.ssyncd.source.pound.PoundctlTool;
@@ -46,7 +47,7 @@ import org.slf4j.LoggerFactory;
  * the background; see {@link RestoredSessionVerifier}.
  *
  * <p>A session is sent only if the configuration that Pound loaded has its service and backend,
- * because an invalid service index crashes Pound. Pound has no command to delete sessions, so
+ * because an invalid service index crashes Pound. The session socket cannot delete sessions, so
  * sessions that only Pound has are kept and reported as {@code extra}.
  *
  * <p>While Pound stores a written session, it does not report the sessions that clients create or
@@ -80,6 +81,7 @@ public final class PoundSink implements SessionSink {
   private final Scope scope;
   private final Optional<PoundctlSessionLister> tool;
   private final Optional<MaintenanceLink> maintenance;
+  private final Optional<PoundControl> control;
   private final DirtySessionKeys changed;
   private final LostPoundSessionTracker lost;
   private final PoundSessionCache poundSessions;
@@ -102,7 +104,7 @@ public final class PoundSink implements SessionSink {
    *     with a dump of Pound's sessions
    */
   public PoundSink(PoundLink link, Optional<PoundctlTool> tool) {
-    this(link, tool, Optional.empty());
+    this(link, tool, Optional.empty(), Optional.empty());
   }
 
   /**
@@ -111,8 +113,14 @@ public final class PoundSink implements SessionSink {
    * @param tool the poundctl settings; if present, writes are verified with poundctl as well as
    *     with a dump of Pound's sessions
    * @param maintenance tracks the services and backends that are disabled in the leader's Pound
+   * @param control writes through Pound's control socket; if empty, only the session socket is used
    */
-  PoundSink(PoundLink link, Optional<PoundctlTool> tool, Optional<MaintenanceLink> maintenance) {
+  PoundSink(
+      PoundLink link,
+      Optional<PoundctlTool> tool,
+      Optional<MaintenanceLink> maintenance,
+      Optional<PoundControl> control) {
+    this.control = control;
     this.maintenance = maintenance;
     this.link = link;
     this.feed = Feed.farm(link.config().farm());
@@ -125,7 +133,7 @@ public final class PoundSink implements SessionSink {
         new PoundSessionCache(
             link.mirror(), link.sessionsSentSinceLastDump(), link.timestampConverter());
     this.promotionReadBack = new RestoredSessionVerifier(link, feed, this::applySessionDump);
-    this.writer = new PoundSessionSender(feed, poundSessions, link.timestampConverter());
+    this.writer = new PoundSessionSender(feed, poundSessions, link.timestampConverter(), control);
     this.catchUp = new PoundSessionDumpScheduler(link, writeLock);
     link.whenGone(lost::queueLostSessionForRewrite);
   }
@@ -511,11 +519,30 @@ public final class PoundSink implements SessionSink {
     List<Warning> all = new ArrayList<>(link.farm().warnings());
     tool.flatMap(PoundctlSessionLister::warning).ifPresent(all::add);
     promotionReadBack.warning().ifPresent(all::add);
+    control.flatMap(PoundControl::warning).ifPresent(all::add);
     maintenance.flatMap(MaintenanceLink::warning).ifPresent(all::add);
     return all;
   }
 
   void recoverIgnoredSessionsIfPossible() {
     catchUp.recoverIgnoredSessionsIfPossible();
+  }
+
+  /** Enforces the TTL of the sessions that were written through the control socket. */
+  void deleteExpiredRestoredSessions() {
+    PoundConnection pound = link.currentConnection();
+    if (control.isEmpty() || pound == null || !writeLock.tryLock()) {
+      return;
+    }
+    try {
+      if (control.get().deleteExpiredSessions(pound, writeLock::hasQueuedThreads)) {
+        catchUp.scheduleSessionDumpAfterWrite(pound);
+      }
+    } catch (InterruptedException e) {
+      // The thread is interrupted only when the endpoint is closing.
+      Thread.currentThread().interrupt();
+    } finally {
+      writeLock.unlock();
+    }
   }
 }

@@ -4,7 +4,8 @@
  *
  * <p>A write compares the replicated state with a dump (a full listing) of Pound's sessions. It
  * sends the missing or outdated sessions that the farm's configuration allows, and verifies them
- * with a second dump.
+ * with a second dump. Large writes go through Pound's control socket; see {@link
+ * io.ssyncd.source.pound.PoundControl}.
  *
  * <p>A follower writes continuously in the background (standby sync):
  *

@@ -24,6 +24,7 @@ import io.ssyncd.source.pound.PoundLinkConfig;
 import io.ssyncd.source.pound.PoundSource;
 import io.ssyncd.source.pound.PoundctlTool;
 import io.ssyncd.testkit.PoundProcess;
+import io.ssyncd.testkit.PoundSimulatorProcess;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
@@ -45,6 +46,7 @@ import java.util.Set;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -195,6 +197,38 @@ abstract class PoundContract {
     PoundEndpoint next = endpoint();
     assertThat(mirroredSessions(next)).isEqualTo(table.asMap());
     assertThat(pound.isAlive()).isTrue();
+  }
+
+  @Test
+  @Tag("long")
+  void controlSocketKeepsTimestampsAndTtlAcrossRestarts() throws Exception {
+    if (pound instanceof PoundSimulatorProcess) {
+      pound = PoundSimulatorProcess.start(directory.resolve("c"), farm(), "--moves-buffer", "true");
+      opened.push(pound);
+    }
+    Optional<Path> kept = Optional.of(directory.resolve("kept"));
+    PoundEndpoint first = open(kept);
+    awaitWithTimeout().until(() -> first.link().status().live());
+    replicateSessions(2_000);
+    assertThat(write(first).applied()).isEqualTo(2_000);
+
+    pound.restartWorker();
+    awaitWithTimeout().until(() -> first.sink().isUnwritten() && first.link().status().live());
+    Bytes address = Bytes.utf8("127.0.0.1");
+    long nowS = System.currentTimeMillis() / 1000;
+    table.put(new HttpSession(httpKey(0, 0, "x".repeat(127)), 1, address, (nowS - 9) * 1000));
+    Map<?, ?> lasting = table.asMap();
+    table.put(new HttpSession(httpKey(0, 0, "old"), 1, address, (nowS - TTL + 5) * 1000));
+    assertThat(write(first).complete()).isTrue();
+    assertThat(kept.get().resolve("f1.restored")).isNotEmptyFile();
+    assertThat(first.source().traffic()).isZero();
+    first.close();
+
+    PoundEndpoint second = open(kept);
+    awaitWithTimeout()
+        .pollInterval(Duration.ofMillis(500))
+        .until(() -> pound.sessions().stream().noneMatch(each -> each.keyText().equals("old")));
+    awaitWithTimeout().untilAsserted(() -> assertThat(mirroredSessions(second)).isEqualTo(lasting));
   }
 
   @Test

@@ -65,12 +65,14 @@ final class FarmConfigReader {
   PoundFarm read() throws FarmConfigException {
     String name = "";
     String user = "";
+    String control = "";
     List<Listener> listeners = new ArrayList<>();
     boolean globalSessions = false;
     for (PoundConfigLine line = lines.next(); line != null; line = lines.next()) {
       switch (line.lowerCaseDirective()) {
         case "name" -> name = parseFarmName(line);
         case "user" -> user = PoundConfigLine.reinterpretLatin1AsUtf8(line.quotedArgument());
+        case "control" -> control = parseControlSocket(line);
         case "listenhttp", "listenhttps" -> listeners.add(parseListener(line, listeners.size()));
         case "service" -> {
           Service global = parseService(line).service();
@@ -98,8 +100,16 @@ final class FarmConfigReader {
         config,
         names,
         globalBackends,
+        control,
         lines.configLinesAffectingSessions(),
         lines.newestMtimeOrCtime());
+  }
+
+  /** Returns the quoted path. Any other syntax gives "", because the control socket is optional. */
+  private static String parseControlSocket(PoundConfigLine line) throws FarmConfigException {
+    return line.argumentText().matches("\".+\"")
+        ? PoundConfigLine.reinterpretLatin1AsUtf8(line.quotedArgument())
+        : "";
   }
 
   /** Parses the Name directive. As in Pound, trailing blanks are part of the name. */

@@ -58,7 +58,7 @@ final class PoundConfigLineReader {
       Set.of(
           ("name user ignorecase listenhttp listenhttps service end address port url orurls"
                   + " headrequire headdeny disabled backend emergency redirect redirectappend"
-                  + " redirectdynamic session type ttl id")
+                  + " redirectdynamic session type ttl id control")
               .split(" "));
 
   private final Path main;

@@ -28,6 +28,7 @@ public final class PoundFarm {
   private final PoundStableIdMapper allServiceLabels;
   private final List<PoundServiceIdentity> names;
   private final List<Backend> globalBackends;
+  private final String controlSocket;
   private final String sessionRelevantText;
   private final Instant lastChanged;
   private final long longestTtlMs;
@@ -47,6 +48,7 @@ public final class PoundFarm {
       FarmConfig config,
       List<PoundServiceIdentity> names,
       List<Backend> globalBackends,
+      String controlSocket,
       String sessionRelevantText,
       Instant lastChanged) {
     this.config = config;
@@ -56,6 +58,7 @@ public final class PoundFarm {
     this.globalBackends = List.copyOf(globalBackends);
     this.sessionRelevantText = sessionRelevantText;
     this.lastChanged = lastChanged;
+    this.controlSocket = controlSocket;
     LongSummaryStatistics ttls =
         config.listeners().stream()
             .flatMap(listener -> listener.services().stream())
@@ -407,5 +410,10 @@ public final class PoundFarm {
         ? Fields.NONE
         : ShownPlace.describeBackendInLocalPound(
             placed, service.backends().get((int) placed.backend()).port());
+  }
+
+  /** Returns the path in the {@code Control} line, or an empty string. */
+  String controlSocket() {
+    return controlSocket;
   }
 }

@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 final class PoundFrameHandler {
   private final Mirror mirror;
   private final SessionsWrittenSinceDump sent;
+  private final RestoredTimestamps restored;
   private final VerificationDumpSchedule readBack = new VerificationDumpSchedule();
   private final FarmFile farm;
   private final HostClock clock;
@@ -22,6 +23,7 @@ final class PoundFrameHandler {
   private PoundTimestampConverter.ClockReading lastRead;
   private volatile PoundLinkListener listener = PoundLinkListener.NONE;
   private volatile Consumer<HttpKey> deletionCallback = key -> {};
+  private volatile Consumer<HttpKey> canaryDeletionCallback = key -> {};
   private final AtomicLong generation = new AtomicLong();
   private final AtomicLong events = new AtomicLong();
   private final AtomicLong late = new AtomicLong();
@@ -32,11 +34,13 @@ final class PoundFrameHandler {
   PoundFrameHandler(
       Mirror mirror,
       SessionsWrittenSinceDump sent,
+      RestoredTimestamps restored,
       FarmFile farm,
       HostClock clock,
       PoundTimestampConverter time) {
     this.mirror = mirror;
     this.sent = sent;
+    this.restored = restored;
     this.farm = farm;
     this.clock = clock;
     this.time = time;
@@ -51,6 +55,15 @@ final class PoundFrameHandler {
   /** Sets the single callback for sessions that Pound has deleted. The callback must not block. */
   void setSessionDeletedCallback(Consumer<HttpKey> callback) {
     deletionCallback = callback;
+  }
+
+  /** Sets the single callback for canaries that Pound has deleted. The callback must not block. */
+  void setCanaryDeletedCallback(Consumer<HttpKey> callback) {
+    canaryDeletionCallback = callback;
+  }
+
+  RestoredTimestamps restoredTimestamps() {
+    return restored;
   }
 
   /** Notifies the deletion callback that Pound no longer has the session. */
@@ -114,17 +127,31 @@ final class PoundFrameHandler {
   void onFrame(Frame frame, @Nullable SessionDumpEndDetector activeDump) {
     events.incrementAndGet();
     if (frame instanceof Frame.Add add) {
-      onSession(
-          time.toClusterTime(add.session(), lastRead),
-          activeDump,
-          activeDump != null ? SessionReportOrigin.DUMP : SessionReportOrigin.EVENT);
+      onSessionAddFrame(add.session(), activeDump);
     } else if (frame instanceof Frame.Update update) {
+      restored.remove(update.session().key());
       onSession(
           time.toClusterTime(update.session(), lastRead), activeDump, SessionReportOrigin.EVENT);
     } else if (frame instanceof Frame.Delete delete) {
       onSessionDeleteFrame(delete, activeDump);
     } else {
       unexpected.incrementAndGet();
+    }
+  }
+
+  private void onSessionAddFrame(
+      HttpSession inPoundTime, @Nullable SessionDumpEndDetector activeDump) {
+    HttpSession session = time.toClusterTime(inPoundTime, lastRead);
+    HttpSession corrected =
+        restored.correct(session, inPoundTime.lastAccessMs(), activeDump != null);
+    if (activeDump != null) {
+      onSession(corrected == null ? session : corrected, activeDump, SessionReportOrigin.DUMP);
+    } else if (corrected == null) {
+      onSession(session, null, SessionReportOrigin.EVENT);
+    } else {
+      // The event echoes a control command of ssyncd. It is neither traffic nor a new change.
+      Mirrored unusedEntry = mirror.put(corrected, generation.get());
+      HttpSession unusedOlderWrite = sent.remove(corrected.key());
     }
   }
 
@@ -166,17 +193,23 @@ final class PoundFrameHandler {
     if (activeDump != null) {
       activeDump.onSessionFrame();
     }
+    if (CanarySession.isCanarySessionKey(key)) {
+      canaryDeletionCallback.accept(key);
+      return;
+    }
     PoundFarm read = farm.farm();
     if (read != null && read.mayBelongToGlobalService(frame, mirror.get(key))) {
       return;
     }
-    if (!CanarySession.isCanarySessionKey(key)) {
-      Mirrored reported = mirror.remove(key);
-      listener.onSessionDeleted(key, reported);
-      updateDumpScheduleAfterDeletion(
-          reported == null ? null : reported.session(), sent.remove(key));
-      notifySessionDeleted(key);
+    Mirrored reported = mirror.remove(key);
+    listener.onSessionDeleted(key, reported);
+    HttpSession lastReported = reported == null ? null : reported.session();
+    HttpSession lastWritten = sent.remove(key);
+    // ssyncd itself expires restored sessions, so they do not show when Pound's sweep runs.
+    if (!restored.onDeleted(key) || isUnexpired(lastReported)) {
+      updateDumpScheduleAfterDeletion(lastReported, lastWritten);
     }
+    notifySessionDeleted(key);
   }
 
   /**

@@ -13,6 +13,8 @@ import java.util.function.Consumer;
  * the kernel does not split them. Thread-safe.
  */
 final class PoundFrameSender {
+  private static final long MAX_QUEUE_POLL_MS = 16;
+
   private final PoundLinkConfig config;
   private final PoundSocket socket;
   private final int atomicWriteBytes;
@@ -152,8 +154,10 @@ final class PoundFrameSender {
         throw new IOException(
             config.socket() + ": Pound has stopped reading from its session socket");
       }
-      TimeUnit.MILLISECONDS.sleep(
-          1); // Poll, because no event signals that the send queue is empty.
+      // Poll, because no event signals that the send queue is empty. Pound needs up to 200 ms for
+      // one write, so the interval grows with the wait.
+      long waitedMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - waitingSince);
+      TimeUnit.MILLISECONDS.sleep(Math.min(MAX_QUEUE_POLL_MS, 1 + waitedMs / 4));
     }
   }
 

@@ -71,7 +71,9 @@ public final class PoundLink implements AutoCloseable {
     this.sent =
         new SessionsWrittenSinceDump(
             config, mirror, each -> farm.isExpired(each, config.clock()), this::later);
-    this.frames = new PoundFrameHandler(mirror, sent, farm, config.clock(), time);
+    this.frames =
+        new PoundFrameHandler(
+            mirror, sent, new RestoredTimestamps(config.farm()), farm, config.clock(), time);
     this.reader = Threads.newDaemon("pound-" + config.farm(), this::reconnectLoop);
   }
 
@@ -132,6 +134,10 @@ public final class PoundLink implements AutoCloseable {
   /** Returns why there is no connection; null if there is one, or no attempt has failed yet. */
   @Nullable Warning connectionProblem() {
     return health.connectionProblem();
+  }
+
+  PoundFrameHandler frameHandler() {
+    return frames;
   }
 
   /** Returns the path of Pound's session socket. */

@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
  * that ssyncd itself wrote to Pound are not submitted.
  *
  * <p>Every session event from Pound is caused by a client request, because Pound sends no events
- * for ssyncd's writes.
+ * for writes to its session socket, and {@link PoundFrameHandler} filters those for its control
+ * socket.
  *
  * <p>While ssyncd is writing, Pound may omit the events for client requests too. This class
  * therefore also inspects dumps of all sessions. A dumped session is submitted if it differs both

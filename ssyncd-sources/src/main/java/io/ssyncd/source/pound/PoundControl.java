@@ -1,0 +1,280 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import java.io.IOException;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Adds sessions through Pound's control socket, and deletes them when their real TTL ends. After a
+ * failure the socket is not used for a while, and the caller falls back to the session socket.
+ *
+ * <p>The caller must exclude other writes and dump requests. Pound sends no events during a write,
+ * and can crash if its sessions change during a dump.
+ *
+ * <p>This type is internal, and programs outside ssyncd should not use it.
+ */
+public final class PoundControl {
+  /** The maximum number of sessions in one call of {@link #add}. */
+  public static final int MAX_BATCH = 1_000;
+
+  private static final Logger log = LoggerFactory.getLogger(PoundControl.class);
+  private static final Path POUND_SOCKET_DIRECTORY = Path.of("/tmp");
+
+  /** Limits the delay that a hung control thread adds to a failover. */
+  private static final Duration MAX_TIMEOUT = Duration.ofSeconds(3);
+
+  private static final long EXPIRY_INTERVAL_MS = 30_000;
+  private static final int MAX_DELETIONS_PER_CALL = 20_000;
+
+  /** Small, because a client can still use an expired session while its deletion is queued. */
+  private static final int DELETION_BATCH = 100;
+
+  /** Pound itself keeps an expired session for up to this long. */
+  private static final long OVERDUE_MS = 120_000;
+
+  private final PoundLink link;
+  private final Optional<Path> configuredSocket;
+  private final RestoredTimestamps timestamps;
+  private final RestoredTimestampJournal journal;
+  private final Backoff retry = new Backoff(Duration.ofSeconds(10), Duration.ofHours(1));
+  private @Nullable PoundConnection probedConnection;
+  private @Nullable PoundControlCommands commands;
+  private long retryAtMs;
+  private long nextExpiryScanMs = Long.MIN_VALUE;
+  private List<RestoredTimestamp> expired = List.of();
+  private volatile boolean overdue;
+
+  /**
+   * Loads the saved timestamps. Must be called before the link is opened.
+   *
+   * @param configuredSocket overrides the {@code Control} line of pound.cfg
+   * @param directory a private directory that survives a restart of the daemon
+   */
+  public PoundControl(PoundLink link, Optional<Path> configuredSocket, Path directory) {
+    this.link = link;
+    this.configuredSocket = configuredSocket;
+    this.timestamps = link.frameHandler().restoredTimestamps();
+    this.journal = new RestoredTimestampJournal(directory, link.config().farm(), timestamps);
+    journal.load();
+  }
+
+  /**
+   * Returns whether the control socket works. The first call for a connection probes it, which
+   * writes canaries to the session socket.
+   */
+  public boolean verify(PoundConnection pound) throws InterruptedException {
+    if (!pound.equals(probedConnection)) {
+      retry.reset();
+    } else if (commands != null || link.config().clock().steadyMillis() < retryAtMs) {
+      return commands != null;
+    }
+    commands = null;
+    probedConnection = pound;
+    retryAtMs = Long.MIN_VALUE;
+    PoundFarm farm = link.farm().readBy(pound.peer());
+    try {
+      Path path = farm == null ? null : findSocket(farm);
+      if (farm != null && path != null) {
+        commands = probe(pound, farm, path);
+      }
+    } catch (IOException | InvalidPathException e) {
+      onFailure(e);
+    }
+    return commands != null;
+  }
+
+  private @Nullable Path findSocket(PoundFarm farm) {
+    if (configuredSocket.isPresent() || farm.controlSocket().isEmpty()) {
+      return configuredSocket.orElse(null);
+    }
+    // Pound creates its session socket in /tmp, so that socket shows where Pound's /tmp is mounted.
+    Path path = Path.of(farm.controlSocket());
+    return POUND_SOCKET_DIRECTORY.equals(path.getParent())
+        ? link.socketPath().toAbsolutePath().resolveSibling(path.getFileName())
+        : path;
+  }
+
+  private PoundControlCommands probe(PoundConnection pound, PoundFarm farm, Path path)
+      throws IOException, InterruptedException {
+    Duration timeout = Collections.min(List.of(MAX_TIMEOUT, link.config().answerTimeout()));
+    TrustedPoundUsers users = new TrustedPoundUsers(link.config().user(), link.farm());
+    try {
+      PoundControlSocket socket = new PoundControlSocket(path, users::isTrustedUid, timeout);
+      PoundControlCommands probed =
+          new PoundControlCommands(link, pound, socket, farm.config(), timeout);
+      link.frameHandler().setCanaryDeletedCallback(probed::onCanaryDeleted);
+      pound.settled();
+      probed.probe();
+      log.info("Farm {}: large writes use Pound's control socket {}.", link.config().farm(), path);
+      return probed;
+    } catch (IOException e) {
+      throw new IOException(path + ": " + e.getMessage(), e);
+    }
+  }
+
+  private void onFailure(Exception cause) {
+    commands = null;
+    Duration delay = retry.nextDelay();
+    retryAtMs = link.config().clock().steadyMillis() + delay.toMillis();
+    log.warn(
+        "Farm {}: cannot use Pound's control socket ({}). Sessions are written through the slower"
+            + " session socket for at least {} s.",
+        link.config().farm(),
+        cause.getMessage(),
+        delay.toSeconds());
+  }
+
+  /**
+   * Adds or replaces sessions, and waits until Pound has reported them. Call {@link #verify} first.
+   *
+   * @return the sessions that must still be written through the session socket
+   */
+  public List<HttpSession> add(List<HttpSession> sessions) throws InterruptedException {
+    PoundControlCommands verified = commands;
+    if (verified == null) {
+      return sessions;
+    }
+    try {
+      if (timestamps.size() + sessions.size() > 2L * link.config().maxSessions()) {
+        throw new IOException("the saved timestamps have reached twice http.max-sessions");
+      }
+      return add(verified, sessions);
+    } catch (IOException e) {
+      onFailure(e);
+      return sessions;
+    }
+  }
+
+  private List<HttpSession> add(PoundControlCommands verified, List<HttpSession> sessions)
+      throws IOException, InterruptedException {
+    List<HttpSession> fitting = new ArrayList<>();
+    List<HttpSession> unwritten = new ArrayList<>();
+    sessions.forEach(each -> (PoundControlSocket.fits(each.key()) ? fitting : unwritten).add(each));
+    List<RestoredTimestamp> pending = fitting.stream().map(this::pendingTimestamp).toList();
+    // Write ahead, because the daemon may be killed as soon as Pound has a command.
+    journal.append(pending);
+    for (int i = 0; i < fitting.size(); i++) {
+      timestamps.put(pending.get(i));
+      verified.add(fitting.get(i));
+    }
+    verified.awaitExecuted();
+
+    Set<HttpKey> unconfirmed = journal.appendOutcomes();
+    if (!unconfirmed.isEmpty()) {
+      fitting.stream().filter(each -> unconfirmed.contains(each.key())).forEach(unwritten::add);
+    }
+    return unwritten;
+  }
+
+  private RestoredTimestamp pendingTimestamp(HttpSession session) {
+    long lastAccessMs = session.lastAccessMs() / 1000 * 1000;
+    // Pound compares whole seconds, and keeps a session during the last second of its TTL.
+    long expiresAtMs = lastAccessMs + link.farm().ttlMs(session.key()) + 1000;
+    return new RestoredTimestamp(
+        session.key(), session.backend(), lastAccessMs, RestoredTimestamp.PENDING, expiresAtMs);
+  }
+
+  /** Stops correcting sessions that the session socket has given their real timestamps. */
+  public void onWrittenToSessionSocket(List<HttpSession> sessions) {
+    if (timestamps.size() > 0) {
+      sessions.forEach(timestamps::onWrittenToSessionSocket);
+    }
+  }
+
+  /**
+   * Deletes the added sessions that no client has used within their TTL. Call every few seconds.
+   *
+   * @param shouldYield whether a write is waiting; the next call then continues
+   * @return whether a dump is needed first, because Pound may have dropped a client's event
+   */
+  public boolean deleteExpiredSessions(PoundConnection pound, BooleanSupplier shouldYield)
+      throws InterruptedException {
+    HostClock clock = link.config().clock();
+    long nowMs = clock.clusterTimeMillis();
+
+    if (expired.isEmpty()
+        && nowMs >= timestamps.earliestExpiryMs()
+        && clock.steadyMillis() >= nextExpiryScanMs) {
+      expired = timestamps.findExpired(nowMs, MAX_DELETIONS_PER_CALL);
+      nextExpiryScanMs =
+          clock.steadyMillis() + (expired.size() < MAX_DELETIONS_PER_CALL ? EXPIRY_INTERVAL_MS : 0);
+    }
+    expired = expired.stream().filter(entry -> isStillExpired(entry, nowMs)).toList();
+    Dump dump = pound.lastDump();
+    boolean usable =
+        !expired.isEmpty() && dump != null && dump.proves() && !pound.isDumping() && verify(pound);
+    try {
+      while (usable && pound.isTelling() && !expired.isEmpty() && !shouldYield.getAsBoolean()) {
+        deleteNextBatch(Objects.requireNonNull(commands), nowMs);
+      }
+      Set<HttpKey> unused = journal.appendOutcomes();
+      journal.deleteIfUnused();
+    } catch (IOException e) {
+      onFailure(e);
+    }
+    expired.forEach(entry -> forgetIfExpiredInPound(entry, nowMs));
+    overdue = expired.stream().anyMatch(entry -> nowMs - entry.expiresAtMs() > OVERDUE_MS);
+    return !expired.isEmpty() && !pound.isTelling();
+  }
+
+  /** A forward step of the clock makes sessions look older than they are, so it expires none. */
+  private boolean isStillExpired(RestoredTimestamp entry, long nowMs) {
+    RestoredTimestamp current = timestamps.get(entry.key());
+    return current != null
+        && current.expiresAtMs() <= nowMs
+        && !link.config().clock().wasSetForwardWithin(entry.lifetimeMs());
+  }
+
+  /**
+   * Pound deletes the session itself after a second TTL at the latest, but its event can be lost.
+   */
+  private void forgetIfExpiredInPound(RestoredTimestamp entry, long nowMs) {
+    if (nowMs > entry.expiresAtMs() + entry.lifetimeMs() + OVERDUE_MS) {
+      timestamps.remove(entry.key());
+    }
+  }
+
+  private void deleteNextBatch(PoundControlCommands verified, long nowMs)
+      throws IOException, InterruptedException {
+    int count = Math.min(DELETION_BATCH, expired.size());
+    List<HttpKey> deleted = new ArrayList<>();
+    for (RestoredTimestamp entry : expired.subList(0, count)) {
+      if (isStillExpired(entry, nowMs)) {
+        verified.delete(entry.key());
+        deleted.add(entry.key());
+      }
+    }
+    verified.awaitExecuted();
+    deleted.forEach(timestamps::remove);
+    expired = count == expired.size() ? List.of() : expired.subList(count, expired.size());
+  }
+
+  /** Returns a warning while expired sessions cannot be deleted. May be called from any thread. */
+  public Optional<Warning> warning() {
+    return overdue
+        ? Optional.of(
+            WarningCatalogue.POUND_EXPIRY_OVERDUE.createWarning(
+                "Restored sessions of farm "
+                    + link.config().farm()
+                    + " have expired, but ssyncd could not delete them through Pound's control"
+                    + " socket. Pound keeps them for up to one more TTL."))
+        : Optional.empty();
+  }
+}

@@ -1,0 +1,52 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.table.packed.PackedMapView;
+import java.nio.ByteBuffer;
+
+/**
+ * The real last access of a session that ssyncd added through Pound's control socket. In memory and
+ * on disk it is encoded as {@code listener u32 | service u32 | n u8, key[n] | backend u32 |
+ * lastAccessMs i64 | poundTimeMs i64 | expiresAtMs i64}.
+ *
+ * @param lastAccessMs the replicated last access, in cluster time
+ * @param poundTimeMs the time that Pound stored instead, by its own clock, or {@link #PENDING}
+ * @param expiresAtMs the first moment at which the session has expired, in cluster time
+ */
+record RestoredTimestamp(
+    HttpKey key, long backend, long lastAccessMs, long poundTimeMs, long expiresAtMs) {
+  /** Pound has not reported the session yet. */
+  static final long PENDING = -1;
+
+  static final int MAX_BYTES =
+      Mirrored.KEY_PREFIX_BYTES + 1 + HttpKey.MAX_KEY_BYTES + Integer.BYTES + 3 * Long.BYTES;
+
+  long lifetimeMs() {
+    return expiresAtMs - lastAccessMs;
+  }
+
+  boolean isPending() {
+    return poundTimeMs == PENDING;
+  }
+
+  RestoredTimestamp withPoundTime(long timeMs) {
+    return new RestoredTimestamp(key, backend, lastAccessMs, timeMs, expiresAtMs);
+  }
+
+  void encodeTo(ByteBuffer to) {
+    Mirrored.writeKey(key, to);
+    to.putInt((int) backend).putLong(lastAccessMs).putLong(poundTimeMs).putLong(expiresAtMs);
+  }
+
+  static RestoredTimestamp decode(String farm, ByteBuffer from) {
+    HttpKey key =
+        new HttpKey(farm, from.getInt(), from.getInt(), Bytes.read(from, from.get() & 0xFF));
+    return new RestoredTimestamp(
+        key, from.getInt(), from.getLong(), from.getLong(), from.getLong());
+  }
+
+  static long readExpiresAtMs(PackedMapView.Cursor at) {
+    return ByteBuffer.wrap(at.bytes()).getLong(at.offset() + at.length() - Long.BYTES);
+  }
+}

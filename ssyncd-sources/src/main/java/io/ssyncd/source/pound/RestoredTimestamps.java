@@ -1,0 +1,137 @@
+package io.ssyncd.source.pound;
+
+import io.ssyncd.session.HttpKey;
+import io.ssyncd.session.HttpSession;
+import io.ssyncd.table.packed.PackedMap;
+import io.ssyncd.table.packed.PackedMapView;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Corrects the last access of the sessions that ssyncd added through Pound's control socket. Pound
+ * stamps them with the current time. Each report is corrected as it is read, so no other code sees
+ * that time. An entry lasts until the session is used, overwritten or deleted. Thread-safe.
+ */
+final class RestoredTimestamps {
+  private final String farm;
+  private final PackedMap entries = new PackedMap(Mirrored.KEY_PREFIX_BYTES);
+  private final ByteBuffer buffer = ByteBuffer.allocate(RestoredTimestamp.MAX_BYTES);
+
+  /** No entry expires before this time. */
+  private long earliestExpiryMs = Long.MAX_VALUE;
+
+  RestoredTimestamps(String farm) {
+    this.farm = farm;
+  }
+
+  synchronized int size() {
+    return entries.size();
+  }
+
+  synchronized long earliestExpiryMs() {
+    return earliestExpiryMs;
+  }
+
+  synchronized void put(RestoredTimestamp entry) {
+    entry.encodeTo(buffer.clear());
+    boolean unused =
+        entries.put(buffer.array(), buffer.position(), PackedMap.RemovalListener.IGNORE);
+    earliestExpiryMs = Math.min(earliestExpiryMs, entry.expiresAtMs());
+  }
+
+  synchronized @Nullable RestoredTimestamp get(HttpKey key) {
+    return entries.size() == 0 ? null : entries.get(encodeKey(key), this::decode);
+  }
+
+  synchronized void remove(HttpKey key) {
+    boolean unused =
+        entries.size() > 0 && entries.remove(encodeKey(key), PackedMap.RemovalListener.IGNORE);
+  }
+
+  /**
+   * Returns an added or dumped session with its real last access, or null if the report does not
+   * result from a control command of ssyncd.
+   *
+   * @param reported the session in cluster time
+   * @param poundTimeMs its last access by Pound's clock
+   */
+  synchronized @Nullable HttpSession correct(
+      HttpSession reported, long poundTimeMs, boolean duringDump) {
+    RestoredTimestamp entry = get(reported.key());
+    if (entry == null) {
+      return null;
+    }
+    boolean sameBackend = entry.backend() == reported.backend();
+    if (entry.isPending()) {
+      if (!sameBackend || (duringDump && reported.lastAccessMs() <= entry.lastAccessMs())) {
+        return null; // The command may still be queued in Pound.
+      }
+      put(entry.withPoundTime(poundTimeMs));
+    } else if (!sameBackend || entry.poundTimeMs() != poundTimeMs) {
+      remove(reported.key());
+      return null;
+    }
+    return new HttpSession(
+        reported.key(), reported.backend(), reported.address(), entry.lastAccessMs());
+  }
+
+  /** Handles Pound's deletion of a session, and returns whether its time was being corrected. */
+  synchronized boolean onDeleted(HttpKey key) {
+    RestoredTimestamp entry = get(key);
+    if (entry == null || entry.isPending()) {
+      return false;
+    }
+    remove(key);
+    return true;
+  }
+
+  /**
+   * Keeps only a pending entry for the same version, because Pound may execute its command late.
+   */
+  synchronized void onWrittenToSessionSocket(HttpSession session) {
+    RestoredTimestamp entry = get(session.key());
+    if (entry != null
+        && !(entry.isPending() && entry.lastAccessMs() / 1000 == session.lastAccessMs() / 1000)) {
+      remove(session.key());
+    }
+  }
+
+  /** Returns up to {@code limit} expired entries. The scan does not block the reader thread. */
+  List<RestoredTimestamp> findExpired(long nowMs, int limit) {
+    PackedMapView.Cursor each;
+    synchronized (this) {
+      each = cursor();
+      earliestExpiryMs = Long.MAX_VALUE;
+    }
+    List<RestoredTimestamp> expired = new ArrayList<>();
+    long earliest = Long.MAX_VALUE;
+    while (each.next()) {
+      long expiresAtMs = RestoredTimestamp.readExpiresAtMs(each);
+      earliest = Math.min(earliest, expiresAtMs);
+      if (expiresAtMs <= nowMs && expired.size() < limit) {
+        expired.add(decode(each.bytes(), each.offset(), each.length()));
+      }
+    }
+    synchronized (this) {
+      earliestExpiryMs = Math.min(earliestExpiryMs, earliest);
+    }
+    return expired;
+  }
+
+  /** Returns a cursor over a snapshot of the encoded entries. */
+  synchronized PackedMapView.Cursor cursor() {
+    return entries.copyOnWriteView().cursor();
+  }
+
+  private RestoredTimestamp decode(byte[] from, int at, int length) {
+    return RestoredTimestamp.decode(farm, ByteBuffer.wrap(from, at, length));
+  }
+
+  private byte[] encodeKey(HttpKey key) {
+    Mirrored.writeKey(key, buffer.clear());
+    return Arrays.copyOf(buffer.array(), buffer.position());
+  }
+}
