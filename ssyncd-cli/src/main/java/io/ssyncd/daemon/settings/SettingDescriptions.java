@@ -151,9 +151,9 @@ final class SettingDescriptions {
     describeKey(
         "cluster.commit-interval",
         "Sets how long a busy leader collects changes before it commits them together. A longer"
-            + " interval uses less CPU time, but a crash of the leader loses the sessions of up to"
-            + " one interval more. A change after a quiet period is committed at once, and so is a"
-            + " backlog.");
+            + " interval uses less CPU time, but a crash of the leader also loses the sessions"
+            + " created during the last interval. A change after a quiet period is committed at"
+            + " once, and so is a backlog of 4,096 changes in one farm.");
     describeKey(
         "cluster.clock-limit",
         "Sets the largest tolerated difference between this host's clock and another member's"

@@ -230,7 +230,7 @@ public final class IngestBatcher {
     if (builder.mutations() > 0) {
       byte[] bytes = builder.encode(member, leaderTerm.firstEntryIndex(), sequence + 1);
       batchInFlight = true;
-      // A batch above half the size limit may already have been too full for a large record.
+      // Treat a half-full batch as full, because the next record may not have fitted.
       boolean full =
           builder.mutations() >= EntryCodec.MAX_MUTATIONS || bytes.length >= maxBatchBytes / 2;
       nextBatchNanos = full ? now : now + commitIntervalNanos;

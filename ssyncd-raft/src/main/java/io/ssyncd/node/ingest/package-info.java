@@ -16,8 +16,8 @@
  * <h2>Batches</h2>
  *
  * <p>At most one batch is in flight. The next batch waits for the commit interval, because the
- * fixed cost of a commit far exceeds the cost of a few records. A backlog that fills batches (4,096
- * changes or 128 KiB) is committed without that pause.
+ * fixed cost of a commit far exceeds the cost of a few records. There is no pause after a full
+ * batch (4,096 changes or 128 KiB), and a pause ends when one queue holds 4,096 changes.
  *
  * <p>If the leader does not know whether a batch was committed, it proposes the identical batch
  * again. If the batches' sequence numbers show a gap or an unexpected duplicate, the leader starts

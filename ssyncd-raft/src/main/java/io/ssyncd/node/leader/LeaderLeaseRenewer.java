@@ -38,7 +38,7 @@ public final class LeaderLeaseRenewer {
   /** Renews the lease if possible. Call several times per lease period. */
   public void tick(LogStatus status, @Nullable LeaderTerm leaderTerm) {
     long now = System.nanoTime();
-    // An idle follower calls rarely, so the gap before a term's first call indicates no pause.
+    // Ignore the gap before a term's first tick, because idle followers tick only every 500 ms.
     long gap = Objects.equals(leaderTerm, lastTickTerm) ? now - lastTick : 0;
     lastTick = now;
     lastTickTerm = leaderTerm;
