@@ -6,17 +6,24 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.packed.PackedMap;
 import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Stores the records of one farm, table or map, encoded by {@link RecordCodec}, and maintains their
- * digest. Not thread-safe.
+ * digest, their counts by target and their expiry deadlines. Not thread-safe.
  */
 final class ScopeRecordStore {
+  /** Limits one step of an expiry sweep to about a millisecond, because it blocks log entries. */
+  private static final int SEGMENTS_PER_SWEEP_STEP = 64;
+
   private final Scope scope;
   private final long seed;
   private final ByteBuffer buffer;
   private final PackedMap records;
+  private final TargetGroups targets;
+  private final PackedMap.RemovalListener removalListener = this::onRecordRemoved;
   private long hashSum;
 
   /**
@@ -28,6 +35,7 @@ final class ScopeRecordStore {
     this.scope = scope;
     this.seed = TableDigest.hashSeedFor(scope);
     this.buffer = buffer;
+    this.targets = new TargetGroups(scope);
     this.records = new PackedMap(RecordCodec.countedAt(scope.kind()));
   }
 
@@ -39,17 +47,53 @@ final class ScopeRecordStore {
 
   /** Adds or replaces a record. The first {@code length} bytes of the array hold its encoding. */
   void put(byte[] record, int length) {
-    if (records.put(record, length, this::subtractRecordFromDigest)) {
+    // Count the new version first, so that updating a group's only record keeps the group.
+    long deadlineMs = targets.add(record, 0, length);
+    if (records.put(record, length, deadlineMs, removalListener)) {
       hashSum += TableDigest.hash(seed, record, 0, length);
+    } else {
+      targets.remove(record, 0, length);
     }
   }
 
   void delete(SessionKey key) {
-    records.remove(RecordCodec.key(key), this::subtractRecordFromDigest);
+    records.remove(RecordCodec.key(key), removalListener);
   }
 
-  private void subtractRecordFromDigest(byte[] from, int at, int length) {
+  private void onRecordRemoved(byte[] from, int at, int length) {
     hashSum -= TableDigest.hash(seed, from, at, length);
+    targets.remove(from, at, length);
+  }
+
+  TargetGroups targets() {
+    return targets;
+  }
+
+  /**
+   * Runs one step of an expiry sweep, and adds the records whose deadline has come to {@code due}.
+   *
+   * @param position 0, or the result of the previous step
+   * @return the position of the next step, or -1 if the sweep is complete
+   */
+  int collectDueRecords(
+      long nowMs,
+      Map<SessionRecord, Long> lifetimeMsByTemplate,
+      int position,
+      List<SessionRecord> due) {
+    if (targets.setLifetimes(lifetimeMsByTemplate)) {
+      records.invalidateDeadlines();
+    }
+    return records.visitDueSegments(
+        nowMs,
+        position,
+        SEGMENTS_PER_SWEEP_STEP,
+        (from, at, length) -> {
+          long deadlineMs = targets.deadlineMs(from, at, length);
+          if (deadlineMs <= nowMs) {
+            due.add(PackedRecordList.decode(scope, from, at, length, null));
+          }
+          return deadlineMs;
+        });
   }
 
   @Nullable SessionRecord get(SessionKey key) {

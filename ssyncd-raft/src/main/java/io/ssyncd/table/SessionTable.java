@@ -15,7 +15,9 @@ import io.ssyncd.session.SessionRecord;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -32,6 +34,8 @@ import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -328,6 +332,46 @@ public final class SessionTable implements TableView, StateMachine {
             && records(scope) instanceof PackedRecordList records
         ? records.countRecordsByKeyPrefix()
         : TableView.super.groups(scope);
+  }
+
+  @Override
+  public Map<SessionRecord, Integer> countsByTarget(Scope scope) {
+    return withReadLock(
+            s -> findTargets(s, scope).filter(TargetGroups::isComplete).map(TargetGroups::counts))
+        .orElseGet(() -> TableView.super.countsByTarget(scope));
+  }
+
+  private static Optional<TargetGroups> findTargets(TableState state, Scope scope) {
+    return Optional.ofNullable(state.scopes.findStore(scope)).map(ScopeRecordStore::targets);
+  }
+
+  @Override
+  public void visitExpiryCandidates(
+      Scope scope,
+      long nowMs,
+      ToLongFunction<SessionRecord> lifetimeMs,
+      Predicate<SessionRecord> visitor) {
+    Map<SessionRecord, Long> lifetimes = new HashMap<>();
+    withReadLock(s -> findTargets(s, scope).map(TargetGroups::counts))
+        .orElse(Map.of())
+        .keySet()
+        .forEach(template -> lifetimes.put(template, lifetimeMs.applyAsLong(template)));
+    int position = 0;
+    while (position >= 0) {
+      List<SessionRecord> due = new ArrayList<>();
+      // A step renews the store's deadlines. They are local, so neither snapshots nor digests see
+      // them.
+      lock.writeLock().lock();
+      try {
+        ScopeRecordStore store = state.scopes.findStore(scope);
+        position = store == null ? -1 : store.collectDueRecords(nowMs, lifetimes, position, due);
+      } finally {
+        lock.writeLock().unlock();
+      }
+      if (!due.stream().allMatch(visitor)) {
+        return;
+      }
+    }
   }
 
   @Override

@@ -11,9 +11,14 @@ import java.util.Map;
 import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.SortedSet;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
-/** A read-only view of the replicated state. Thread-safe; each call sees one consistent state. */
+/**
+ * A read-only view of the replicated state. Thread-safe; each call sees one consistent state,
+ * except for {@link #visitExpiryCandidates}.
+ */
 public interface TableView {
   /** Returns the record with the given key, or null if there is none. */
   @Nullable SessionRecord get(SessionKey key);
@@ -90,6 +95,48 @@ public interface TableView {
     Map<SessionRecord, Integer> groups = new HashMap<>();
     records(scope).forEach(record -> groups.put(record, 1));
     return groups;
+  }
+
+  /**
+   * Counts the records of one farm, table or map by target. The target of a Pound session is its
+   * service and backend, and that of an nftables element is its type, value and timeout. All
+   * entries of an xt_recent table have the same target. Each custom record counts as its own
+   * target.
+   *
+   * <p>A member keeps these counts current as it applies log entries. The call reads the records
+   * only if they are custom records, or have exceeded 4,096 targets.
+   *
+   * @return the counts by template: a record that has the target, but a blank client key and time
+   */
+  default Map<SessionRecord, Integer> countsByTarget(Scope scope) {
+    Map<SessionRecord, Integer> counts = new HashMap<>();
+    records(scope)
+        .forEach(record -> counts.merge(TargetGroups.templateOf(record), 1, Integer::sum));
+    return counts;
+  }
+
+  /**
+   * Visits the records whose last use plus lifetime is {@code nowMs} or earlier. Other records may
+   * be visited too, so the visitor must check each one. If the state changes during the call, a
+   * record may be visited twice, or only by the next call.
+   *
+   * <p>On a member, the cost depends on how many deadlines have passed since the previous call. The
+   * first call, and a call with a shorter lifetime than before, read all records.
+   *
+   * @param lifetimeMs gives the lifetime for a template of {@link #countsByTarget}: zero or more,
+   *     or {@link Long#MAX_VALUE} if such records never expire
+   * @param visitor returns false to stop; it is called without holding a lock
+   */
+  default void visitExpiryCandidates(
+      Scope scope,
+      long nowMs,
+      ToLongFunction<SessionRecord> lifetimeMs,
+      Predicate<SessionRecord> visitor) {
+    for (SessionRecord record : records(scope)) {
+      if (!visitor.test(record)) {
+        return;
+      }
+    }
   }
 
   /** Returns the record count of each non-empty farm, table and map. */

@@ -7,12 +7,16 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
+import java.util.AbstractList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -93,9 +97,51 @@ public final class ClockAdjustedTableView implements TableView {
   public List<SessionRecord> records(Scope scope) {
     List<SessionRecord> held = table.records(scope);
     long ahead = aheadMs.getAsLong();
-    return scope.kind().isProxy() || ahead == 0
-        ? held
-        : held.stream().map(each -> each.later(-ahead)).toList();
+    return scope.kind().isProxy() || ahead == 0 ? held : new ShiftedRecords(held, -ahead);
+  }
+
+  /**
+   * Converts each record on access, because periodic checks read only the size or a few records.
+   */
+  private static final class ShiftedRecords extends AbstractList<SessionRecord> {
+    private final List<SessionRecord> records;
+    private final long shiftMs;
+
+    ShiftedRecords(List<SessionRecord> records, long shiftMs) {
+      this.records = records;
+      this.shiftMs = shiftMs;
+    }
+
+    @Override
+    public SessionRecord get(int index) {
+      return records.get(index).later(shiftMs);
+    }
+
+    @Override
+    public Iterator<SessionRecord> iterator() {
+      return records.stream().map(record -> record.later(shiftMs)).iterator();
+    }
+
+    @Override
+    public int size() {
+      return records.size();
+    }
+  }
+
+  @Override
+  public Map<SessionRecord, Integer> countsByTarget(Scope scope) {
+    return table.countsByTarget(scope);
+  }
+
+  @Override
+  public void visitExpiryCandidates(
+      Scope scope,
+      long nowMs,
+      ToLongFunction<SessionRecord> lifetimeMs,
+      Predicate<SessionRecord> visitor) {
+    long ahead = scope.kind().isProxy() ? 0 : aheadMs.getAsLong();
+    table.visitExpiryCandidates(
+        scope, nowMs + ahead, lifetimeMs, record -> visitor.test(record.later(-ahead)));
   }
 
   @Override

@@ -8,10 +8,13 @@ import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -61,6 +64,12 @@ public final class SinkWriteHealthTracker {
   private @Nullable Object promotionWrite;
 
   private long reviewedNanos = System.nanoTime() - RECHECK_INTERVAL.toNanos();
+
+  /**
+   * The record that {@link #hasRecordUnusedSince} found last. While it stays unused, no other
+   * record needs to be read.
+   */
+  private volatile @Nullable SessionKey lastUnusedKey;
 
   SinkWriteHealthTracker(Feed feed) {
     this.feed = feed;
@@ -230,10 +239,7 @@ public final class SinkWriteHealthTracker {
       }
       reviewedNanos = nowNanos;
     }
-    boolean anyLeft =
-        lacking.stream()
-            .flatMap(scope -> table.records(scope).stream())
-            .anyMatch(each -> each.usedMs() <= written.toEpochMilli());
+    boolean anyLeft = hasRecordUnusedSince(table, lacking, written.toEpochMilli());
     synchronized (this) {
       if (!anyLeft
           && status()
@@ -243,6 +249,22 @@ public final class SinkWriteHealthTracker {
         transitionTo(SinkState.VERIFIED);
       }
     }
+  }
+
+  private boolean hasRecordUnusedSince(TableView table, List<Scope> scopes, long sinceMs) {
+    SessionKey key = lastUnusedKey;
+    SessionRecord last = key != null && scopes.contains(key.scope()) ? table.get(key) : null;
+    if (last != null && last.usedMs() <= sinceMs) {
+      return true;
+    }
+    Optional<SessionKey> found =
+        scopes.stream()
+            .flatMap(scope -> table.records(scope).stream())
+            .filter(record -> record.usedMs() <= sinceMs)
+            .map(SessionRecord::key)
+            .findFirst();
+    lastUnusedKey = found.orElse(null);
+    return found.isPresent();
   }
 
   /** Returns a warning if the last write failed or was incomplete, or null. */

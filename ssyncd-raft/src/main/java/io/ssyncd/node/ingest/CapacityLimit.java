@@ -37,7 +37,8 @@ public final class CapacityLimit {
     boolean atLimit = used() >= max();
     // A rejection precedes the commit of the batch that fills the state. A call in between may
     // clear the flag, so set it again at the limit.
-    awaitingLowWatermark = atLimit ? rejected > 0 : awaitingLowWatermark && !isBelowLowWatermark();
+    awaitingLowWatermark =
+        atLimit ? rejected > 0 : awaitingLowWatermark && !isBelowLowWatermark(used(), max());
     return atLimit || awaitingLowWatermark;
   }
 
@@ -51,8 +52,9 @@ public final class CapacityLimit {
     return new NodeStatus.QueueStatus(name, used(), max(), rejectedCount());
   }
 
-  private boolean isBelowLowWatermark() {
-    return used() < max() * LOW_WATERMARK_RATIO;
+  /** Returns whether there is enough space to read rejected records again from their source. */
+  public static boolean isBelowLowWatermark(long used, long max) {
+    return used < max * LOW_WATERMARK_RATIO;
   }
 
   synchronized void recordRejection() {

@@ -116,15 +116,15 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
   /**
    * Returns whether the replicated state already contains data in the given log entry format.
    *
-   * <p>For the format {@link #LABELS} (sessions with stable service IDs), this check is expensive,
-   * because it scans all Pound sessions. The caller therefore repeats it only after a leader change
-   * or a backup restore.
+   * <p>For the format {@link #LABELS} (sessions with stable service IDs), this check examines every
+   * backend that has sessions. The caller repeats it only after a leader change or a backup
+   * restore.
    */
   private boolean doesReplicatedStateUseFormat(int formatCode) {
     return formatCode == LABELS
         ? table.counts().keySet().stream()
             .filter(scope -> scope.kind().isProxy())
-            .flatMap(scope -> table.records(scope).stream())
+            .flatMap(scope -> table.countsByTarget(scope).keySet().stream())
             .anyMatch(record -> record.key().isLabelled())
         : table.forms().contains(formatCode);
   }

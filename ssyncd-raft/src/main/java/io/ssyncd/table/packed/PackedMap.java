@@ -12,6 +12,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Each record starts with its key. A key consists of a fixed-length prefix, a length byte and
  * that many further bytes.
  *
+ * <p>A record may have a deadline. The map stores only a lower bound for each segment, which lets
+ * {@link #visitDueSegments} skip most records without needing memory for each of them.
+ *
  * <p>A writer needs exclusive access. Any thread may read a {@link #copyOnWriteView} while the map
  * changes.
  */
@@ -21,6 +24,10 @@ public final class PackedMap {
   private final int keyPrefixBytes;
   private final KeyHasher hash;
   private byte[][] segments;
+
+  /** No record of a segment has an earlier deadline than this. Indexed like {@link #segments}. */
+  private long[] earliestDeadlines = {Long.MAX_VALUE};
+
   private int segmentCount = 1;
   private int size;
   private long bytes;
@@ -57,6 +64,13 @@ public final class PackedMap {
     void onRemoved(byte[] from, int offset, int length);
   }
 
+  /** Examines a record in the map's storage. Must not change the map. */
+  @FunctionalInterface
+  public interface DeadlineVisitor {
+    /** Returns the current deadline of the record in the given range of the array. */
+    long visit(byte[] from, int offset, int length);
+  }
+
   /**
    * Creates an empty map.
    *
@@ -90,10 +104,16 @@ public final class PackedMap {
    * @return whether the map changed
    */
   public boolean put(byte[] record, int length, RemovalListener removalListener) {
+    return put(record, length, Long.MAX_VALUE, removalListener);
+  }
+
+  /** Like {@link #put(byte[], int, RemovalListener)}, for a record that has a deadline. */
+  public boolean put(byte[] record, int length, long deadline, RemovalListener removalListener) {
     int keyLength = keyPrefixBytes + 1 + (record[keyPrefixBytes] & 0xFF);
     int keyHash = (int) hash.hash(record, 0, keyLength);
     int segmentIndex = segmentIndex(keyHash);
     byte[] segment = segments[segmentIndex];
+    earliestDeadlines[segmentIndex] = Math.min(earliestDeadlines[segmentIndex], deadline);
     int found = PackedSegment.find(segment, keyHash, record, keyLength);
     if (found < 0) {
       segments[segmentIndex] =
@@ -149,6 +169,44 @@ public final class PackedMap {
             segment,
             PackedSegment.recordOffset(segment, found),
             PackedSegment.recordLength(segment, found));
+  }
+
+  /**
+   * Visits all records of the segments in which a deadline may be {@code now} or earlier, and
+   * renews the bounds of those segments. Needs exclusive access.
+   *
+   * @param firstSegment 0, or the result of the previous call
+   * @param maxSegments the maximum number of segments to visit
+   * @return the segment at which to continue, or -1 if none is left
+   */
+  public int visitDueSegments(
+      long now, int firstSegment, int maxSegments, DeadlineVisitor visitor) {
+    int visited = 0;
+    for (int index = firstSegment; index < segmentCount; index++) {
+      if (earliestDeadlines[index] <= now) {
+        if (visited++ == maxSegments) {
+          return index;
+        }
+        earliestDeadlines[index] = findEarliestDeadline(segments[index], visitor);
+      }
+    }
+    return -1;
+  }
+
+  private static long findEarliestDeadline(byte[] segment, DeadlineVisitor visitor) {
+    long earliest = Long.MAX_VALUE;
+    for (int i = 0; i < PackedSegment.recordCount(segment); i++) {
+      int offset = PackedSegment.recordOffset(segment, i);
+      earliest =
+          Math.min(
+              earliest, visitor.visit(segment, offset, PackedSegment.recordLength(segment, i)));
+    }
+    return earliest;
+  }
+
+  /** Makes all segments due. Call when the deadlines of stored records have become earlier. */
+  public void invalidateDeadlines() {
+    Arrays.fill(earliestDeadlines, Long.MIN_VALUE);
   }
 
   /**
@@ -215,8 +273,9 @@ public final class PackedMap {
       }
     }
     if (segmentCount == segments.length) {
-      segments = Arrays.copyOf(segments, segmentCount + segmentCount / 2 + 1);
+      resizeSegmentArrays(segmentCount + segmentCount / 2 + 1);
     }
+    earliestDeadlines[segmentCount] = earliestDeadlines[segmentCount - half];
     segments[segmentCount - half] = keptSegment;
     segments[segmentCount++] = newSegment;
   }
@@ -229,10 +288,17 @@ public final class PackedMap {
       to = copyRecord(from, i, to);
     }
     segments[segmentIndex] = to;
+    earliestDeadlines[segmentIndex] =
+        Math.min(earliestDeadlines[segmentIndex], earliestDeadlines[segmentCount]);
     Arrays.fill(segments, segmentCount, segmentCount + 1, null);
     if (segmentCount < segments.length / 2) {
-      segments = Arrays.copyOf(segments, segmentCount);
+      resizeSegmentArrays(segmentCount);
     }
+  }
+
+  private void resizeSegmentArrays(int capacity) {
+    segments = Arrays.copyOf(segments, capacity);
+    earliestDeadlines = Arrays.copyOf(earliestDeadlines, capacity);
   }
 
   private static byte[] copyRecord(byte[] sourceSegment, int recordIndex, byte[] targetSegment) {

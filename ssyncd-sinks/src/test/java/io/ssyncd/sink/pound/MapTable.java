@@ -18,6 +18,8 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /** A simple view of the replicated state, backed by an in-memory map. */
@@ -68,6 +70,20 @@ final class MapTable implements TableView {
   public List<SessionRecord> records(Scope scope) {
     return new ArrayList<>(
         records.values().stream().filter(r -> r.key().scope().equals(scope)).toList());
+  }
+
+  /** Skips unexpired records as a member does, so that tests notice a wrong lifetime. */
+  @Override
+  public void visitExpiryCandidates(
+      Scope scope,
+      long nowMs,
+      ToLongFunction<SessionRecord> lifetimeMs,
+      Predicate<SessionRecord> visitor) {
+    TableView.super.visitExpiryCandidates(
+        scope,
+        nowMs,
+        lifetimeMs,
+        record -> nowMs - record.usedMs() < lifetimeMs.applyAsLong(record) || visitor.test(record));
   }
 
   @Override

@@ -26,7 +26,7 @@ final class NftExpirySweep {
 
   /**
    * The pause between sweeps is at least this factor times the CPU time of the last sweep. A sweep
-   * takes about 20 ms per 100,000 records.
+   * is expensive only if it finds many expired records.
    */
   private static final int PAUSE_TO_CPU_RATIO = 200;
 
@@ -64,18 +64,25 @@ final class NftExpirySweep {
       // packets have refreshed their elements in the kernel.
       return;
     }
-    for (SessionRecord record : reporter.table().records(scope)) {
-      if (reporter.isDropped() || reporter.isSilent()) {
-        return;
-      }
-      if (isExpired(record, nowMs) && record.key() instanceof OpaqueKey key) {
-        if (map == null) {
-          boolean unused = reporter.delete(key);
-        } else {
-          map.deleteRecordIfMissingLocally(key);
-        }
-      }
-    }
+    reporter
+        .table()
+        .visitExpiryCandidates(
+            scope,
+            nowMs - GRACE_MS,
+            template -> NftEntry.of(template).map(NftEntry::lifeMs).orElse(Long.MAX_VALUE),
+            record -> {
+              if (reporter.isDropped() || reporter.isSilent()) {
+                return false;
+              }
+              if (isExpired(record, nowMs) && record.key() instanceof OpaqueKey key) {
+                if (map == null) {
+                  boolean unused = reporter.delete(key);
+                } else {
+                  map.deleteRecordIfMissingLocally(key);
+                }
+              }
+              return true;
+            });
   }
 
   /**

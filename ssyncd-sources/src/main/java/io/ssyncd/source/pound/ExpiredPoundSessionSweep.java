@@ -2,9 +2,10 @@ package io.ssyncd.source.pound;
 
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
-import io.ssyncd.session.SessionRecord;
-import java.util.ArrayList;
-import java.util.List;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.TableView;
+import java.util.LinkedHashSet;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,20 +50,20 @@ final class ExpiredPoundSessionSweep {
     return sparedByClockStep;
   }
 
-  /**
-   * Returns the keys of the expired sessions among {@code records}, at most {@link #MAX_REMOVALS}.
-   */
-  List<HttpKey> findExpiredKeys(List<SessionRecord> records) {
-    List<HttpKey> keys = new ArrayList<>();
-    for (SessionRecord record : records) {
-      HttpSession session = (HttpSession) record;
-      if (hasExceededTtl(session) && isExpiredOrAbsentInLocalPound(session.key())) {
-        keys.add(session.key());
-        if (keys.size() >= MAX_REMOVALS) {
-          break;
-        }
-      }
-    }
+  /** Returns the keys of the expired sessions of the farm, at most {@link #MAX_REMOVALS}. */
+  Set<HttpKey> findExpiredKeys(TableView table) {
+    Set<HttpKey> keys = new LinkedHashSet<>();
+    table.visitExpiryCandidates(
+        Scope.farm(config.farm()),
+        nowMs,
+        template -> lifetimeMs((HttpSession) template),
+        record -> {
+          HttpSession session = (HttpSession) record;
+          if (hasExceededTtl(session) && isExpiredOrAbsentInLocalPound(session.key())) {
+            keys.add(session.key());
+          }
+          return keys.size() < MAX_REMOVALS;
+        });
     return keys;
   }
 
@@ -86,16 +87,21 @@ final class ExpiredPoundSessionSweep {
     return read == null ? key : read.positions(key);
   }
 
-  private boolean hasExceededTtl(HttpSession session) {
+  /** Returns the TTL plus the margins, or {@link Long#MAX_VALUE} if no TTL is known. */
+  private long lifetimeMs(HttpSession session) {
     long ttl = farm.ttlMs(session.key());
     if (ttl <= 0) {
       ttl = farm.fallbackTtlMs();
     }
     if (ttl <= 0) {
-      return false;
+      return Long.MAX_VALUE;
     }
-    long life = ttl + config.thinning().intervalMs(ttl) + config.expiry().grace().toMillis();
-    if (session.lastAccessMs() + life >= nowMs) {
+    return ttl + config.thinning().intervalMs(ttl) + config.expiry().grace().toMillis();
+  }
+
+  private boolean hasExceededTtl(HttpSession session) {
+    long life = lifetimeMs(session);
+    if (life == Long.MAX_VALUE || session.lastAccessMs() + life >= nowMs) {
       return false;
     }
     boolean spare = config.clock().wasSetForwardWithin(life);

@@ -1,5 +1,6 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.node.ingest.CapacityLimit;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.table.packed.PackedMap;
@@ -145,9 +146,9 @@ public final class Mirror {
     return dumpAtLastOverflow != null;
   }
 
-  /** Returns whether sessions are missing and this copy is less than 95% full again. */
+  /** Returns whether sessions are missing and this copy is below the low watermark again. */
   public synchronized boolean hasSpaceForMissingSessions() {
-    return isMissingSessions() && sessions.size() < 0.95 * capacity;
+    return isMissingSessions() && CapacityLimit.isBelowLowWatermark(sessions.size(), capacity);
   }
 
   /** Marks this copy as complete, unless a session was ignored after the dump was requested. */

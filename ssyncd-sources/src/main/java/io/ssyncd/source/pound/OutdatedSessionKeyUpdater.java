@@ -1,9 +1,9 @@
 package io.ssyncd.source.pound;
 
 import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
-import java.util.List;
 
 /**
  * Updates outdated keys of replicated sessions. A key contains a service ID (label) that is derived
@@ -32,9 +32,20 @@ final class OutdatedSessionKeyUpdater {
 
   private OutdatedSessionKeyUpdater() {}
 
+  private static boolean needsNewKey(PoundFarm farm, HttpSession session) {
+    HttpSession placed =
+        farm.isSessionKeyUpToDate(session.key()) ? null : farm.place(session).session();
+    return placed != null && farm.labelled(placed).isPresent();
+  }
+
+  /** Moves the sessions with outdated keys. Reads no session unless at least one can be moved. */
   static void migrateToCurrentStableServiceIds(
-      PoundFarm farm, TableView table, List<SessionRecord> records, SessionRekeyCallback mover) {
-    for (SessionRecord record : records) {
+      PoundFarm farm, TableView table, Scope scope, SessionRekeyCallback mover) {
+    if (table.countsByTarget(scope).keySet().stream()
+        .noneMatch(template -> needsNewKey(farm, (HttpSession) template))) {
+      return;
+    }
+    for (SessionRecord record : table.records(scope)) {
       HttpSession session = (HttpSession) record;
       if (farm.isSessionKeyUpToDate(session.key())) {
         continue;

@@ -12,6 +12,7 @@ import io.ssyncd.source.polled.LocalRecordCreationTimes;
 import io.ssyncd.table.TableView;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
@@ -253,7 +254,7 @@ public final class PoundSource implements SessionSource {
       OutdatedSessionKeyUpdater.migrateToCurrentStableServiceIds(
           labels.farm(),
           to.table(),
-          to.table().records(scope),
+          scope,
           (from, here, now, isKnown) -> {
             synchronized (lock) {
               return publisher.publishingState() == SessionChangePublisher.PublisherState.REPORTING
@@ -413,7 +414,7 @@ public final class PoundSource implements SessionSource {
     }
     ExpiredPoundSessionSweep sweep =
         new ExpiredPoundSessionSweep(link.farm(), link.mirror(), config);
-    List<HttpKey> expiredKeys = sweep.findExpiredKeys(to.table().records(scope));
+    Set<HttpKey> expiredKeys = sweep.findExpiredKeys(to.table());
     if (sweep.countSessionsKeptDueToClockJump() > 0) {
       log.info(
           "Farm {}: postponed the expiry of {} sessions. This host's clock stepped forward, so they"

@@ -1,9 +1,7 @@
 package io.ssyncd.source.recent;
 
 import io.ssyncd.session.RecentEntry;
-import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.Scope;
-import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.polled.Reporter;
 import java.time.Duration;
 import java.util.Optional;
@@ -55,15 +53,19 @@ final class ExpiredRecentEntryDeleter {
     }
     try {
       long until = tables.overUntil(entryLifetime.plus(GRACE));
-      for (SessionRecord replicatedRecord : reporter.table().records(Scope.table(table.name()))) {
-        if (replicatedRecord instanceof RecentEntry entry && entry.lastSeenMs() <= until) {
-          RecentKey key = entry.key();
-          boolean gone = table.known(RecentAddress.of(key.address())) == null;
-          if (gone && !reporter.delete(key)) {
-            return;
-          }
-        }
-      }
+      reporter
+          .table()
+          .visitExpiryCandidates(
+              Scope.table(table.name()),
+              until,
+              template -> 0,
+              record -> {
+                boolean gone =
+                    record instanceof RecentEntry entry
+                        && entry.lastSeenMs() <= until
+                        && table.known(RecentAddress.of(entry.key().address())) == null;
+                return !gone || reporter.delete(record.key());
+              });
     } finally {
       table.lock().unlock();
     }

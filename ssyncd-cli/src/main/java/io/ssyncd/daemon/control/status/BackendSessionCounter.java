@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.api.RecordJsonConverter;
 import io.ssyncd.node.Fields;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
@@ -16,8 +17,9 @@ import java.util.Map;
 import java.util.function.Supplier;
 
 /**
- * Counts the sessions of each backend. The result is cached for at least one second, because
- * counting two million sessions takes a large fraction of a second. Thread-safe.
+ * Counts the sessions of each backend. The counts come from {@link TableView#countsByTarget}. The
+ * result is cached for at least one second, because custom records must be read one by one.
+ * Thread-safe.
  */
 final class BackendSessionCounter {
   /** The maximum number of backends reported. The backends with the most sessions are chosen. */
@@ -91,7 +93,11 @@ final class BackendSessionCounter {
       TableView table, RecordJsonConverter converter) {
     Map<BackendKey, BackendSessionCount> counts = new HashMap<>();
     for (Scope scope : table.counts().keySet()) {
-      for (SessionRecord record : table.records(scope)) {
+      // Only its plug-in knows the backend of a custom record, so the replicated state has no
+      // counts.
+      boolean custom = scope.kind() == Kind.CUSTOM;
+      Map<SessionRecord, Integer> byTarget = custom ? Map.of() : table.countsByTarget(scope);
+      for (SessionRecord record : custom ? table.records(scope) : byTarget.keySet()) {
         Fields target = converter.backendFieldsFromReplicatedRecord(record);
         if (target.isEmpty()) {
           // Some record kinds, such as xt_recent entries, have no backend. If one record has none,
@@ -99,9 +105,11 @@ final class BackendSessionCounter {
           break;
         }
         counts.computeIfAbsent(
-                new BackendKey(scope, converter.poundServiceFieldsFromKey(record.key()), target),
-                unused -> new BackendSessionCount(record))
-            .sessions++;
+                    new BackendKey(
+                        scope, converter.poundServiceFieldsFromKey(record.key()), target),
+                    unused -> new BackendSessionCount(record))
+                .sessions +=
+            byTarget.getOrDefault(record, 1);
       }
     }
     return List.copyOf(counts.values());

@@ -66,7 +66,8 @@ public final class StatusPageData {
 
   /**
    * The pause between two counts of the sessions per backend, as a multiple of the time that the
-   * last count took. A factor of 100 limits counting to about 1% of one CPU.
+   * last count took. A factor of 100 limits counting to about 1% of one CPU. The pause matters only
+   * where {@link TableView#countsByTarget} has no current counts.
    */
   private static final int RECOUNT_PAUSE_FACTOR = 100;
 
@@ -237,7 +238,7 @@ public final class StatusPageData {
    *
    * <ul>
    *   <li>[record kind, farm or table, service, backend] gives a record count. With millions of
-   *       records, this count may be a minute old.
+   *       custom records, this count may be a minute old.
    *   <li>A prefix of that list gives a subtotal.
    *   <li>["behind", member name] gives the member's replication lag in milliseconds, or -1 if the
    *       lag is unknown.
@@ -261,7 +262,7 @@ public final class StatusPageData {
               all.merge(TOTAL, (long) records, Long::sum);
               if (scope.kind().isProxy()) {
                 table
-                    .groups(scope)
+                    .countsByTarget(scope)
                     .forEach(
                         (one, count) -> {
                           JsonNode part =

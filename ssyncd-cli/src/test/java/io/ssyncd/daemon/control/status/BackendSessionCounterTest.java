@@ -11,6 +11,8 @@ import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.TableView;
+import java.lang.reflect.Proxy;
 import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
@@ -46,6 +48,27 @@ class BackendSessionCounterTest {
     assertThat(now.rows())
         .map(row -> row.path("scope").asText() + " " + row.path("address") + row.path("sessions"))
         .containsExactly("f1 \"10.0.0.1\"2", "f1 \"10.0.0.0\"1", "f2 \"10.0.0.0\"1");
+  }
+
+  @Test
+  void countsSessionsWithoutReadingThem() {
+    batch(session("f1", "a", 0), session("f1", "b", 0));
+    TableView withoutRecords =
+        (TableView)
+            Proxy.newProxyInstance(
+                TableView.class.getClassLoader(),
+                new Class<?>[] {TableView.class},
+                (proxy, method, arguments) -> {
+                  assertThat(method.getName()).isNotIn("records", "groups");
+                  return method.invoke(table, arguments);
+                });
+
+    assertThat(
+            new BackendSessionCounter(() -> withoutRecords, FakeLocalRecordView::json)
+                .currentCounts()
+                .rows())
+        .map(row -> row.path("sessions").asInt())
+        .containsExactly(2);
   }
 
   @Test
