@@ -7,7 +7,7 @@ import java.util.Arrays;
 
 /**
  * Operations on a segment: one byte array that holds a few dozen records, to minimise CPU cache
- * misses. The array has these parts, in native byte order:
+ * misses. The array has these parts, in little-endian byte order:
  *
  * <ul>
  *   <li>The copy-on-write generation (8 bytes); see {@link PackedMap#copyOnWriteView}.
@@ -22,9 +22,9 @@ import java.util.Arrays;
  */
 final class PackedSegment {
   private static final VarHandle INT =
-      MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.nativeOrder());
+      MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.LITTLE_ENDIAN);
   private static final VarHandle LONG =
-      MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.nativeOrder());
+      MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
 
   private static final int COUNT_AT = Long.BYTES;
   private static final int SLOTS_AT = COUNT_AT + Integer.BYTES;
@@ -102,8 +102,13 @@ final class PackedSegment {
   /** Returns the index of the record with the given key, or -1 if there is none. */
   static int find(byte[] segment, int hash, byte[] key, int keyLength) {
     int count = recordCount(segment);
+    // Compare one byte first, because a VarHandle access is slow without the optimising compiler.
+    // The low bits of the hash select the segment, so the highest byte differs most often.
+    byte highByte = (byte) (hash >>> 24);
     for (int i = 0; i < count; i++) {
-      if (keyHashAt(segment, i) == hash && recordStartsWith(segment, i, key, keyLength)) {
+      if (segment[SLOTS_AT + i * SLOT_BYTES + Integer.BYTES - 1] == highByte
+          && keyHashAt(segment, i) == hash
+          && recordStartsWith(segment, i, key, keyLength)) {
         return i;
       }
     }

@@ -34,6 +34,12 @@ public final class Mirror {
   private PackedMap sessions = new PackedMap(Mirrored.KEY_PREFIX_BYTES);
   private long overflows;
 
+  /**
+   * The entry that was stored last, or null after a removal. A new session is updated right after
+   * it is stored, and this entry saves looking it up and decoding it again.
+   */
+  private @Nullable Mirrored lastStored;
+
   /** The latest dump's sequence number when a session was last ignored; null if none is missing. */
   private @Nullable Long dumpAtLastOverflow;
 
@@ -212,6 +218,7 @@ public final class Mirror {
   }
 
   private void storeSession(Mirrored session) {
+    lastStored = session;
     buffer.clear();
     session.encodeTo(buffer);
     boolean unused =
@@ -219,14 +226,15 @@ public final class Mirror {
   }
 
   /**
-   * Applies {@code change} to the stored session with the given key, and stores the result. Does
+   * Applies {@code change} to the stored version of the given session, and stores the result. Does
    * nothing if the session no longer exists.
    *
    * <p>{@link Mirrored} uses this method to store which version of the session was last submitted
    * for replication, and which version the leader chose not to replicate.
    */
-  synchronized void updateStoredSessionIfPresent(HttpKey key, Consumer<Mirrored> change) {
-    Mirrored now = find(key);
+  @SuppressWarnings("ReferenceEquality") // Only the same instance is known to be current.
+  synchronized void updateStoredSessionIfPresent(Mirrored entry, Consumer<Mirrored> change) {
+    Mirrored now = entry == lastStored ? entry : find(entry.session().key());
     if (now != null) {
       change.accept(now);
       storeSession(now);
@@ -237,6 +245,7 @@ public final class Mirror {
   synchronized @Nullable Mirrored remove(HttpKey key) {
     Mirrored removed = find(key);
     if (removed != null) {
+      lastStored = null;
       boolean unused = sessions.remove(encodeKey(key), PackedMap.RemovalListener.IGNORE);
       countByService.computeIfPresent(
           ServiceId.of(key), (service, count) -> count > 1 ? count - 1 : null);
@@ -300,6 +309,7 @@ public final class Mirror {
   synchronized void clear() {
     sessions = new PackedMap(Mirrored.KEY_PREFIX_BYTES);
     countByService.clear();
+    lastStored = null;
     dumpAtLastOverflow = null;
   }
 }

@@ -103,7 +103,7 @@ public final class Mirrored {
 
   void setLastSubmittedVersion(@Nullable HttpSession submittedVersion) {
     reported = submittedVersion;
-    mirror.updateStoredSessionIfPresent(session.key(), now -> now.reported = submittedVersion);
+    mirror.updateStoredSessionIfPresent(this, now -> now.reported = submittedVersion);
   }
 
   /**
@@ -117,7 +117,7 @@ public final class Mirrored {
 
   void setVersionExcludedFromReplication(HttpSession skippedVersion) {
     notAdopted = skippedVersion;
-    mirror.updateStoredSessionIfPresent(session.key(), now -> now.notAdopted = skippedVersion);
+    mirror.updateStoredSessionIfPresent(this, now -> now.notAdopted = skippedVersion);
   }
 
   void encodeTo(ByteBuffer to) {
