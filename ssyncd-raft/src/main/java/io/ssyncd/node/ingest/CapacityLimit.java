@@ -1,6 +1,7 @@
 package io.ssyncd.node.ingest;
 
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.table.packed.LowWatermark;
 import java.util.function.LongSupplier;
 
 /**
@@ -9,8 +10,6 @@ import java.util.function.LongSupplier;
  * records are not read again before then, so a failover would still lose them. Thread-safe.
  */
 public final class CapacityLimit {
-  /** The fraction of the limit below which rejected records are read again from their source. */
-  private static final double LOW_WATERMARK_RATIO = 0.95;
 
   private final LongSupplier used;
   private final LongSupplier max;
@@ -38,7 +37,7 @@ public final class CapacityLimit {
     // A rejection precedes the commit of the batch that fills the state. A call in between may
     // clear the flag, so set it again at the limit.
     awaitingLowWatermark =
-        atLimit ? rejected > 0 : awaitingLowWatermark && !isBelowLowWatermark(used(), max());
+        atLimit ? rejected > 0 : awaitingLowWatermark && !LowWatermark.isBelow(used(), max());
     return atLimit || awaitingLowWatermark;
   }
 
@@ -50,11 +49,6 @@ public final class CapacityLimit {
   /** Returns the usage in the form that the status and the metrics report. */
   public NodeStatus.QueueStatus toQueueStatus(String name) {
     return new NodeStatus.QueueStatus(name, used(), max(), rejectedCount());
-  }
-
-  /** Returns whether there is enough space to read rejected records again from their source. */
-  public static boolean isBelowLowWatermark(long used, long max) {
-    return used < max * LOW_WATERMARK_RATIO;
   }
 
   synchronized void recordRejection() {

@@ -1,8 +1,8 @@
 package io.ssyncd.source.pound;
 
-import io.ssyncd.node.ingest.CapacityLimit;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
+import io.ssyncd.table.packed.LowWatermark;
 import io.ssyncd.table.packed.PackedMap;
 import io.ssyncd.table.packed.PackedMapView;
 import java.nio.ByteBuffer;
@@ -154,7 +154,7 @@ public final class Mirror {
 
   /** Returns whether sessions are missing and this copy is below the low watermark again. */
   public synchronized boolean hasSpaceForMissingSessions() {
-    return isMissingSessions() && CapacityLimit.isBelowLowWatermark(sessions.size(), capacity);
+    return isMissingSessions() && LowWatermark.isBelow(sessions.size(), capacity);
   }
 
   /** Marks this copy as complete, unless a session was ignored after the dump was requested. */
