@@ -13,6 +13,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +36,13 @@ public final class RecordCodec {
    * timestamps.
    */
   public static final int MAX_RECORD_BYTES = 1 + 16 + 1 + 2 + Long.BYTES * RecentEntry.MAX_STAMPS;
+
+  /**
+   * The key of an nftables element starts with its type, which is needed to interpret the record.
+   */
+  private static final int NFT_KEY_TYPE_BYTES = Integer.BYTES;
+
+  private static final Bytes BLANK_KEY = Bytes.of(new byte[Integer.BYTES]);
 
   private RecordCodec() {}
 
@@ -111,6 +119,68 @@ public final class RecordCodec {
     } else {
       writeLengthPrefixed(keyBytes(key), to);
     }
+  }
+
+  /** Returns whether records of this kind can be grouped by {@link #templateOf}. */
+  public static boolean hasKnownTarget(Kind kind) {
+    return kind == Kind.HTTP || kind == Kind.RECENT || kind == Kind.NFT;
+  }
+
+  /**
+   * Returns the record without the client's identity and without timestamps. A custom record is
+   * returned unchanged, because only its plug-in knows which parts name the target.
+   */
+  public static SessionRecord templateOf(SessionRecord record) {
+    if (record instanceof HttpSession session) {
+      HttpKey key = session.key();
+      return new HttpSession(
+          new HttpKey(key.farm(), key.listener(), key.service(), BLANK_KEY),
+          session.backend(),
+          session.address(),
+          0);
+    }
+    if (record instanceof OpaqueRecord element && element.key().kind() == Kind.NFT) {
+      byte[] key = element.key().key().toArray();
+      Arrays.fill(key, Math.min(key.length, NFT_KEY_TYPE_BYTES), key.length, (byte) 0);
+      return new OpaqueRecord(
+          new OpaqueKey(element.key().scope(), Bytes.of(key)), 0, element.value());
+    }
+    return record instanceof RecentEntry
+        ? new RecentEntry(new RecentKey(record.key().scopeName(), BLANK_KEY), 0, 0L)
+        : record;
+  }
+
+  /**
+   * Copies the bytes of an encoded record that {@link #templateOf} keeps, and returns their number.
+   * Copies nothing unless the kind {@link #hasKnownTarget}.
+   */
+  public static int copyTarget(Kind kind, byte[] from, int offset, int length, byte[] to) {
+    if (kind != Kind.HTTP && kind != Kind.NFT) {
+      return 0;
+    }
+    int keySize = encodedKeySize(kind, from, offset);
+    int keyPart = kind == Kind.HTTP ? countedAt(kind) : Math.min(keySize, 1 + NFT_KEY_TYPE_BYTES);
+    int valueAt = offset + keySize + (kind == Kind.HTTP ? 0 : Long.BYTES);
+    int valuePart = length - keySize - Long.BYTES;
+    System.arraycopy(from, offset, to, 0, keyPart);
+    System.arraycopy(from, valueAt, to, keyPart, valuePart);
+    return keyPart + valuePart;
+  }
+
+  /** Reads an encoded record's time of last use; for an xt_recent entry, its last timestamp. */
+  public static long readTimestampMs(Kind kind, byte[] from, int offset, int length) {
+    boolean endsWithTimestamp = kind == Kind.HTTP || kind == Kind.RECENT;
+    int start =
+        offset + (endsWithTimestamp ? length - Long.BYTES : encodedKeySize(kind, from, offset));
+    long timestampMs = 0;
+    for (int at = start; at < start + Long.BYTES; at++) {
+      timestampMs = (timestampMs << 8) | (from[at] & 0xFF);
+    }
+    return timestampMs;
+  }
+
+  private static int encodedKeySize(Kind kind, byte[] from, int offset) {
+    return countedAt(kind) + 1 + (from[offset + countedAt(kind)] & 0xFF);
   }
 
   /**

@@ -1,5 +1,6 @@
 package io.ssyncd.table;
 
+import io.ssyncd.log.RecordCodec;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -110,8 +111,7 @@ public interface TableView {
    */
   default Map<SessionRecord, Integer> countsByTarget(Scope scope) {
     Map<SessionRecord, Integer> counts = new HashMap<>();
-    records(scope)
-        .forEach(record -> counts.merge(TargetGroups.templateOf(record), 1, Integer::sum));
+    records(scope).forEach(record -> counts.merge(RecordCodec.templateOf(record), 1, Integer::sum));
     return counts;
   }
 

@@ -2,6 +2,7 @@ package io.ssyncd.table;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.log.RecordCodec;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
@@ -53,7 +54,7 @@ class TargetGroupsTest {
     fixture
         .table
         .records(scope)
-        .forEach(each -> expected.merge(TargetGroups.templateOf(each), 1, Integer::sum));
+        .forEach(each -> expected.merge(RecordCodec.templateOf(each), 1, Integer::sum));
     assertThat(fixture.table.countsByTarget(scope)).isEqualTo(expected);
   }
 
@@ -87,7 +88,7 @@ class TargetGroupsTest {
       ToLongFunction<SessionRecord> lifetimeMs = template -> baseMs + (template.hashCode() & 7);
       Set<SessionRecord> expired = new HashSet<>(fixture.table.records(scope));
       expired.removeIf(
-          each -> each.usedMs() + lifetimeMs.applyAsLong(TargetGroups.templateOf(each)) > nowMs);
+          each -> each.usedMs() + lifetimeMs.applyAsLong(RecordCodec.templateOf(each)) > nowMs);
 
       assertThat(candidates(scope, nowMs, lifetimeMs)).isEqualTo(expired);
       assertCountsMatchRecords(scope);

@@ -3,8 +3,8 @@ package io.ssyncd.daemon.control.status;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.api.RecordJsonConverter;
+import io.ssyncd.log.RecordCodec;
 import io.ssyncd.node.Fields;
-import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
@@ -95,7 +95,7 @@ final class BackendSessionCounter {
     for (Scope scope : table.counts().keySet()) {
       // Only its plug-in knows the backend of a custom record, so the replicated state has no
       // counts.
-      boolean custom = scope.kind() == Kind.CUSTOM;
+      boolean custom = !RecordCodec.hasKnownTarget(scope.kind());
       Map<SessionRecord, Integer> byTarget = custom ? Map.of() : table.countsByTarget(scope);
       for (SessionRecord record : custom ? table.records(scope) : byTarget.keySet()) {
         Fields target = converter.backendFieldsFromReplicatedRecord(record);
