@@ -132,15 +132,14 @@ public final class KeepalivedExample {
   }
 
   /**
-   * Changes the initial value and weight of the track file in the example keepalived.conf, so that
-   * a member that is not ready only gets a lower VRRP priority. This matches the ssyncd setting
-   * {@code promotion.gate = priority}.
+   * Changes the track file, the process weight and {@code advert_int} in the example
+   * keepalived.conf, so that a member that is not ready only gets a lower VRRP priority. This
+   * matches the ssyncd setting {@code promotion.gate = priority}.
    */
   public static String withLowerVrrpPriorityWhenNotReady(String keepalivedConfig) {
-    return replaceRequiredText(
-        replaceRequiredText(keepalivedConfig, " init_file -254\n", " init_file 0\n"),
-        " weight 0\n",
-        " weight -150\n");
+    String text = replaceRequiredText(keepalivedConfig, " init_file -254\n", " init_file 0\n");
+    text = replaceRequiredText(text, " advert_int 0.05\n", " advert_int 0.1\n");
+    return replaceRequiredText(text, " weight 0\n", " weight -150\n");
   }
 
   /**

@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
 final class FormerLeaderVipGracePeriod {
   /**
    * How long a former leader keeps the VIP after the new leader has restored all sessions. During
-   * this time, the new leader's keepalived should preempt the VIP, which takes 0.7 s with {@code
-   * advert_int 0.2}.
+   * this time, the new leader's keepalived should preempt the VIP, which takes less than four
+   * advertisement intervals.
    *
    * <p>With slower advertisements or {@code nopreempt}, the VIP moves only when the former leader
    * gives it up after this timeout. The new leader already has the highest VRRP priority by then.
