@@ -29,6 +29,7 @@ import io.ssyncd.log.atomix.guard.LeakedLogReaderCloser;
 import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
 import io.ssyncd.log.atomix.guard.RaftStallWatchdog;
 import io.ssyncd.log.atomix.guard.SafetyEnforcingRaftProtocol;
+import io.ssyncd.log.atomix.guard.StaggeredElectionTimer;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
@@ -91,6 +92,7 @@ final class EmbeddedRaftServer {
   private final String name;
   private final RaftStateReader stateReader;
   private final AdaptiveTicker ticker;
+  private final StaggeredElectionTimer electionTimer;
   private volatile RaftRoleLeaderAndTerm view = RaftRoleLeaderAndTerm.NONE;
   private volatile boolean started;
   private volatile long lastProgressNanos;
@@ -175,6 +177,9 @@ final class EmbeddedRaftServer {
             commitNotifier,
             dependencies.lastContact());
     protocol.setElectionEligibility(eligibility);
+    electionTimer =
+        new StaggeredElectionTimer(
+            context, dependencies.lastContact(), () -> membership.memberList().members());
 
     joinState =
         new ClusterJoiner(
@@ -344,6 +349,7 @@ final class EmbeddedRaftServer {
     RaftRoleLeaderAndTerm now = stateReader.readRoleLeaderAndTerm();
     if (!now.equals(view)) {
       view = now;
+      electionTimer.restart();
       ticker.onEvent();
       onViewChanged.accept(now);
     }
@@ -459,6 +465,7 @@ final class EmbeddedRaftServer {
    */
   private void closeFiles(ShutdownSequence shutdown) {
     closed = true;
+    electionTimer.stop();
     shutdown
         .runStep("the Raft membership", context.getCluster()::close)
         .runStep("the Raft files", context::close)

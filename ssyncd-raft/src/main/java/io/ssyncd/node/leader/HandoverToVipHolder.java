@@ -30,8 +30,8 @@ import org.slf4j.LoggerFactory;
 public final class HandoverToVipHolder {
   /**
    * How long a newly elected leader waits for the VIP holder to respond, so that it can hand
-   * leadership to that member. This wait is in addition to the election, which takes at least 0.4 s
-   * by default.
+   * leadership to that member. This wait is in addition to the election, which takes about one
+   * election timeout.
    */
   static final Duration WINDOW = Duration.ofMillis(1500);
 

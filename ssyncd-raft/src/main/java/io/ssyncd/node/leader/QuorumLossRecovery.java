@@ -46,12 +46,6 @@ public final class QuorumLossRecovery {
   private static final Set<Kind> ALL = EnumSet.allOf(Kind.class);
 
   /**
-   * A quorum loss that is shorter than this many election timeouts is treated as a normal election
-   * or network delay.
-   */
-  private static final int MIN_OUTAGE_ELECTION_TIMEOUTS = 4;
-
-  /**
    * A member that served clients without a quorum requests leadership when the quorum returns.
    * After this long without success, it logs an error and gives up.
    */
@@ -122,8 +116,8 @@ public final class QuorumLossRecovery {
       EmptyClusterCheck contents,
       ClusterMemberView members) {
     this.self = config.name();
-    this.minOutage = config.log().electionTimeout().multipliedBy(MIN_OUTAGE_ELECTION_TIMEOUTS);
-    this.settleTime = config.log().electionTimeout().multipliedBy(2);
+    this.minOutage = QuorumLossDelays.minOutage(config.log().electionTimeout());
+    this.settleTime = QuorumLossDelays.settleTime(config.log().electionTimeout());
     this.deadline = config.promotion().deadline();
     this.pause = tuning.transferPause();
     this.loop = loop;
@@ -266,8 +260,8 @@ public final class QuorumLossRecovery {
 
   /**
    * Returns whether this leader has committed the sessions that it created without a quorum.
-   * Returns false for two election timeouts after this leader starts to ingest local changes,
-   * because Pound and the kernel need time to report their existing records.
+   * Returns false for {@link QuorumLossDelays#settleTime} after this leader starts to ingest local
+   * changes, because Pound and the kernel need time to report their existing records.
    */
   private boolean areLocalSessionsCommitted(
       PromotionState.PromotionSnapshot view,

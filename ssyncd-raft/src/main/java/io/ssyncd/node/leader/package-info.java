@@ -36,11 +36,11 @@
  * <h2>After a quorum loss</h2>
  *
  * <p>A balancer that served without a quorum requests leadership when the quorum returns. It first
- * waits two election timeouts, so that keepalived can resolve a duplicate VIP, and then repeats its
- * request for up to two minutes. If another member is elected meanwhile, that member reports itself
- * as not ready for at most {@code promotion.deadline}, so that the VIP stays in place. A daemon
- * that restarts forgets that it served without a quorum, and ssyncd's pre-release (before 1.0.0)
- * never makes this request.
+ * waits two election timeouts (at least 1 s), so that keepalived can resolve a duplicate VIP, and
+ * then repeats its request for up to two minutes. If another member is elected meanwhile, that
+ * member reports itself as not ready for at most {@code promotion.deadline}, so that the VIP stays
+ * in place. A daemon that restarts forgets that it served without a quorum, and ssyncd's
+ * pre-release (before 1.0.0) never makes this request.
  *
  * <p>Until its sessions are committed, such a balancer would take leadership back after a planned
  * handover. The commands {@code switch}, {@code drain} and {@code maintenance on} therefore wait up

@@ -45,6 +45,7 @@ import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.leader.LeaderTermComponentFactory;
 import io.ssyncd.node.leader.LeadershipTransferCoordinator;
 import io.ssyncd.node.leader.LeadershipTransferDelayer;
+import io.ssyncd.node.leader.QuorumLossDelays;
 import io.ssyncd.node.leader.QuorumLossRecovery;
 import io.ssyncd.node.leader.VipHolderLeadershipRequester;
 import io.ssyncd.node.members.ClusterMemberView;
@@ -78,12 +79,6 @@ import org.jspecify.annotations.Nullable;
  * and {@link NodeShutdown} shuts them down.
  */
 public final class NodeComponents {
-  /**
-   * Listeners are told that the quorum is lost after it has been missing for this many election
-   * timeouts.
-   */
-  private static final int QUORUM_LOSS_ELECTION_TIMEOUTS = 4;
-
   final NodeConfig config;
   final NodeTuning tuning;
   final ReplicatedLog raft;
@@ -316,7 +311,7 @@ public final class NodeComponents {
         new NodeStateChangeNotifier(
             raft,
             promotion::stateSnapshot,
-            config.log().electionTimeout().multipliedBy(QUORUM_LOSS_ELECTION_TIMEOUTS),
+            QuorumLossDelays.minOutage(config.log().electionTimeout()),
             observers.listeners());
     this.lease = new LeaderLeaseRenewer(raft, loop, config.log().electionTimeout());
     OperatorCommandExecutor commands =

@@ -217,6 +217,8 @@ public final class NodeEventDispatcher {
    * an operator command or a snapshot.
    */
   private void reconcileWithReplicatedState() {
+    // A slow first commit can outlast a new leader's lease, which would abort its first write.
+    components.lease.tick(components.raft.status(), components.promotion.leaderTerm());
     components.promotion.continueOrRestartPromotion();
     if (!components.config.witness()) {
       components.feeds.reconcileEndpointsWithReplicationState();

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks the monotonic time of the last Raft contact with each member, and of the last commit. A
@@ -30,6 +31,12 @@ public final class LastContactTracker {
 
   public void recordContact(String member) {
     lastContactNanos.put(member, nanoTime.getAsLong());
+  }
+
+  /** Returns the time since the last contact with a member, or null if there was none. */
+  public @Nullable Duration timeSinceContact(String member) {
+    Long at = lastContactNanos.get(member);
+    return at == null ? null : Duration.ofNanos(nanoTime.getAsLong() - at);
   }
 
   public boolean hadContactWithin(String member, Duration window) {

@@ -12,8 +12,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs one round of pre-votes (Ongaro's dissertation, section 9.6) for a follower whose Atomix
- * election timer has stopped, see {@link RaftStallWatchdog}. Runs on the Raft thread.
+ * Runs one round of pre-votes (Ongaro's dissertation, section 9.6) for {@link
+ * StaggeredElectionTimer} or {@link RaftStallWatchdog}. Runs on the Raft thread.
  */
 final class PreVote {
   private static final Logger log = LoggerFactory.getLogger(PreVote.class);

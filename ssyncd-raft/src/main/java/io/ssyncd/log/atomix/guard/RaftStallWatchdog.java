@@ -69,7 +69,7 @@ public final class RaftStallWatchdog {
     boolean hasContactOrIsNotFollower = role != RaftServer.Role.FOLLOWER || hasLeaderContact();
     long now = System.nanoTime();
     if (contactTimer.updateAndCheckIfExpired(hasContactOrIsNotFollower, now)
-        && isAtomixStillCatchingUpAfterRestart()
+        && isCatchingUpAfterRestart(context)
         && mayStand.getAsBoolean()) {
       contactTimer.restart(now);
       new PreVote(context, this::startElection).start();
@@ -101,7 +101,7 @@ public final class RaftStallWatchdog {
         && lastContact.hadContactWithin(leader.memberId().id(), context.getElectionTimeout());
   }
 
-  private boolean isAtomixStillCatchingUpAfterRestart() {
+  static boolean isCatchingUpAfterRestart(RaftContext context) {
     return context.getFirstCommitIndex() > 0 && context.getState() != RaftContext.State.READY;
   }
 }
