@@ -13,7 +13,8 @@ import org.awaitility.Awaitility;
 
 /**
  * Measures how long clients are without service when the serving balancer crashes, and whether they
- * reach their previous backends afterwards.
+ * reach their previous backends afterwards. One cluster serves all rounds and both values of {@code
+ * cluster.timers}; the crashed balancer returns with an empty Pound before the next round.
  *
  * <p>The outage is the longest gap between two responses to the clients. In the JSON results, these
  * times are measured from the start of the outage:
@@ -29,13 +30,13 @@ import org.awaitility.Awaitility;
  */
 final class FailoverBenchmark {
   /** The number of successful responses after which the service counts as available. */
-  private static final int REQUIRED_RESPONSES = 150;
+  private static final int REQUIRED_RESPONSES = 2 * SimulatedClientTraffic.REQUESTS_PER_SECOND;
 
   /**
-   * The timeout of each client request. It is short, so that a gap between responses measures the
-   * outage and not the time that a client spends waiting.
+   * The timeout of each client request. It does not lengthen the measured outage, because requests
+   * do not wait for each other. It ends before TCP retransmits a lost SYN, at one second.
    */
-  private static final Duration CLIENT_TIMEOUT = Duration.ofMillis(250);
+  private static final Duration CLIENT_TIMEOUT = Duration.ofMillis(900);
 
   private static final double NANOS_PER_MS = 1e6;
 
@@ -51,41 +52,52 @@ final class FailoverBenchmark {
     out.put("pound", HttpServingPound.usesRealPound() ? "real" : "stand-in");
     long totalMoved = 0;
     for (int size : sessionCounts) {
-      BenchmarkResults results = new BenchmarkResults();
-      long moved = 0;
-      for (int round = 1; round <= rounds; round++) {
-        System.err.println("bench: " + size + " sessions, round " + round);
-        moved += measureOneFailover(directory.resolve("f" + size + "-" + round), size, results);
+      try (FailoverBenchmarkCluster balancers =
+          new FailoverBenchmarkCluster(directory.resolve("f" + size), size)) {
+        balancers.startAndAwaitFailoverReadiness();
+        for (TimerSetting timers : TimerSetting.values()) {
+          if (timers != TimerSetting.STANDARD) {
+            balancers.restartDaemonsWith(timers);
+          }
+          BenchmarkResults results = new BenchmarkResults();
+          long moved = 0;
+          for (int round = 1; round <= rounds; round++) {
+            System.err.printf(
+                "bench: %d sessions, %s timers, round %d%n", size, timers.configValue(), round);
+            moved += measureOneFailover(balancers, results);
+          }
+          ObjectNode each = out.withArray("sizes").addObject();
+          each.put("sessions", size);
+          each.put("timers", timers.configValue());
+          each.put("atAnotherBackend", moved);
+          results.writeToJson(each);
+          totalMoved += moved;
+        }
       }
-      ObjectNode each = out.withArray("sizes").addObject();
-      each.put("sessions", size);
-      each.put("atAnotherBackend", moved);
-      results.writeToJson(each);
-      totalMoved += moved;
     }
     return totalMoved == 0;
   }
 
-  private static long measureOneFailover(Path directory, int sessions, BenchmarkResults results)
+  private static long measureOneFailover(
+      FailoverBenchmarkCluster balancers, BenchmarkResults results)
       throws IOException, InterruptedException {
-    try (FailoverBenchmarkCluster balancers = new FailoverBenchmarkCluster(directory, sessions)) {
-      TestClusterMember serving = balancers.startAndAwaitFailoverReadiness();
-      try (SimulatedClientTraffic clients = balancers.startClients(CLIENT_TIMEOUT)) {
-        awaitClientsServedSince(clients, Instant.now());
-        Instant crashTime = Instant.now();
-        balancers.crash(serving);
-        JsonNode change = balancers.awaitFailoverReport();
-        awaitClientsServedSince(clients, Instant.now());
-        List<SimulatedClientTraffic.Response> responses = clients.responses();
-        Instant last = recordLongestOutage(responses, crashTime, results);
-        Instant elected = Instant.parse(change.path("at").asText());
-        results.add("electedMs", millisBetween(last, elected));
-        results.add(
-            "writtenMs", millisBetween(last, elected) + change.path("verifiedMs").asDouble());
-        results.add(
-            "addressMs", millisBetween(last, elected) + change.path("ingestingMs").asDouble());
-        return responses.stream().filter(response -> !response.fromExpectedBackend()).count();
-      }
+    balancers.rebootCrashedBalancer();
+    balancers.awaitFailoverReadiness();
+    try (SimulatedClientTraffic clients = balancers.startClients(CLIENT_TIMEOUT)) {
+      awaitClientsServedSince(clients, Instant.now());
+      TestClusterMember serving = balancers.awaitServingBalancer();
+      Instant crashTime = Instant.now();
+      balancers.crash(serving);
+      // Status requests would take CPU time from the failover, so wait for the clients first.
+      awaitClientsServedSince(clients, Instant.now());
+      JsonNode change = balancers.awaitFailoverReport();
+      List<SimulatedClientTraffic.Response> responses = clients.responses();
+      Instant last = recordLongestOutage(responses, crashTime, results);
+      double electedMs = millisBetween(last, Instant.parse(change.path("at").asText()));
+      results.add("electedMs", electedMs);
+      results.add("writtenMs", electedMs + change.path("verifiedMs").asDouble());
+      results.add("addressMs", electedMs + change.path("ingestingMs").asDouble());
+      return responses.stream().filter(response -> !response.fromExpectedBackend()).count();
     }
   }
 

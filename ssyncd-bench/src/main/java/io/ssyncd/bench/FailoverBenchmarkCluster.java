@@ -31,6 +31,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.IntStream;
 import java.util.stream.StreamSupport;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Three balancers, each in its own network namespace with ssyncd, Pound and keepalived. The VIP
@@ -52,6 +53,8 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
   private final DaemonCluster cluster;
   private final Map<TestClusterMember, HttpServingPound> pounds = new LinkedHashMap<>();
   private final Map<TestClusterMember, KeepalivedProcess> keepalived = new LinkedHashMap<>();
+  private @Nullable TestClusterMember crashed;
+  private boolean mayLackStandbySync;
 
   /**
    * Creates the network and starts the backends. {@link #startAndAwaitFailoverReadiness} starts the
@@ -112,6 +115,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
 
   /** Selects the ssyncd version that each daemon runs from its next start. */
   FailoverBenchmarkCluster useSsyncdVersion(UnpackedDistribution version) {
+    mayLackStandbySync = true;
     cluster.members().forEach(member -> member.setInstalledDistribution(version));
     return this;
   }
@@ -160,6 +164,51 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
       keepalived.put(member, process);
       process.writeConfigFile(example.buildConfigText(member, priority)).start();
     }
+    return awaitFailoverReadiness();
+  }
+
+  /** Restarts the running daemons with other Raft timers. Their Pounds keep their sessions. */
+  void restartDaemonsWith(TimerSetting timers) throws IOException {
+    timers.configure(cluster);
+    List<TestClusterMember> running = cluster.runningMembers();
+    for (TestClusterMember member : running) {
+      // Without the VIP, a stopping daemon does not wait for a successor to take it.
+      Objects.requireNonNull(keepalived.get(member)).stop();
+    }
+    running.forEach(TestClusterMember::stop);
+    for (TestClusterMember member : running) {
+      member.start();
+      Objects.requireNonNull(keepalived.get(member)).start();
+    }
+  }
+
+  /**
+   * Starts the crashed balancer, if any, as after a reboot: without the VIP and with an empty
+   * Pound.
+   */
+  void rebootCrashedBalancer() throws IOException, InterruptedException {
+    TestClusterMember member = crashed;
+    if (member == null) {
+      return;
+    }
+    crashed = null;
+    NetworkNamespace host = network.namespaceOf(member);
+    host.run("ip", "addr", "flush", "dev", "eth0", "to", KeepalivedExample.VIP + "/32");
+    Files.deleteIfExists(member.keepalivedTrackFile());
+    network.reconnectToNetwork(member);
+    pounds.put(member, new HttpServingPound(host, member, farm));
+    member.start();
+    Objects.requireNonNull(keepalived.get(member)).start();
+  }
+
+  TestClusterMember awaitServingBalancer() {
+    return cluster.await(
+        "a balancer that serves",
+        () -> cluster.members().stream().filter(FailoverBenchmarkCluster::isServing).findFirst());
+  }
+
+  /** Waits until both standbys are ready for a failover, and returns the serving balancer. */
+  TestClusterMember awaitFailoverReadiness() {
     return cluster.await(
         "a balancer that serves, and two that could",
         () ->
@@ -226,7 +275,10 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
     return standby
         .status()
         .filter(s -> s.path("sessions").path("http").path(farm.name()).asInt() >= sessions)
-        .filter(s -> s.path("materialise").path("sinks").isEmpty() || isPoundInSync(s))
+        .filter(
+            s ->
+                isPoundInSync(s)
+                    || (mayLackStandbySync && s.path("materialise").path("sinks").isEmpty()))
         .isPresent();
   }
 
@@ -256,6 +308,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
    * Pound.
    */
   void crash(TestClusterMember member) throws IOException, InterruptedException {
+    crashed = member;
     network.disconnectFromNetwork(member);
     Objects.requireNonNull(keepalived.get(member)).kill();
     member.kill();

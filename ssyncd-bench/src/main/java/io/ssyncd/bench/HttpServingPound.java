@@ -12,7 +12,13 @@ import io.ssyncd.testkit.TestClusterMember;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
@@ -35,6 +41,13 @@ final class HttpServingPound implements AutoCloseable {
    */
   private static final Object DUMP_LOCK = new Object();
 
+  /** The control command "add session" of Pound 2.8a.15. */
+  private static final int ADD_SESSION = 8;
+
+  /** Four native ints (command, listener, service, backend), then the key. */
+  private static final int COMMAND_BYTES = 4 * Integer.BYTES + 128;
+
+  private final Path controlSocket;
   private final PoundProcess pound;
   private final @Nullable HttpServer http;
   private final ExecutorService httpExecutor = Executors.newSingleThreadExecutor();
@@ -51,6 +64,10 @@ final class HttpServingPound implements AutoCloseable {
    */
   HttpServingPound(NetworkNamespace host, TestClusterMember member, Farm farm)
       throws IOException, InterruptedException {
+    controlSocket = member.poundSocket(farm.name()).resolveSibling("pound.ctl");
+    // A killed Pound leaves its sockets behind.
+    Files.deleteIfExists(controlSocket);
+    Files.deleteIfExists(member.poundSocket(farm.name()));
     if (usesRealPound()) {
       pound =
           host.callInNamespace(
@@ -98,27 +115,56 @@ final class HttpServingPound implements AutoCloseable {
         .getBytes(StandardCharsets.US_ASCII);
   }
 
-  /**
-   * Writes the sessions to Pound's session socket, then requests a dump to verify that Pound holds
-   * all of them.
-   */
+  /** Writes the sessions to Pound, then requests a dump to verify that Pound holds all of them. */
   void preloadSessions(List<PoundSyncFrame> sessions) throws IOException {
     String farm = pound.farm().name();
+    if (usesRealPound()) {
+      addThroughControlSocket(sessions);
+    }
     try (PoundSessionSocketClient client =
         PoundSessionSocketClient.connect(pound.sessionSocket())) {
-      ByteArrayOutputStream batch = new ByteArrayOutputStream();
-      for (PoundSyncFrame session : sessions) {
-        batch.writeBytes(session.encode());
-        if (batch.size() > BATCH_BYTES) {
-          client.send(batch.toByteArray());
-          batch.reset();
-        }
+      if (!usesRealPound()) {
+        writeToSessionSocket(client, sessions);
       }
-      client.send(batch.toByteArray());
       synchronized (DUMP_LOCK) {
         int held = client.requestDump(farm, sessions.size(), DUMP_TIMEOUT, QUIET).size();
         if (held != sessions.size()) {
           throw new IOException("Pound holds " + held + " of " + sessions.size() + " sessions");
+        }
+      }
+    }
+  }
+
+  private static void writeToSessionSocket(
+      PoundSessionSocketClient client, List<PoundSyncFrame> sessions) throws IOException {
+    ByteArrayOutputStream batch = new ByteArrayOutputStream();
+    for (PoundSyncFrame session : sessions) {
+      batch.writeBytes(session.encode());
+      if (batch.size() > BATCH_BYTES) {
+        client.send(batch.toByteArray());
+        batch.reset();
+      }
+    }
+    client.send(batch.toByteArray());
+  }
+
+  /** Adds sessions to the first service. This is many times faster than the session socket. */
+  private void addThroughControlSocket(List<PoundSyncFrame> sessions) throws IOException {
+    UnixDomainSocketAddress address = UnixDomainSocketAddress.of(controlSocket);
+    int remaining = sessions.size();
+    for (PoundSyncFrame session : sessions) {
+      ByteBuffer command = ByteBuffer.allocate(COMMAND_BYTES).order(ByteOrder.nativeOrder());
+      command
+          .putInt(ADD_SESSION)
+          .putInt(0)
+          .putInt(0)
+          .putInt(Math.toIntExact(session.backend()))
+          .put(session.key());
+      try (SocketChannel connection = SocketChannel.open(address)) {
+        connection.write(command.clear());
+        // Pound executes the commands in order, and closes each connection afterwards.
+        if (--remaining == 0 && connection.read(command.clear()) >= 0) {
+          throw new IOException("Pound responded to a new session, so it is not release 2.8a.15");
         }
       }
     }

@@ -21,11 +21,11 @@ import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Simulates clients with existing sessions. Every 20 ms, a random client opens a new connection and
- * sends one request.
+ * Simulates clients with existing sessions. Every 5 ms by default, a random client opens a new
+ * connection and sends one request.
  */
 final class SimulatedClientTraffic implements AutoCloseable {
-  private static final int REQUEST_INTERVAL_MS = 20;
+  static final int REQUESTS_PER_SECOND = Integer.getInteger("ssyncd.bench.rate", 200);
 
   private final InetSocketAddress at;
   private final Farm.SimulatedService service;
@@ -72,8 +72,8 @@ final class SimulatedClientTraffic implements AutoCloseable {
                 scheduler.scheduleAtFixedRate(
                     this::submitRequestFromRandomClient,
                     0,
-                    REQUEST_INTERVAL_MS,
-                    TimeUnit.MILLISECONDS));
+                    TimeUnit.SECONDS.toNanos(1) / REQUESTS_PER_SECOND,
+                    TimeUnit.NANOSECONDS));
   }
 
   private void submitRequestFromRandomClient() {

@@ -9,6 +9,7 @@ import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -87,8 +88,13 @@ public final class SystemBench {
                 new FailoverBenchmark(directory)
                     .run(
                         configuredWorkloadSizes("50000"),
-                        configuredRoundCount(3),
+                        configuredRoundCount(5),
                         addResultSection("failover"));
+        case "elections" ->
+            ElectionSoak.run(
+                directory,
+                Duration.ofMinutes(configuredRoundCount(5)),
+                addResultSection("elections"));
         case "upgrade" -> {
           UnpackedDistribution from =
               UnpackedDistribution.fromDirectory(Path.of(System.getProperty("ssyncd.bench.from")));
