@@ -192,7 +192,7 @@ class PromotionTest extends PromotionFixture {
     cluster.log.isolate("c");
     await().atMost(AWAIT_TIMEOUT).until(() -> ingesting.size() >= 3);
     assertThat(ingesting.get(0)).isTrue();
-    assertThat(ingesting.subList(1, ingesting.size())).containsOnly(false);
+    assertThat(ingesting.stream().skip(1)).containsOnly(false);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.VERIFIED);
     assertThat(cluster.hasWarning("a", WarningCode.NO_QUORUM)).isTrue();
   }
