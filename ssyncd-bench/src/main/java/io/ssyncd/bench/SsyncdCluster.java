@@ -45,8 +45,9 @@ final class SsyncdCluster implements MeasuredCluster {
     try {
       for (TestClusterMember member : cluster.members()) {
         restoreDefaults(member);
+        startPoundWithControlSocket(member);
       }
-      leader = cluster.startPounds().start().awaitLeader();
+      leader = cluster.start().awaitLeader();
       term = readTerm(leader);
     } catch (IOException | RuntimeException | AssertionError e) {
       cluster.close();
@@ -62,6 +63,17 @@ final class SsyncdCluster implements MeasuredCluster {
     member.replaceInConfigFile(
         "metrics { listen = off }",
         "metrics { listen = \"%s:%d\" }".formatted(member.host().address(), METRICS_PORT));
+  }
+
+  /**
+   * Adds a {@code Control} line, as in Zevenet's farms, to the file that the first start writes.
+   */
+  private static void startPoundWithControlSocket(TestClusterMember member) throws IOException {
+    pound(member).start();
+    Path file = member.poundConfig(SystemBench.FARM);
+    Files.writeString(
+        file, "Control \"" + file.resolveSibling("control") + "\"\n" + Files.readString(file));
+    pound(member).process().restartWorker();
   }
 
   private static long readTerm(TestClusterMember member) {
