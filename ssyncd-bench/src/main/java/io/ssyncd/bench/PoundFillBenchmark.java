@@ -47,17 +47,16 @@ final class PoundFillBenchmark {
   void run(int rounds, ObjectNode out) throws IOException {
     BenchmarkResults results = new BenchmarkResults();
     for (int round = 0; round < rounds; round++) {
-      results.add(
-          CONTROL, measure(directory.resolve("control" + round), /* useControlSocket= */ true));
-      results.add(
-          SESSION, measure(directory.resolve("session" + round), /* useControlSocket= */ false));
+      measure(directory.resolve("control" + round), /* useControlSocket= */ true, results);
+      measure(directory.resolve("session" + round), /* useControlSocket= */ false, results);
     }
     out.put("sessions", sessions);
     results.writeToJson(out);
     results.writeRatio(out, "controlToSessionSocket", CONTROL, SESSION);
   }
 
-  private double measure(Path where, boolean useControlSocket) throws IOException {
+  private void measure(Path where, boolean useControlSocket, BenchmarkResults results)
+      throws IOException {
     ClusterSpec spec =
         SystemBench.baseClusterSpec(where)
             .setMemberNames("lb1")
@@ -80,6 +79,8 @@ final class PoundFillBenchmark {
         }
 
         pound.restartWorker();
+        long daemonPid = member.daemonProcess().pid();
+        double daemonBefore = cpuMicros(daemonPid);
         long began = System.nanoTime();
         String readBack = "(pid " + pound.pid() + ") with " + sessions + " sessions";
         Awaitility.await("the daemon has read all sessions back")
@@ -87,6 +88,9 @@ final class PoundFillBenchmark {
             .pollInterval(Duration.ofMillis(20))
             .until(() -> member.readDaemonLog().contains(readBack));
         double seconds = (System.nanoTime() - began) / 1e9;
+        String socket = useControlSocket ? "controlSocket" : "sessionSocket";
+        results.add(socket + "DaemonMicrosEach", (cpuMicros(daemonPid) - daemonBefore) / sessions);
+        results.add(socket + "PoundMicrosEach", cpuMicros(pound.pid()) / sessions);
 
         if (!useControlSocket) {
           Files.move(hidden, control, StandardCopyOption.REPLACE_EXISTING);
@@ -94,9 +98,17 @@ final class PoundFillBenchmark {
         if (!backendsByKey(pound).equals(expected)) {
           throw new IllegalStateException("Pound's sessions differ after the fill");
         }
-        return sessions / seconds;
+        results.add(useControlSocket ? CONTROL : SESSION, sessions / seconds);
       }
     }
+  }
+
+  private static double cpuMicros(long pid) {
+    return ProcessHandle.of(pid)
+            .flatMap(process -> process.info().totalCpuDuration())
+            .orElseThrow()
+            .toNanos()
+        / 1e3;
   }
 
   private static Farm farm() {
