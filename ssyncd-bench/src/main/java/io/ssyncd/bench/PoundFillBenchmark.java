@@ -24,12 +24,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 
 /**
  * Measures how fast a daemon with default settings fills an empty real Pound, with and without a
  * usable control socket. The time runs from the appearance of the restarted Pound's sockets until
- * the daemon has written all sessions and read them back. poundctl then checks every backend.
+ * the daemon has written all sessions and read them back. poundctl then checks every backend. A
+ * second figure ends earlier, when Pound has all sessions and the member reports that it is ready.
  */
 final class PoundFillBenchmark {
   private static final String CONTROL = "controlSocketPerSecond";
@@ -78,15 +80,15 @@ final class PoundFillBenchmark {
           Files.createFile(control);
         }
 
+        int logOffset = member.readDaemonLog().length();
         pound.restartWorker();
         long daemonPid = member.daemonProcess().pid();
         double daemonBefore = cpuMicros(daemonPid);
         long began = System.nanoTime();
         String readBack = "(pid " + pound.pid() + ") with " + sessions + " sessions";
-        Awaitility.await("the daemon has read all sessions back")
-            .atMost(DaemonCluster.TIMEOUT)
-            .pollInterval(Duration.ofMillis(20))
-            .until(() -> member.readDaemonLog().contains(readBack));
+        awaitAnyLogMessage(member, logOffset, " is ready.", readBack);
+        double secondsUntilReady = (System.nanoTime() - began) / 1e9;
+        awaitAnyLogMessage(member, logOffset, readBack);
         double seconds = (System.nanoTime() - began) / 1e9;
         String socket = useControlSocket ? "controlSocket" : "sessionSocket";
         results.add(socket + "DaemonMicrosEach", (cpuMicros(daemonPid) - daemonBefore) / sessions);
@@ -98,9 +100,17 @@ final class PoundFillBenchmark {
         if (!backendsByKey(pound).equals(expected)) {
           throw new IllegalStateException("Pound's sessions differ after the fill");
         }
+        results.add(socket + "PerSecondUntilReady", sessions / secondsUntilReady);
         results.add(useControlSocket ? CONTROL : SESSION, sessions / seconds);
       }
     }
+  }
+
+  private static void awaitAnyLogMessage(TestClusterMember member, int offset, String... texts) {
+    Awaitility.await("the daemon logs one of " + List.of(texts))
+        .atMost(DaemonCluster.TIMEOUT)
+        .pollInterval(Duration.ofMillis(20))
+        .until(() -> Stream.of(texts).anyMatch(member.readDaemonLog().substring(offset)::contains));
   }
 
   private static double cpuMicros(long pid) {

@@ -103,7 +103,7 @@ public final class SystemBench {
                   .run(configuredWorkloadSizes("10000")[0], addResultSection("upgrade"));
         }
         case "pound-fill" ->
-            new PoundFillBenchmark(directory, configuredWorkloadSizes("50000")[0])
+            new PoundFillBenchmark(directory, configuredWorkloadSizes("100000")[0])
                 .run(configuredRoundCount(5), addResultSection("poundFill"));
         case "parser" -> ParserBenchmarkRunner.run(addResultSection("parser"));
         case "recent-sink" -> XtRecentWriteBenchmark.run(addResultSection("recentSink"));

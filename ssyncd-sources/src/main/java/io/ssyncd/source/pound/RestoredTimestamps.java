@@ -20,6 +20,9 @@ final class RestoredTimestamps {
   private final PackedMap entries = new PackedMap(Mirrored.KEY_PREFIX_BYTES);
   private final ByteBuffer buffer = ByteBuffer.allocate(RestoredTimestamp.MAX_BYTES);
 
+  /** Created once, because the C1 compiler allocates a bound method reference slowly. */
+  private final PackedMap.RecordDecoder<RestoredTimestamp> decoder = this::decode;
+
   /** No entry expires before this time. */
   private long earliestExpiryMs = Long.MAX_VALUE;
 
@@ -43,7 +46,7 @@ final class RestoredTimestamps {
   }
 
   synchronized @Nullable RestoredTimestamp get(HttpKey key) {
-    return entries.size() == 0 ? null : entries.get(encodeKey(key), this::decode);
+    return entries.size() == 0 ? null : entries.get(encodeKey(key), decoder);
   }
 
   synchronized void remove(HttpKey key) {

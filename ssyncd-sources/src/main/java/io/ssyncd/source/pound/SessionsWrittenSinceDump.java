@@ -82,12 +82,12 @@ public final class SessionsWrittenSinceDump {
 
   /** Returns the sent session with the given key, or null. */
   public @Nullable HttpSession get(HttpKey key) {
-    return sessions.get(key);
+    return size() == 0 ? null : sessions.get(key);
   }
 
   /** Removes and returns the sent session with the given key, or returns null. */
   public @Nullable HttpSession remove(HttpKey key) {
-    Mirrored removed = sessions.remove(key);
+    Mirrored removed = size() == 0 ? null : sessions.remove(key);
     return removed == null ? null : removed.session();
   }
 
