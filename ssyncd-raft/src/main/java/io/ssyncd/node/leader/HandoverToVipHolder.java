@@ -1,6 +1,7 @@
 package io.ssyncd.node.leader;
 
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.Role;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
@@ -44,6 +45,7 @@ public final class HandoverToVipHolder {
   private final LeadershipTransferCoordinator transfers;
   private CompletableFuture<Void> transfer = CompletableFuture.completedFuture(null);
   private long transferTerm = -1;
+  private long transferStartNanos;
 
   /**
    * Whether the member that holds the VIP is reachable and could lead. If so, a new leader allows
@@ -76,6 +78,18 @@ public final class HandoverToVipHolder {
         && members.listMembers().stream().anyMatch(this::isPeerHoldingVip);
   }
 
+  /**
+   * Returns whether this member has just stepped down in favour of the VIP holder. Neither has a
+   * quorum until the holder's first commit. Both would then report the same track value, and the
+   * higher base priority would take the VIP.
+   */
+  public boolean hasJustSteppedDownForVipHolder(VipWatch vip) {
+    return transferTerm >= 0
+        && System.nanoTime() - transferStartNanos < config.promotion().deadline().toNanos()
+        && raft.status().role() != Role.LEADER
+        && !vip.mayHoldVip();
+  }
+
   /** Starts a handover to the VIP holder if that member is healthy, at most once per term. */
   public void handOverIfVipHolderIsHealthy(
       PromotionState.PromotionSnapshot view, VipWatch vip, MemberReadiness own) {
@@ -93,6 +107,7 @@ public final class HandoverToVipHolder {
     if (holder != null && (state == NodeState.FOLLOWER || state == NodeState.DRAINING)) {
       log.info("{} holds the VIP and can serve clients, so it should be the leader.", holder);
       transferTerm = term;
+      transferStartNanos = System.nanoTime();
       transfer =
           transfers
               .transferTo(holder)

@@ -240,6 +240,10 @@ public final class TrackFileUpdater {
             "this member was just elected, but does not take the VIP yet because the current VIP"
                 + " holder may still be healthy");
       }
+      if (vipHolderHandover.hasJustSteppedDownForVipHolder(vip)) {
+        return new TrackFileValuePolicy.TrackFileValue(
+            TrackFile.STANDING_BY, "this member has handed leadership to the VIP holder");
+      }
       hold.allowKeepingVipAfterStepDown();
       return baseValue;
     }
