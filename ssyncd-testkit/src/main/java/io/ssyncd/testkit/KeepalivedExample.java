@@ -138,7 +138,7 @@ public final class KeepalivedExample {
    */
   public static String withLowerVrrpPriorityWhenNotReady(String keepalivedConfig) {
     String text = replaceRequiredText(keepalivedConfig, " init_file -254\n", " init_file 0\n");
-    text = replaceRequiredText(text, " advert_int 0.05\n", " advert_int 0.1\n");
+    text = replaceRequiredText(text, " advert_int 0.03\n", " advert_int 0.1\n");
     return replaceRequiredText(text, " weight 0\n", " weight -150\n");
   }
 
