@@ -55,6 +55,9 @@ public final class LeaderPromotion {
    */
   private static final Duration STABLE_EPOCH_DURATION = Duration.ofSeconds(30);
 
+  /** A leader whose first entry takes longer than this may hand over without waiting for it. */
+  private static final Duration FIRST_ENTRY_WAIT = Duration.ofSeconds(1);
+
   private final NodeConfig config;
   private final NodeLoop loop;
   private final Proposer proposer;
@@ -110,6 +113,17 @@ public final class LeaderPromotion {
    */
   public @Nullable LeaderFeeds leaderFeedsOfCurrentTerm() {
     return feeds;
+  }
+
+  /**
+   * Returns whether a handover should wait for this leader's first log entry (OPEN). That entry
+   * could otherwise commit after the successor's, which would have to repeat its promotion.
+   */
+  public boolean shouldPostponeHandover() {
+    LeaderTerm now = leaderTerm;
+    return now != null
+        && isWaitingForFirstEntryOfTerm(now)
+        && System.nanoTime() - now.electedAtNanos() < FIRST_ENTRY_WAIT.toNanos();
   }
 
   /** Returns whether this member is the Raft leader. */

@@ -219,9 +219,13 @@ public final class NodeEventDispatcher {
   private void reconcileWithReplicatedState() {
     // A slow first commit can outlast a new leader's lease, which would abort its first write.
     components.lease.tick(components.raft.status(), components.promotion.leaderTerm());
+    boolean handoverWasPostponed = components.promotion.shouldPostponeHandover();
     components.promotion.continueOrRestartPromotion();
     if (!components.config.witness()) {
       components.feeds.reconcileEndpointsWithReplicationState();
+    }
+    if (handoverWasPostponed) {
+      tick();
     }
   }
 
@@ -298,7 +302,8 @@ public final class NodeEventDispatcher {
       components.transfers.handOverIfLeader(promotion.isLeader());
     } else {
       components.transfers.handOverToVipHolderAfterHoldDown(isLeadingWithoutVip(), readiness);
-      components.transfers.handOverIfNotReady(promotion.isLeader(), readiness);
+      components.transfers.handOverIfNotReady(
+          promotion.isLeader() && !promotion.shouldPostponeHandover(), readiness);
       if (!closing) {
         // Ignore the VIP if keepalived was killed: the address then stays on the interface,
         // although traffic goes to another host.
