@@ -16,11 +16,11 @@ import org.awaitility.Awaitility;
  * reach their previous backends afterwards. One cluster serves all rounds and both values of {@code
  * cluster.timers}; the crashed balancer returns with an empty Pound before the next round.
  *
- * <p>The outage is the longest gap between two responses to the clients. In the JSON results, these
- * times are measured from the start of the outage:
+ * <p>In the JSON results, {@code withoutServiceMs} is the longest gap between two responses to the
+ * clients. {@code allInterruptionsMs} sums all gaps over 100 ms, until the clients have been served
+ * for two seconds. These times are measured from the start of the first such gap:
  *
  * <ul>
- *   <li>{@code withoutServiceMs}: until the next response.
  *   <li>{@code electedMs}: until a new leader is elected.
  *   <li>{@code writtenMs}: until the new leader has written the sessions to its Pound.
  *   <li>{@code addressMs}: until the new leader holds the VIP and starts to replicate new sessions.
@@ -37,6 +37,9 @@ final class FailoverBenchmark {
    * do not wait for each other. It ends before TCP retransmits a lost SYN, at one second.
    */
   private static final Duration CLIENT_TIMEOUT = Duration.ofMillis(900);
+
+  /** A longer gap between two responses counts as an interruption of the service. */
+  private static final double MIN_INTERRUPTION_MS = 100;
 
   private static final double NANOS_PER_MS = 1e6;
 
@@ -111,7 +114,7 @@ final class FailoverBenchmark {
    * Adds the outage duration to {@code results}. The outage is the longest gap between two
    * consecutive responses to the clients, ignoring gaps that ended before the crash.
    *
-   * @return the time of the last response before the outage
+   * @return the time of the last response before the first interruption
    */
   private static Instant recordLongestOutage(
       List<SimulatedClientTraffic.Response> responses,
@@ -119,15 +122,19 @@ final class FailoverBenchmark {
       BenchmarkResults results) {
     Instant began = crashTime;
     double longest = 0;
+    double total = 0;
     for (int i = 1; i < responses.size(); i++) {
       Instant last = responses.get(i - 1).completedAt();
       Instant next = responses.get(i).completedAt();
-      if (next.isAfter(crashTime) && millisBetween(last, next) > longest) {
-        longest = millisBetween(last, next);
-        began = last;
+      double gap = next.isAfter(crashTime) ? millisBetween(last, next) : 0;
+      longest = Math.max(longest, gap);
+      if (gap > MIN_INTERRUPTION_MS) {
+        began = total == 0 ? last : began;
+        total += gap;
       }
     }
     results.add("withoutServiceMs", longest);
+    results.add("allInterruptionsMs", total);
     return began;
   }
 

@@ -275,11 +275,18 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
     return standby
         .status()
         .filter(s -> s.path("sessions").path("http").path(farm.name()).asInt() >= sessions)
+        .filter(FailoverBenchmarkCluster::areAllMembersReady)
         .filter(
             s ->
                 isPoundInSync(s)
                     || (mayLackStandbySync && s.path("materialise").path("sinks").isEmpty()))
         .isPresent();
+  }
+
+  /** Earlier releases report no readiness, and count as ready. */
+  private static boolean areAllMembersReady(JsonNode status) {
+    return StreamSupport.stream(status.path("members").spliterator(), false)
+        .allMatch(member -> member.path("readiness").path("state").asText("ready").equals("ready"));
   }
 
   private static boolean isPoundInSync(JsonNode status) {
