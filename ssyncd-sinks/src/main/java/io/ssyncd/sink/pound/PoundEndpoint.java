@@ -225,6 +225,12 @@ public final class PoundEndpoint implements Endpoint {
    */
   @Override
   public int forget(Collection<SessionKey> keys) {
+    PoundFarm running = link.farm().running();
+    for (SessionKey key : keys) {
+      if (key instanceof HttpKey http && http.farm().equals(config.farm())) {
+        sink.onSessionPurged(running == null ? null : running.positions(http));
+      }
+    }
     if (keys.stream().anyMatch(key -> key.scope().equals(Scope.farm(config.farm())))) {
       resyncAfterManualDeletion();
     }

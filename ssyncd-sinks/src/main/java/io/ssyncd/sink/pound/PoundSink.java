@@ -545,4 +545,9 @@ public final class PoundSink implements SessionSink {
       writeLock.unlock();
     }
   }
+
+  /** See {@link PoundControl#onPurged}. */
+  void onSessionPurged(@Nullable HttpKey localKey) {
+    control.ifPresent(socket -> socket.onPurged(localKey));
+  }
 }

@@ -10,6 +10,7 @@ import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.pound.standin.SimulatorControlSocketServer;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -202,6 +203,29 @@ class PoundControlSocketTest extends PoundFixture {
     nowS.incrementAndGet();
     expireUntil(() -> !Files.exists(journal()));
     assertThat(sessionsIn(pound)).containsOnlyKeys(httpKey(0, 0, "k0"));
+  }
+
+  @Test
+  void purgeErasesTheKeyFromTheSavedTimestamps() throws Exception {
+    table.put(session(0, 0, 0, "secret-cookie", AGE_S));
+    write(endpoint);
+    assertThat(Files.readString(journal(), StandardCharsets.ISO_8859_1)).contains("secret-cookie");
+    long sizeBefore = Files.size(journal());
+
+    endpoint.forget(List.of(httpKey(0, 0, "secret-cookie")));
+    expireUntil(() -> journal().toFile().length() < sizeBefore);
+
+    assertThat(Files.readString(journal(), StandardCharsets.ISO_8859_1))
+        .doesNotContain("secret-cookie");
+    assertThat(sessionsIn(pound)).hasSize(COUNT);
+  }
+
+  @Test
+  void nearlyExpiredSessionsUseTheSessionSocket() throws Exception {
+    table.put(session(0, 0, 0, "old", 290));
+
+    assertThat(write(endpoint).applied()).isEqualTo(COUNT + 1);
+    assertThat(countStampedNow()).isEqualTo(COUNT);
   }
 
   @Test

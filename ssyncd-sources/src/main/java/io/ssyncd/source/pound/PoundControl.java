@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -57,9 +58,12 @@ public final class PoundControl {
   private @Nullable PoundConnection probedConnection;
   private @Nullable PoundControlCommands commands;
   private long retryAtMs;
+  private boolean lastScanWasPartial;
   private long nextExpiryScanMs = Long.MIN_VALUE;
   private List<RestoredTimestamp> expired = List.of();
   private volatile boolean overdue;
+  private final AtomicBoolean purgeRequested = new AtomicBoolean();
+  private boolean journalHasPurgedKeys;
 
   /**
    * Loads the saved timestamps. Must be called before the link is opened.
@@ -166,7 +170,11 @@ public final class PoundControl {
       throws IOException, InterruptedException {
     List<HttpSession> fitting = new ArrayList<>();
     List<HttpSession> unwritten = new ArrayList<>();
-    sessions.forEach(each -> (PoundControlSocket.fits(each.key()) ? fitting : unwritten).add(each));
+    long nowMs = link.config().clock().clusterTimeMillis();
+    sessions.forEach(
+        each ->
+            (PoundControlSocket.fits(each.key()) && !expiresSoon(each, nowMs) ? fitting : unwritten)
+                .add(each));
     List<RestoredTimestamp> pending = fitting.stream().map(this::pendingTimestamp).toList();
     // Write ahead, because the daemon may be killed as soon as Pound has a command.
     journal.append(pending);
@@ -181,6 +189,15 @@ public final class PoundControl {
       fitting.stream().filter(each -> unconfirmed.contains(each.key())).forEach(unwritten::add);
     }
     return unwritten;
+  }
+
+  /**
+   * Returns whether a session is in the last 5% of its TTL. Pound reports no request in the second
+   * of a restore, so ssyncd could delete such a session just after a client has used it.
+   */
+  private boolean expiresSoon(HttpSession session, long nowMs) {
+    long ttlMs = link.farm().ttlMs(session.key());
+    return nowMs - session.lastAccessMs() > ttlMs - ttlMs / 20;
   }
 
   private RestoredTimestamp pendingTimestamp(HttpSession session) {
@@ -199,6 +216,20 @@ public final class PoundControl {
   }
 
   /**
+   * Makes {@link #deleteExpiredSessions} erase a purged session's key from the saved timestamps. A
+   * restored session is first deleted from Pound, which would otherwise report it with the time of
+   * its restore. May be called from any thread.
+   *
+   * @param key the session's key in the local Pound, or null if that Pound lacks its service
+   */
+  public void onPurged(@Nullable HttpKey key) {
+    if (key != null) {
+      timestamps.expireAt(key, link.config().clock().clusterTimeMillis());
+    }
+    purgeRequested.set(true);
+  }
+
+  /**
    * Deletes the added sessions that no client has used within their TTL. Call every few seconds.
    *
    * @param shouldYield whether a write is waiting; the next call then continues
@@ -207,14 +238,19 @@ public final class PoundControl {
   public boolean deleteExpiredSessions(PoundConnection pound, BooleanSupplier shouldYield)
       throws InterruptedException {
     HostClock clock = link.config().clock();
+    if (purgeRequested.getAndSet(false)) {
+      expired = List.of();
+      nextExpiryScanMs = Long.MIN_VALUE;
+      journalHasPurgedKeys = true;
+    }
     long nowMs = clock.clusterTimeMillis();
 
     if (expired.isEmpty()
         && nowMs >= timestamps.earliestExpiryMs()
         && clock.steadyMillis() >= nextExpiryScanMs) {
       expired = timestamps.findExpired(nowMs, MAX_DELETIONS_PER_CALL);
-      nextExpiryScanMs =
-          clock.steadyMillis() + (expired.size() < MAX_DELETIONS_PER_CALL ? EXPIRY_INTERVAL_MS : 0);
+      lastScanWasPartial = expired.size() >= MAX_DELETIONS_PER_CALL;
+      nextExpiryScanMs = clock.steadyMillis() + (lastScanWasPartial ? 0 : EXPIRY_INTERVAL_MS);
     }
     expired = expired.stream().filter(entry -> isStillExpired(entry, nowMs)).toList();
     Dump dump = pound.lastDump();
@@ -226,6 +262,10 @@ public final class PoundControl {
       }
       Set<HttpKey> unused = journal.appendOutcomes();
       journal.deleteIfUnused();
+      if (journalHasPurgedKeys && expired.isEmpty() && !lastScanWasPartial) {
+        journal.eraseRemovedEntries();
+        journalHasPurgedKeys = false;
+      }
     } catch (IOException e) {
       onFailure(e);
     }
@@ -234,12 +274,15 @@ public final class PoundControl {
     return !expired.isEmpty() && !pound.isTelling();
   }
 
-  /** A forward step of the clock makes sessions look older than they are, so it expires none. */
+  /**
+   * A forward step of the clock makes sessions look older than they are, so it delays their expiry.
+   */
   private boolean isStillExpired(RestoredTimestamp entry, long nowMs) {
     RestoredTimestamp current = timestamps.get(entry.key());
     return current != null
-        && current.expiresAtMs() <= nowMs
-        && !link.config().clock().wasSetForwardWithin(entry.lifetimeMs());
+        && current.expiresAtMs()
+                + link.config().clock().sumRecentForwardClockStepsMs(entry.lifetimeMs())
+            <= nowMs;
   }
 
   /**
@@ -256,7 +299,11 @@ public final class PoundControl {
     int count = Math.min(DELETION_BATCH, expired.size());
     List<HttpKey> deleted = new ArrayList<>();
     for (RestoredTimestamp entry : expired.subList(0, count)) {
-      if (isStillExpired(entry, nowMs)) {
+      HttpSession inPound = link.mirror().get(entry.key());
+      if (inPound != null && inPound.lastAccessMs() > entry.lastAccessMs()) {
+        // Pound holds a newer version, which it expires by itself.
+        timestamps.remove(entry.key());
+      } else if (isStillExpired(entry, nowMs)) {
         verified.delete(entry.key());
         deleted.add(entry.key());
       }

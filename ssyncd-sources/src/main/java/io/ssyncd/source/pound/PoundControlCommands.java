@@ -84,11 +84,14 @@ final class PoundControlCommands {
     FrameEncoder.write(new HttpSession(second.key(), 0, second.address(), nowMs), frames.clear());
     pound.send(frames.flip());
     pound.awaitTaken();
-    for (HttpKey leftover : canaries) {
-      delete(leftover);
-    }
+
     delete(second.key());
     awaitDeletionOfAny(List.of(second.key()));
+    // The other candidate's canary must still exist. If a failing backend faked both results, it
+    // deleted this canary too, and the probe times out before it sends a harmful command.
+    HttpKey survivor = canaries.get(1 - found);
+    delete(survivor);
+    awaitDeletionOfAny(List.of(survivor));
     awaitExecuted();
   }
 

@@ -148,6 +148,13 @@ final class RestoredTimestampJournal {
     }
   }
 
+  /** Rewrites the file, if it exists, without the keys of removed entries. */
+  void eraseRemovedEntries() throws IOException {
+    if (Files.exists(file)) {
+      compact();
+    }
+  }
+
   private void compact() throws IOException {
     ByteArrayOutputStream content = new ByteArrayOutputStream();
     ByteBuffer block = ByteBuffer.allocate(MAX_BLOCK_BYTES);

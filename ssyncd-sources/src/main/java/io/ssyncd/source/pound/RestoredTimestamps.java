@@ -92,13 +92,26 @@ final class RestoredTimestamps {
   }
 
   /**
-   * Keeps only a pending entry for the same version, because Pound may execute its command late.
+   * Keeps a pending entry for the same version or for another backend, because Pound may execute
+   * its command late. The late event must not be replicated as a change of backend.
    */
   synchronized void onWrittenToSessionSocket(HttpSession session) {
     RestoredTimestamp entry = get(session.key());
     if (entry != null
-        && !(entry.isPending() && entry.lastAccessMs() / 1000 == session.lastAccessMs() / 1000)) {
+        && !(entry.isPending()
+            && (entry.backend() != session.backend()
+                || entry.lastAccessMs() / 1000 == session.lastAccessMs() / 1000))) {
       remove(session.key());
+    }
+  }
+
+  /** Ends the TTL of a restored session at the given time. Does nothing for other sessions. */
+  synchronized void expireAt(HttpKey key, long nowMs) {
+    RestoredTimestamp entry = get(key);
+    if (entry != null) {
+      put(
+          new RestoredTimestamp(
+              key, entry.backend(), entry.lastAccessMs(), entry.poundTimeMs(), nowMs));
     }
   }
 
