@@ -6,7 +6,6 @@ import io.ssyncd.log.Role;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeLoop;
 import java.time.Duration;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,7 +38,10 @@ public final class LeaderLeaseRenewer {
   public void tick(LogStatus status, @Nullable LeaderTerm leaderTerm) {
     long now = System.nanoTime();
     // Ignore the gap before a term's first tick, because idle followers tick only every 500 ms.
-    long gap = Objects.equals(leaderTerm, lastTickTerm) ? now - lastTick : 0;
+    // The gap does count if the term's initial lease has already expired.
+    boolean justElected =
+        leaderTerm != null && !leaderTerm.equals(lastTickTerm) && leaderTerm.holds();
+    long gap = justElected ? 0 : now - lastTick;
     lastTick = now;
     lastTickTerm = leaderTerm;
     if (leaderTerm == null || status.role() != Role.LEADER || status.term() != leaderTerm.term()) {

@@ -50,16 +50,16 @@ class DataDirectoryTest {
   void warnsWhenTheDirectoryIsRemovedWhileOpen() throws Exception {
     Path made = directory.resolve("data");
     try (DataDirectory opened = DataDirectory.open(made, "prod", "lb1", false)) {
-      opened.saveLastUpToDateTime(1, 7);
+      new ReplicaFreshness(opened).saveLastUpToDateTimeIfDue();
       assertThat(opened.removedOrReplacedWarning()).isNull();
       Files.move(made, directory.resolve("away"));
-      opened.saveLastUpToDateTime(1, 7);
+      new ReplicaFreshness(opened).saveLastUpToDateTimeIfDue();
       assertThat(opened.removedOrReplacedWarning())
           .extracting("code")
           .isEqualTo("data-directory-gone");
       Files.createDirectory(made);
       Files.writeString(made.resolve("lock"), "another's");
-      opened.saveLastUpToDateTime(1, 7);
+      new ReplicaFreshness(opened).saveLastUpToDateTimeIfDue();
       assertThat(opened.removedOrReplacedWarning())
           .extracting("text")
           .asString()
