@@ -218,7 +218,9 @@ abstract class PoundContract {
     long nowS = System.currentTimeMillis() / 1000;
     table.put(new HttpSession(httpKey(0, 0, "x".repeat(127)), 1, address, (nowS - 9) * 1000));
     Map<?, ?> lasting = table.asMap();
-    table.put(new HttpSession(httpKey(0, 0, "old"), 1, address, (nowS - TTL + 5) * 1000));
+    // A session in the last 5% of its TTL would be written through the session socket.
+    long remainingS = TTL / 20 + 10;
+    table.put(new HttpSession(httpKey(0, 0, "old"), 1, address, (nowS - TTL + remainingS) * 1000));
     assertThat(write(first).complete()).isTrue();
     assertThat(kept.get().resolve("f1.restored")).isNotEmptyFile();
     assertThat(first.source().traffic()).isZero();
@@ -226,6 +228,7 @@ abstract class PoundContract {
 
     PoundEndpoint second = open(kept);
     awaitWithTimeout()
+        .atMost(Duration.ofSeconds(remainingS + 30))
         .pollInterval(Duration.ofMillis(500))
         .until(() -> pound.sessions().stream().noneMatch(each -> each.keyText().equals("old")));
     awaitWithTimeout().untilAsserted(() -> assertThat(mirroredSessions(second)).isEqualTo(lasting));
