@@ -301,7 +301,7 @@ public final class PoundControl {
     for (RestoredTimestamp entry : expired.subList(0, count)) {
       HttpSession inPound = link.mirror().get(entry.key());
       if (inPound != null && inPound.lastAccessMs() > entry.lastAccessMs()) {
-        // Pound holds a newer version, which it expires by itself.
+        // Do not delete the session, because Pound has a newer version with its own TTL.
         timestamps.remove(entry.key());
       } else if (isStillExpired(entry, nowMs)) {
         verified.delete(entry.key());
