@@ -4,6 +4,7 @@ import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.diff.TableDiff;
@@ -93,6 +94,10 @@ class DiffTest {
       cluster.farmEndpoint("a").putRecord(session("k" + i, i));
     }
     cluster.awaitSessionCount("a", 501);
+    long lastIndex = cluster.log.entries().size();
+    await()
+        .atMost(TestCluster.AWAIT_TIMEOUT)
+        .until(() -> cluster.logs.get("c").status().appliedIndex() >= lastIndex);
     cluster.log.corruptEntries("c", 0);
     TableDiff diff = cluster.node("b").diff("c", "b", 20);
     assertThat(diff.records()).hasSize(20).allMatch(each -> each.first() == null);
