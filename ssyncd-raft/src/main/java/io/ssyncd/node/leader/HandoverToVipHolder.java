@@ -1,5 +1,6 @@
 package io.ssyncd.node.leader;
 
+import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.MemberReadiness;
@@ -93,8 +94,10 @@ public final class HandoverToVipHolder {
   /** Starts a handover to the VIP holder if that member is healthy, at most once per term. */
   public void handOverIfVipHolderIsHealthy(
       PromotionState.PromotionSnapshot view, VipWatch vip, MemberReadiness own) {
-    long term = raft.status().term();
-    if (term == transferTerm || !mustDelayVipTakeover(view, vip)) {
+    LogStatus status = raft.status();
+    long term = status.term();
+    // The view still shows this member as the leader until the node thread handles the role change.
+    if (status.role() != Role.LEADER || term == transferTerm || !mustDelayVipTakeover(view, vip)) {
       holderReachable = false;
       return;
     }
