@@ -153,4 +153,23 @@ class FollowVipTest {
     cluster.awaitState("b", NodeState.INGESTING);
     assertThat(cluster.log.transfers()).containsOnly("b");
   }
+
+  @Test
+  void formerLeaderChecksItsInterfacesBeforeItRequestsLeadershipAgain() throws Exception {
+    InetAddress address = InetAddress.getByName("10.99.0.1");
+    cluster.vip = List.of(address);
+    cluster.holdDown = Duration.ofMinutes(5);
+    cluster.tuning = TestCluster.tuningWithVipPollInterval(Duration.ofMinutes(10));
+    cluster.addresses.get("a").add(address);
+    cluster.startAll();
+    cluster.electAndAwaitIngest("a");
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
+    List<String> earlierTransfers = cluster.log.transfers();
+    cluster.addresses.get("a").clear();
+    cluster.log.elect("b");
+    await().atMost(AWAIT_TIMEOUT).until(() -> vipLocation("a").equals("elsewhere"));
+    cluster.awaitState("b", NodeState.VERIFIED);
+    assertThat(cluster.log.transfers()).isEqualTo(earlierTransfers);
+  }
 }

@@ -107,10 +107,29 @@ public final class TestCluster implements AutoCloseable {
     return tuning(Duration.ofMillis(100), Duration.ofMillis(60), Duration.ofSeconds(10), bytes);
   }
 
+  static NodeTuning tuningWithVipPollInterval(Duration interval) {
+    return tuning(
+        interval,
+        Duration.ofMillis(100),
+        Duration.ofMillis(60),
+        Duration.ofSeconds(10),
+        NodeTuning.MAX_RECORD_BYTES);
+  }
+
   private static NodeTuning tuning(
       Duration transferPause, Duration statusMaxAge, Duration commandTimeout, long maxRecordBytes) {
+    return tuning(
+        Duration.ofMillis(20), transferPause, statusMaxAge, commandTimeout, maxRecordBytes);
+  }
+
+  private static NodeTuning tuning(
+      Duration vipPollInterval,
+      Duration transferPause,
+      Duration statusMaxAge,
+      Duration commandTimeout,
+      long maxRecordBytes) {
     return new NodeTuning(
-        Duration.ofMillis(20),
+        vipPollInterval,
         Duration.ofMillis(1),
         transferPause,
         Duration.ofMillis(20),

@@ -4,8 +4,10 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.warning.WarningCatalogue;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,16 +20,29 @@ public final class VipHolderLeadershipRequester {
   private final Duration holdDownTime;
   private final LeadershipTransferCoordinator transfers;
   private final VipHoldDownTimer holdDown;
+  private final LocalVipMonitor vipMonitor;
+  private boolean ledAtLastTick;
+
+  /**
+   * The first poll for the VIP after this member lost leadership. The new leader may have noticed
+   * the VIP's move first, and an outdated location would make this member take leadership back.
+   */
+  private CompletableFuture<Void> pollAfterStepDown = CompletableFuture.completedFuture(null);
+
   private volatile long moves;
   private volatile @Nullable Warning warning;
 
   public VipHolderLeadershipRequester(
-      NodeConfig config, NodeTuning tuning, LeadershipTransferCoordinator transfers) {
+      NodeConfig config,
+      NodeTuning tuning,
+      LeadershipTransferCoordinator transfers,
+      LocalVipMonitor vipMonitor) {
     NodeConfig.Following following = config.promotion().following();
     this.enabled = following.leadership() && !config.witness();
     this.self = config.name();
     this.holdDownTime = following.holdDown();
     this.transfers = transfers;
+    this.vipMonitor = vipMonitor;
     this.holdDown = new VipHoldDownTimer(tuning.vipSettleTime(), following.holdDown());
   }
 
@@ -43,15 +58,23 @@ public final class VipHolderLeadershipRequester {
   /**
    * Requests leadership if the VIP has stayed here long enough. Call several times a second, and
    * when the VIP moves.
-   *
-   * @param holdsVip whether the VIP is known to be on this host
    */
-  public void tick(LogStatus status, boolean holdsVip) {
+  public void tick(LogStatus status) {
     long now = System.nanoTime();
+    boolean leads = self.equals(status.leader());
+    if (ledAtLastTick && !leads) {
+      pollAfterStepDown = vipMonitor.pollNow();
+    }
+    ledAtLastTick = leads;
+    // This must be read before the location, because the poll runs on another thread.
+    boolean isLocationCurrent = pollAfterStepDown.isDone();
+    // Ignore the VIP if keepalived was killed: the address then stays on the interface, although
+    // traffic goes to another host.
+    boolean holdsVip =
+        vipMonitor.vipWatch().holdsVip() && !vipMonitor.isKeepalivedUnexpectedlyStopped();
     // If the VIP is configured to follow the leader, it is expected to arrive when this member
     // leads and to leave when another member leads. Such a move does not count as flapping.
-    boolean expected =
-        !enabled && (holdsVip ? self.equals(status.leader()) : isFollowerWithQuorum(status));
+    boolean expected = !enabled && (holdsVip ? leads : isFollowerWithQuorum(status));
     holdDown.recordVipLocation(holdsVip, expected, now);
     moves = holdDown.vipMoveCount();
     warning =
@@ -62,7 +85,10 @@ public final class VipHolderLeadershipRequester {
                     + holdDownTime.toMillis()
                     + " ms.")
             : null;
-    if (enabled && holdDown.hasHoldDownElapsed(now) && isFollowerWithQuorum(status)) {
+    if (enabled
+        && isLocationCurrent
+        && holdDown.hasHoldDownElapsed(now)
+        && isFollowerWithQuorum(status)) {
       transfers.requestLeadership(self, "this member holds the VIP", holdDownTime);
     }
   }

@@ -194,7 +194,7 @@ public final class NodeComponents {
     this.transfers =
         new LeadershipTransferCoordinator(
             config, tuning, loop, raft, members, successors, services);
-    this.vipFollower = new VipHolderLeadershipRequester(config, tuning, transfers);
+    this.vipFollower = new VipHolderLeadershipRequester(config, tuning, transfers, vipMonitor);
     this.leaderTerms =
         new LeaderTermComponentFactory(
             config,

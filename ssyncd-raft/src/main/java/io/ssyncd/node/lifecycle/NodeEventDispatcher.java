@@ -305,10 +305,7 @@ public final class NodeEventDispatcher {
       components.transfers.handOverIfNotReady(
           promotion.isLeader() && !promotion.shouldPostponeHandover(), readiness);
       if (!closing) {
-        // Ignore the VIP if keepalived was killed: the address then stays on the interface,
-        // although traffic goes to another host.
-        components.vipFollower.tick(
-            now, vip.holdsVip() && !components.vipMonitor.isKeepalivedUnexpectedlyStopped());
+        components.vipFollower.tick(now);
         components.vipHolderHandover.handOverIfVipHolderIsHealthy(
             promotion.stateSnapshot(), vip, readiness);
         components.recovery.tick(

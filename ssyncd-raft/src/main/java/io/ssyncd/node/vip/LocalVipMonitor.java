@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -118,6 +119,11 @@ public final class LocalVipMonitor implements AutoCloseable {
     if (keepalivedProbe != null) {
       keepalivedProbe.poll();
     }
+  }
+
+  /** Polls without waiting for the next interval. The future completes after that poll. */
+  public CompletableFuture<Void> pollNow() {
+    return CompletableFuture.runAsync(NodeLoop.loggingFailures(this::poll), pollLoop);
   }
 
   private void onNotification(VrrpNotification notification) {
