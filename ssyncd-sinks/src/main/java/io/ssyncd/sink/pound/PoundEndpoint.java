@@ -219,9 +219,10 @@ public final class PoundEndpoint implements Endpoint {
   }
 
   /**
-   * Handles an operator's {@code purge} command. The session socket cannot delete sessions, so this
-   * method deletes nothing and returns 0. If any of the keys belongs to this farm, the method
-   * re-reads Pound's sessions. A purged session is then replicated again if its client returns.
+   * Handles an operator's {@code purge} command. Returns 0, because the session socket cannot
+   * delete sessions; only a session that was restored through the control socket is deleted, later.
+   * If any of the keys belongs to this farm, the method re-reads Pound's sessions. A purged session
+   * is then replicated again if its client returns.
    */
   @Override
   public int forget(Collection<SessionKey> keys) {

@@ -84,11 +84,11 @@ final class PoundSessionSender {
     sent = 0;
     remaining = sessions.size();
     try {
-      List<HttpSession> rest =
+      List<HttpSession> forSessionSocket =
           shouldUseControlSocket(pound, sessions.size(), order)
               ? sendThroughControlSocket(pound, sessions, order)
               : sessions;
-      for (HttpSession session : rest) {
+      for (HttpSession session : forSessionSocket) {
         if (buffer.position() + FrameEncoder.MAX_FRAME > maxChunkBytes && buffer.position() > 0) {
           sendBufferedChunk(pound, order, sessions.size());
         }
@@ -114,7 +114,7 @@ final class PoundSessionSender {
         control.isPresent()
             && (large || order.isStandbySync())
             && order.fence().holds()
-            && control.get().verify(pound);
+            && control.get().isSocketUsable(pound);
     return large && verified;
   }
 
@@ -127,19 +127,19 @@ final class PoundSessionSender {
       // Pound confirms no command while it is still storing the frames of an interrupted write.
       pound.awaitTaken();
     }
-    List<HttpSession> rest = new ArrayList<>();
+    List<HttpSession> forSessionSocket = new ArrayList<>();
     for (int from = 0; from < sessions.size(); from += PoundControl.MAX_BATCH) {
       checkFence(order, sessions.size());
       long began = System.nanoTime();
       int to = Math.min(sessions.size(), from + PoundControl.MAX_BATCH);
-      rest.addAll(control.orElseThrow().add(sessions.subList(from, to)));
-      sent = to - rest.size();
+      forSessionSocket.addAll(control.orElseThrow().add(sessions.subList(from, to)));
+      sent = to - forSessionSocket.size();
       remaining = Math.max(1, sessions.size() - sent);
       if (order.allowsConcurrentClientTraffic() && to < sessions.size()) {
         TimeUnit.NANOSECONDS.sleep(System.nanoTime() - began);
       }
     }
-    return rest;
+    return forSessionSocket;
   }
 
   private void checkFence(WriteOrder order, int totalSessionCount) throws FencedException {

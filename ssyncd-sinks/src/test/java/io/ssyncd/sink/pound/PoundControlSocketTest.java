@@ -257,6 +257,45 @@ class PoundControlSocketTest extends PoundFixture {
   }
 
   @Test
+  void clientThatReturnsAfterAFailedCommandCountsAsTraffic() throws Exception {
+    control.stallAfter(50);
+    write(endpoint);
+    endpoint.link().connection().dumpSessionsAndCheckEventDelivery();
+    endpoint.close();
+    nowS.addAndGet(60);
+    sessionsIn(pound)
+        .keySet()
+        .forEach(
+            each ->
+                pound.refreshSession(
+                    (int) each.listener(), (int) each.service(), key(each.key().latin1())));
+
+    endpoint = connect();
+
+    assertThat(endpoint.link().mirror().sessions())
+        .hasSize(COUNT)
+        .allMatch(each -> each.lastAccessMs() == nowS.get() * 1000);
+  }
+
+  @Test
+  void deletesExpiredSessionsAlthoughTimestampsCannotBeSaved() throws Exception {
+    write(endpoint);
+    Files.delete(journal());
+    Files.createDirectories(journal().resolve("obstacle"));
+    for (int i = 0; i < COUNT; i++) {
+      commit(endpoint, session(0, 0, 0, "new" + i, 0));
+    }
+    write(endpoint);
+    endpoint.link().connection().dumpSessionsAndCheckEventDelivery();
+
+    nowS.addAndGet(301 - AGE_S);
+    ((PoundSink) endpoint.sink()).deleteExpiredRestoredSessions();
+
+    awaitWithTimeout().until(() -> sessionsIn(pound).size() == COUNT);
+    assertThat(sessionsIn(pound)).containsKey(httpKey(0, 0, "new0"));
+  }
+
+  @Test
   void sendsNoSessionToTheControlSocketOfAnotherPound() throws Exception {
     PoundSimulator other =
         closeAfterTest(

@@ -64,6 +64,7 @@ public final class PoundControl {
   private volatile boolean overdue;
   private final AtomicBoolean purgeRequested = new AtomicBoolean();
   private boolean journalHasPurgedKeys;
+  private boolean journalFailing;
 
   /**
    * Loads the saved timestamps. Must be called before the link is opened.
@@ -83,7 +84,7 @@ public final class PoundControl {
    * Returns whether the control socket works. The first call for a connection probes it, which
    * writes canaries to the session socket.
    */
-  public boolean verify(PoundConnection pound) throws InterruptedException {
+  public boolean isSocketUsable(PoundConnection pound) throws InterruptedException {
     if (!pound.equals(probedConnection)) {
       retry.reset();
     } else if (commands != null || link.config().clock().steadyMillis() < retryAtMs) {
@@ -146,28 +147,16 @@ public final class PoundControl {
   }
 
   /**
-   * Adds or replaces sessions, and waits until Pound has reported them. Call {@link #verify} first.
+   * Adds or replaces sessions, and waits until Pound has reported them. Call {@link
+   * #isSocketUsable} first.
    *
    * @return the sessions that must still be written through the session socket
    */
   public List<HttpSession> add(List<HttpSession> sessions) throws InterruptedException {
-    PoundControlCommands verified = commands;
-    if (verified == null) {
+    PoundControlCommands probed = commands;
+    if (probed == null) {
       return sessions;
     }
-    try {
-      if (timestamps.size() + sessions.size() > 2L * link.config().maxSessions()) {
-        throw new IOException("the saved timestamps have reached twice http.max-sessions");
-      }
-      return add(verified, sessions);
-    } catch (IOException e) {
-      onFailure(e);
-      return sessions;
-    }
-  }
-
-  private List<HttpSession> add(PoundControlCommands verified, List<HttpSession> sessions)
-      throws IOException, InterruptedException {
     List<HttpSession> fitting = new ArrayList<>();
     List<HttpSession> unwritten = new ArrayList<>();
     long nowMs = link.config().clock().clusterTimeMillis();
@@ -175,20 +164,58 @@ public final class PoundControl {
         each ->
             (PoundControlSocket.fits(each.key()) && !expiresSoon(each, nowMs) ? fitting : unwritten)
                 .add(each));
-    List<RestoredTimestamp> pending = fitting.stream().map(this::pendingTimestamp).toList();
-    // Write ahead, because the daemon may be killed as soon as Pound has a command.
-    journal.append(pending);
-    for (int i = 0; i < fitting.size(); i++) {
-      timestamps.put(pending.get(i));
-      verified.add(fitting.get(i));
+    long sentAtMs = link.config().clock().millis();
+    List<RestoredTimestamp> pending =
+        fitting.stream().map(each -> pendingTimestamp(each, sentAtMs)).toList();
+    try {
+      if (timestamps.size() + pending.size() > 2L * link.config().maxSessions()) {
+        throw new IOException("their number has reached twice http.max-sessions");
+      }
+      // Write ahead, because the daemon may be killed as soon as Pound has a command.
+      journal.append(pending);
+      if (!sendAndAwaitExecution(probed, fitting, pending)) {
+        return sessions;
+      }
+      Set<HttpKey> unconfirmed = journal.appendOutcomes();
+      if (!unconfirmed.isEmpty()) {
+        fitting.stream().filter(each -> unconfirmed.contains(each.key())).forEach(unwritten::add);
+      }
+      journalFailing = false;
+      return unwritten;
+    } catch (IOException e) {
+      onJournalFailure(e);
+      return sessions;
     }
-    verified.awaitExecuted();
+  }
 
-    Set<HttpKey> unconfirmed = journal.appendOutcomes();
-    if (!unconfirmed.isEmpty()) {
-      fitting.stream().filter(each -> unconfirmed.contains(each.key())).forEach(unwritten::add);
+  /** Returns false if the control socket failed. */
+  private boolean sendAndAwaitExecution(
+      PoundControlCommands probed, List<HttpSession> sessions, List<RestoredTimestamp> pending)
+      throws InterruptedException {
+    try {
+      for (int i = 0; i < sessions.size(); i++) {
+        timestamps.put(pending.get(i));
+        probed.add(sessions.get(i));
+      }
+      probed.awaitExecuted();
+      retry.reset();
+      return true;
+    } catch (IOException e) {
+      onFailure(e);
+      return false;
     }
-    return unwritten;
+  }
+
+  /** Leaves the control socket in use, because expired sessions must still be deleted. */
+  private void onJournalFailure(IOException cause) {
+    if (!journalFailing) {
+      log.warn(
+          "Farm {}: cannot save the timestamps of restored sessions ({}). Until that works again,"
+              + " sessions are written through the slower session socket.",
+          link.config().farm(),
+          cause.toString());
+    }
+    journalFailing = true;
   }
 
   /**
@@ -200,12 +227,12 @@ public final class PoundControl {
     return nowMs - session.lastAccessMs() > ttlMs - ttlMs / 20;
   }
 
-  private RestoredTimestamp pendingTimestamp(HttpSession session) {
+  private RestoredTimestamp pendingTimestamp(HttpSession session, long sentAtMs) {
     long lastAccessMs = session.lastAccessMs() / 1000 * 1000;
     // Pound compares whole seconds, and keeps a session during the last second of its TTL.
     long expiresAtMs = lastAccessMs + link.farm().ttlMs(session.key()) + 1000;
     return new RestoredTimestamp(
-        session.key(), session.backend(), lastAccessMs, RestoredTimestamp.PENDING, expiresAtMs);
+        session.key(), session.backend(), lastAccessMs, -sentAtMs, expiresAtMs);
   }
 
   /** Stops correcting sessions that the session socket has given their real timestamps. */
@@ -254,12 +281,11 @@ public final class PoundControl {
     }
     expired = expired.stream().filter(entry -> isStillExpired(entry, nowMs)).toList();
     Dump dump = pound.lastDump();
-    boolean usable =
-        !expired.isEmpty() && dump != null && dump.proves() && !pound.isDumping() && verify(pound);
+    boolean hasCompleteDump = dump != null && dump.proves() && !pound.isDumping();
+    if (!expired.isEmpty() && hasCompleteDump && isSocketUsable(pound) && pound.isTelling()) {
+      deleteInBatches(Objects.requireNonNull(commands), shouldYield, nowMs);
+    }
     try {
-      while (usable && pound.isTelling() && !expired.isEmpty() && !shouldYield.getAsBoolean()) {
-        deleteNextBatch(Objects.requireNonNull(commands), nowMs);
-      }
       Set<HttpKey> unused = journal.appendOutcomes();
       journal.deleteIfUnused();
       if (journalHasPurgedKeys && expired.isEmpty() && !lastScanWasPartial) {
@@ -267,15 +293,18 @@ public final class PoundControl {
         journalHasPurgedKeys = false;
       }
     } catch (IOException e) {
-      onFailure(e);
+      onJournalFailure(e);
     }
-    expired.forEach(entry -> forgetIfExpiredInPound(entry, nowMs));
+    boolean mirrorIsCurrent = hasCompleteDump && pound.isTelling();
+    expired.forEach(entry -> forgetIfExpiredInPound(entry, mirrorIsCurrent, nowMs));
+    expired = expired.stream().filter(entry -> timestamps.get(entry.key()) != null).toList();
     overdue = expired.stream().anyMatch(entry -> nowMs - entry.expiresAtMs() > OVERDUE_MS);
     return !expired.isEmpty() && !pound.isTelling();
   }
 
   /**
-   * A forward step of the clock makes sessions look older than they are, so it delays their expiry.
+   * Returns whether the session is still unused and past its TTL. A forward step of the clock makes
+   * sessions look older than they are, so it delays their expiry.
    */
   private boolean isStillExpired(RestoredTimestamp entry, long nowMs) {
     RestoredTimestamp current = timestamps.get(entry.key());
@@ -286,15 +315,33 @@ public final class PoundControl {
   }
 
   /**
-   * Pound deletes the session itself after a second TTL at the latest, but its event can be lost.
+   * Removes the entry once Pound must have deleted the session itself, because the event of that
+   * deletion can be lost. Pound needs a second TTL, unless the control command had no effect.
    */
-  private void forgetIfExpiredInPound(RestoredTimestamp entry, long nowMs) {
-    if (nowMs > entry.expiresAtMs() + entry.lifetimeMs() + OVERDUE_MS) {
+  private void forgetIfExpiredInPound(
+      RestoredTimestamp entry, boolean mirrorIsCurrent, long nowMs) {
+    RestoredTimestamp current = timestamps.get(entry.key());
+    boolean commandHadNoEffect = mirrorIsCurrent && current != null && current.isPending();
+    if (commandHadNoEffect || nowMs > entry.expiresAtMs() + entry.lifetimeMs() + OVERDUE_MS) {
       timestamps.remove(entry.key());
     }
   }
 
-  private void deleteNextBatch(PoundControlCommands verified, long nowMs)
+  private void deleteInBatches(PoundControlCommands probed, BooleanSupplier shouldYield, long nowMs)
+      throws InterruptedException {
+    try {
+      // Another program may have taken over Pound's events, which would hide the clients' requests.
+      probed.awaitExecuted();
+      while (!expired.isEmpty() && !shouldYield.getAsBoolean()) {
+        deleteNextBatch(probed, nowMs);
+      }
+      retry.reset();
+    } catch (IOException e) {
+      onFailure(e);
+    }
+  }
+
+  private void deleteNextBatch(PoundControlCommands probed, long nowMs)
       throws IOException, InterruptedException {
     int count = Math.min(DELETION_BATCH, expired.size());
     List<HttpKey> deleted = new ArrayList<>();
@@ -304,11 +351,11 @@ public final class PoundControl {
         // Do not delete the session, because Pound has a newer version with its own TTL.
         timestamps.remove(entry.key());
       } else if (isStillExpired(entry, nowMs)) {
-        verified.delete(entry.key());
+        probed.delete(entry.key());
         deleted.add(entry.key());
       }
     }
-    verified.awaitExecuted();
+    probed.awaitExecuted();
     deleted.forEach(timestamps::remove);
     expired = count == expired.size() ? List.of() : expired.subList(count, expired.size());
   }

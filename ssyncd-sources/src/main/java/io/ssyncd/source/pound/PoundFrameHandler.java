@@ -20,7 +20,7 @@ final class PoundFrameHandler {
   private final FarmFile farm;
   private final HostClock clock;
   private final PoundTimestampConverter time;
-  private PoundTimestampConverter.ClockReading lastRead;
+  private PoundTimestampConverter.ClockReading clockAtLastRead;
   private volatile PoundLinkListener listener = PoundLinkListener.NONE;
   private volatile Consumer<HttpKey> deletionCallback = key -> {};
   private volatile Consumer<HttpKey> canaryDeletionCallback = key -> {};
@@ -44,7 +44,7 @@ final class PoundFrameHandler {
     this.farm = farm;
     this.clock = clock;
     this.time = time;
-    this.lastRead = time.readClock();
+    this.clockAtLastRead = time.readClock();
   }
 
   /** Sets the single listener for session events, replacing any previous listener. */
@@ -116,7 +116,7 @@ final class PoundFrameHandler {
 
   /** Reads the clock for the frames that have just been read from the socket. */
   void onBytesReceived() {
-    lastRead = time.readClock();
+    clockAtLastRead = time.readClock();
   }
 
   /**
@@ -131,7 +131,9 @@ final class PoundFrameHandler {
     } else if (frame instanceof Frame.Update update) {
       restored.remove(update.session().key());
       onSession(
-          time.toClusterTime(update.session(), lastRead), activeDump, SessionReportOrigin.EVENT);
+          time.toClusterTime(update.session(), clockAtLastRead),
+          activeDump,
+          SessionReportOrigin.EVENT);
     } else if (frame instanceof Frame.Delete delete) {
       onSessionDeleteFrame(delete, activeDump);
     } else {
@@ -141,7 +143,7 @@ final class PoundFrameHandler {
 
   private void onSessionAddFrame(
       HttpSession inPoundTime, @Nullable SessionDumpEndDetector activeDump) {
-    HttpSession session = time.toClusterTime(inPoundTime, lastRead);
+    HttpSession session = time.toClusterTime(inPoundTime, clockAtLastRead);
     HttpSession corrected =
         restored.correct(session, inPoundTime.lastAccessMs(), activeDump != null);
     if (activeDump != null) {
@@ -177,7 +179,7 @@ final class PoundFrameHandler {
     }
     // Ignore a session that has already expired. Pound dumps its sessions without a lock, so a dump
     // can include an expired session whose deletion Pound has already reported.
-    if (farm.isExpiredAt(session, lastRead.clusterTimeMs(), clock)) {
+    if (farm.isExpiredAt(session, clockAtLastRead.clusterTimeMs(), clock)) {
       late.incrementAndGet();
       return;
     }

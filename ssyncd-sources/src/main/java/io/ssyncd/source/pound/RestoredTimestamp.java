@@ -11,13 +11,17 @@ import java.nio.ByteBuffer;
  * lastAccessMs i64 | poundTimeMs i64 | expiresAtMs i64}.
  *
  * @param lastAccessMs the replicated last access, in cluster time
- * @param poundTimeMs the time that Pound stored instead, by its own clock, or {@link #PENDING}
+ * @param poundTimeMs the time that Pound stored instead, by its own clock. Until Pound reports that
+ *     time, the entry is pending, and this is the negated time at which the command was sent.
  * @param expiresAtMs the first moment at which the session has expired, in cluster time
  */
 record RestoredTimestamp(
     HttpKey key, long backend, long lastAccessMs, long poundTimeMs, long expiresAtMs) {
-  /** Pound has not reported the session yet. */
-  static final long PENDING = -1;
+  /**
+   * A report that Pound stamped later than this after the command is attributed to a client. A
+   * wrong attribution then extends the session, whereas the opposite error would log a client out.
+   */
+  private static final long MAX_COMMAND_DELAY_MS = 10_000;
 
   static final int MAX_BYTES =
       Mirrored.KEY_PREFIX_BYTES + 1 + HttpKey.MAX_KEY_BYTES + Integer.BYTES + 3 * Long.BYTES;
@@ -27,7 +31,12 @@ record RestoredTimestamp(
   }
 
   boolean isPending() {
-    return poundTimeMs == PENDING;
+    return poundTimeMs < 0;
+  }
+
+  /** Returns whether a time on Pound's clock is too late to result from this pending command. */
+  boolean isTooLateForCommand(long reportedPoundTimeMs) {
+    return reportedPoundTimeMs > -poundTimeMs + MAX_COMMAND_DELAY_MS;
   }
 
   RestoredTimestamp withPoundTime(long timeMs) {

@@ -69,6 +69,10 @@ final class RestoredTimestamps {
     }
     boolean sameBackend = entry.backend() == reported.backend();
     if (entry.isPending()) {
+      if (entry.isTooLateForCommand(poundTimeMs)) {
+        remove(reported.key());
+        return null;
+      }
       if (!sameBackend || (duringDump && reported.lastAccessMs() <= entry.lastAccessMs())) {
         return null; // The command may still be queued in Pound.
       }
