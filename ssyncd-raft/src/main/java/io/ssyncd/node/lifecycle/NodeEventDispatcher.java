@@ -306,8 +306,10 @@ public final class NodeEventDispatcher {
           promotion.isLeader() && !promotion.shouldPostponeHandover(), readiness);
       if (!closing) {
         components.vipFollower.tick(now);
-        components.vipHolderHandover.handOverIfVipHolderIsHealthy(
-            promotion.stateSnapshot(), vip, readiness);
+        if (!promotion.shouldPostponeHandover()) {
+          components.vipHolderHandover.handOverIfVipHolderIsHealthy(
+              promotion.stateSnapshot(), vip, readiness);
+        }
         components.recovery.tick(
             now,
             promotion.stateSnapshot(),

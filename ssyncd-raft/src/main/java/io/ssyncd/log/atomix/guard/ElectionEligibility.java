@@ -35,7 +35,7 @@ public final class ElectionEligibility {
   private final CompactedLogEntryFilter prefixGuard;
   private final StaleResponseFilter staleResponses;
   private final SuccessorCatchUpWaiter transferCatchUp;
-  private final AtomixLeaderInternals appends;
+  private final AtomixLeaderInternals leaderInternals;
   private final CommitIndexNotifier commitNotifier;
   private final LeaderHeartbeats heartbeats;
   private final LeaderStickiness stickiness;
@@ -61,9 +61,9 @@ public final class ElectionEligibility {
     this.prefixGuard = new CompactedLogEntryFilter(context);
     this.staleResponses = new StaleResponseFilter(context);
     this.transferCatchUp = new SuccessorCatchUpWaiter(context);
-    this.appends = new AtomixLeaderInternals(context);
+    this.leaderInternals = new AtomixLeaderInternals(context);
     this.commitNotifier = commitNotifier;
-    this.heartbeats = new LeaderHeartbeats(context, appends);
+    this.heartbeats = new LeaderHeartbeats(context, leaderInternals);
     this.stickiness = new LeaderStickiness(context, lastContact);
   }
 
@@ -88,7 +88,7 @@ public final class ElectionEligibility {
   }
 
   public AtomixLeaderInternals leaderInternals() {
-    return appends;
+    return leaderInternals;
   }
 
   public LeaderHeartbeats heartbeats() {

@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
  * balancers take turns in the order of their names instead. A witness has no turn, because it would
  * only hand leadership over.
  *
- * <p>A follower makes one attempt, with a {@link PreVote}. Atomix's random timer keeps running and
- * covers every case in which that attempt fails. Runs on the Raft thread.
+ * <p>A follower first requests a {@link PreVote}, once per election timeout. Atomix's random timer
+ * keeps running and covers every case in which the election fails. Runs on the Raft thread.
  */
 public final class StaggeredElectionTimer {
   /**
