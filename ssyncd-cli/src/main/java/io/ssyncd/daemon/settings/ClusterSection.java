@@ -69,8 +69,8 @@ final class ClusterSection {
         && !(election.equals(timers.electionTimeout) && heartbeat.equals(timers.heartbeat))) {
       cluster.wrong(
           "timers",
-          "is short, which conflicts with cluster.election-timeout or cluster.heartbeat; remove"
-              + " those two keys");
+          "is short, which means an election timeout of %d ms and a heartbeat of %d ms; remove any cluster.election-timeout or cluster.heartbeat with another value"
+              .formatted(timers.electionTimeout.toMillis(), timers.heartbeat.toMillis()));
     } else if (heartbeat.multipliedBy(2).compareTo(election) > 0) {
       cluster.wrong(
           "heartbeat",

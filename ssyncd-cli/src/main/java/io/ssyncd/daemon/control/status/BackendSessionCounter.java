@@ -93,8 +93,8 @@ final class BackendSessionCounter {
       TableView table, RecordJsonConverter converter) {
     Map<BackendKey, BackendSessionCount> counts = new HashMap<>();
     for (Scope scope : table.counts().keySet()) {
-      // Only its plug-in knows the backend of a custom record, so the replicated state has no
-      // counts.
+      // The replicated state has no counts for custom records, because only their plug-in knows
+      // their backends.
       boolean custom = !RecordCodec.hasKnownTarget(scope.kind());
       Map<SessionRecord, Integer> byTarget = custom ? Map.of() : table.countsByTarget(scope);
       for (SessionRecord record : custom ? table.records(scope) : byTarget.keySet()) {
