@@ -92,7 +92,7 @@ class SettingsFileTest {
 
     assertThatThrownBy(() -> SettingsFile.read(config))
         .hasMessageContaining("cluster.timers")
-        .hasMessageContaining("remove those two keys");
+        .hasMessageContaining("an election timeout of 150 ms and a heartbeat of 30 ms");
   }
 
   private static RecentConfig recent(Settings settings) {
