@@ -15,7 +15,9 @@ import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -23,8 +25,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests full disks on a small tmpfs. With plain Atomix, a leader whose disk is full hangs and keeps
- * its leadership.
+ * Tests full and frozen file systems. With plain Atomix, a leader whose disk is full hangs and
+ * keeps its leadership.
  */
 @Tag("long")
 class DiskSpaceTest {
@@ -55,6 +57,35 @@ class DiskSpaceTest {
             .start();
     assertThat(process.waitFor(20, TimeUnit.SECONDS)).isTrue();
     return process.exitValue() == 0;
+  }
+
+  @Test
+  void idleMemberNoticesAFrozenFileSystem() throws Exception {
+    String image = directory.resolve("ext4.img").toString();
+    unmount();
+    assumeTrue(
+        run("mkfs.ext4", "-q", image, "256M")
+            && run("mount", "-o", "loop", image, mountPoint.toString()),
+        "NOT TESTED: a frozen file system, because no loop device can be mounted");
+    Files.delete(mountPoint.resolve("lost+found"));
+    try (LogCluster cluster = cluster(MIB).startAll()) {
+      Node member = cluster.node("m1");
+      AtomicLong index = new AtomicLong();
+      await()
+          .atMost(LogCluster.TIMEOUT)
+          .during(Duration.ofSeconds(1))
+          .until(
+              member.log()::status,
+              now -> index.getAndSet(now.commitIndex()) == now.commitIndex() && now.quorum());
+
+      assertThat(run("fsfreeze", "--freeze", mountPoint.toString())).isTrue();
+      try {
+        await().atMost(LogCluster.TIMEOUT).until(() -> !member.log().status().quorum());
+      } finally {
+        assertThat(run("fsfreeze", "--unfreeze", mountPoint.toString())).isTrue();
+      }
+      await().atMost(LogCluster.TIMEOUT).until(() -> member.log().status().quorum());
+    }
   }
 
   private LogCluster cluster(long minFreeBytes) throws IOException {

@@ -90,6 +90,10 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
   private static final class FileChannelFsyncOperations implements FsyncOperations {
     @Override
     public void syncFile(Path file) throws IOException {
+      // The fsync of an unchanged file succeeds on a frozen file system, so an idle member would
+      // report a healthy disk. Deleting a nonexistent file blocks there, and writes nothing.
+      // Files.deleteIfExists would return without the system call.
+      boolean unused = file.resolveSibling(".write-probe").toFile().delete();
       try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
         channel.force(false);
       } catch (NoSuchFileException e) {
