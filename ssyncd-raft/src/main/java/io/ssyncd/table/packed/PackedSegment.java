@@ -21,8 +21,6 @@ import java.util.Arrays;
  * <p>Methods that modify a segment return it, or a replacement array if the size had to change.
  */
 final class PackedSegment {
-  private static final VarHandle INT =
-      MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.LITTLE_ENDIAN);
   private static final VarHandle LONG =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
 
@@ -40,9 +38,28 @@ final class PackedSegment {
    */
   static byte[] allocate(long copyOnWriteGeneration, int recordCapacity, int totalRecordBytes) {
     byte[] segment =
-        new byte[sizeWithSpareCapacity(SLOTS_AT + recordCapacity * SLOT_BYTES + totalRecordBytes)];
+        new byte[sizeWithSpareCapacity(requiredBytes(recordCapacity, totalRecordBytes))];
     LONG.set(segment, 0, copyOnWriteGeneration);
     return segment;
+  }
+
+  /** Avoids a VarHandle, which is slow without the optimising compiler. */
+  private static int readInt(byte[] from, int at) {
+    return (from[at] & 0xFF)
+        | (from[at + 1] & 0xFF) << 8
+        | (from[at + 2] & 0xFF) << 16
+        | from[at + 3] << 24;
+  }
+
+  private static void writeInt(byte[] to, int at, int value) {
+    to[at] = (byte) value;
+    to[at + 1] = (byte) (value >> 8);
+    to[at + 2] = (byte) (value >> 16);
+    to[at + 3] = (byte) (value >> 24);
+  }
+
+  private static int requiredBytes(int recordCount, int totalRecordBytes) {
+    return SLOTS_AT + recordCount * SLOT_BYTES + totalRecordBytes;
   }
 
   /** Adds one sixth to the needed size, so that not every insert reallocates the segment. */
@@ -65,24 +82,24 @@ final class PackedSegment {
   }
 
   static int recordCount(byte[] segment) {
-    return (int) INT.get(segment, COUNT_AT);
+    return readInt(segment, COUNT_AT);
   }
 
   /** Returns the low 32 bits of the hash of a record's key. */
   static int keyHashAt(byte[] segment, int recordIndex) {
-    return (int) INT.get(segment, SLOTS_AT + recordIndex * SLOT_BYTES);
+    return readInt(segment, SLOTS_AT + recordIndex * SLOT_BYTES);
   }
 
   private static int offsetFromSegmentEnd(byte[] segment, int recordIndex) {
     return recordIndex < 0
         ? 0
-        : (int) INT.get(segment, SLOTS_AT + recordIndex * SLOT_BYTES + Integer.BYTES);
+        : readInt(segment, SLOTS_AT + recordIndex * SLOT_BYTES + Integer.BYTES);
   }
 
   private static void writeSlot(
       byte[] segment, int recordIndex, int keyHash, int distanceFromArrayEnd) {
-    INT.set(segment, SLOTS_AT + recordIndex * SLOT_BYTES, keyHash);
-    INT.set(segment, SLOTS_AT + recordIndex * SLOT_BYTES + Integer.BYTES, distanceFromArrayEnd);
+    writeInt(segment, SLOTS_AT + recordIndex * SLOT_BYTES, keyHash);
+    writeInt(segment, SLOTS_AT + recordIndex * SLOT_BYTES + Integer.BYTES, distanceFromArrayEnd);
   }
 
   static int recordOffset(byte[] segment, int recordIndex) {
@@ -102,7 +119,7 @@ final class PackedSegment {
   /** Returns the index of the record with the given key, or -1 if there is none. */
   static int find(byte[] segment, int hash, byte[] key, int keyLength) {
     int count = recordCount(segment);
-    // Compare one byte first, because a VarHandle access is slow without the optimising compiler.
+    // Compare one byte first, which is faster than assembling each hash.
     // The low bits of the hash select the segment, so the highest byte differs most often.
     byte highByte = (byte) (hash >>> 24);
     for (int i = 0; i < count; i++) {
@@ -130,9 +147,13 @@ final class PackedSegment {
   static byte[] add(byte[] segment, int keyHash, byte[] source, int sourceOffset, int length) {
     int count = recordCount(segment);
     int end = usedBytes(segment) + length;
-    byte[] to = resizeToFit(segment, count + 1, end);
+    // Never shrink here, because a split fills a segment that was allocated at its final size.
+    byte[] to =
+        requiredBytes(count + 1, end) <= segment.length
+            ? segment
+            : resizeToFit(segment, count + 1, end);
     writeSlot(to, count, keyHash, end);
-    INT.set(to, COUNT_AT, count + 1);
+    writeInt(to, COUNT_AT, count + 1);
     System.arraycopy(source, sourceOffset, to, to.length - end, length);
     return to;
   }
@@ -153,7 +174,7 @@ final class PackedSegment {
     int count = recordCount(segment) - 1;
     int slot = SLOTS_AT + recordIndex * SLOT_BYTES;
     System.arraycopy(segment, slot + SLOT_BYTES, segment, slot, (count - recordIndex) * SLOT_BYTES);
-    INT.set(segment, COUNT_AT, count);
+    writeInt(segment, COUNT_AT, count);
     return resizeToFit(segment, count, usedBytes(segment));
   }
 
@@ -178,7 +199,7 @@ final class PackedSegment {
    * would be more than half empty. Otherwise it is the given segment.
    */
   private static byte[] resizeToFit(byte[] segment, int newRecordCount, int totalRecordBytes) {
-    int needed = SLOTS_AT + newRecordCount * SLOT_BYTES + totalRecordBytes;
+    int needed = requiredBytes(newRecordCount, totalRecordBytes);
     if (needed <= segment.length && needed >= segment.length / 2) {
       return segment;
     }
