@@ -52,6 +52,8 @@ final class UnrestorablePoundSessionDetector {
    */
   private static final int MAX_BACKENDS = 4096;
 
+  private static final int ACCEPTED_BACKEND_SLOTS = 61;
+
   private record BackendIds(long listener, long service, long backend) {
     BackendIds(HttpSession session) {
       this(session.key().listener(), session.key().service(), session.backend());
@@ -119,12 +121,20 @@ final class UnrestorablePoundSessionDetector {
       return;
     }
     long nowMs = link.config().clock().clusterTimeMillis();
+    // The sessions of a batch share a few backends, so check each backend only until it passes.
+    @Nullable HttpSession[] accepted = new HttpSession[ACCEPTED_BACKEND_SLOTS];
     for (Mutation mutation : mutations) {
       if (mutation instanceof Mutation.Put put
           && put.session() instanceof HttpSession session
           && session.key().scopeName().equals(scope.name())) {
+        int slot = Math.floorMod(session.backend(), accepted.length);
+        if (hasSameBackend(session, accepted[slot])) {
+          continue;
+        }
         Reason reason = farm.refusal(session, nowMs);
-        if (reason != null && (reason.isFaultOfHost() || isCausedByLocalPoundConfig(reason))) {
+        if (reason == null) {
+          accepted[slot] = session;
+        } else if (reason.isFaultOfHost() || isCausedByLocalPoundConfig(reason)) {
           if (isCausedByLocalPoundConfig(reason) && usedNanos.size() < MAX_BACKENDS) {
             usedNanos.put(new BackendIds(session), System.nanoTime());
           }
@@ -132,6 +142,14 @@ final class UnrestorablePoundSessionDetector {
         }
       }
     }
+  }
+
+  private static boolean hasSameBackend(HttpSession session, @Nullable HttpSession other) {
+    return other != null
+        && session.backend() == other.backend()
+        && session.key().listener() == other.key().listener()
+        && session.key().service() == other.key().service()
+        && session.address().equals(other.address());
   }
 
   /**

@@ -31,14 +31,20 @@ public final class Mirror {
   private final int capacity;
   private final Map<ServiceId, Integer> countByService = new HashMap<>();
   private final ByteBuffer buffer = ByteBuffer.allocate(Mirrored.MAX_BYTES);
+
+  /** Created once, because the C1 compiler allocates a bound method reference slowly. */
+  private final PackedMap.RecordDecoder<Mirrored> decoder = this::decodeSession;
+
   private PackedMap sessions = new PackedMap(Mirrored.KEY_PREFIX_BYTES);
   private long overflows;
 
   /**
    * The entry that was stored last, or null after a removal. A new session is updated right after
-   * it is stored, and this entry saves looking it up and decoding it again.
+   * it is stored, so it is encoded only at the next call of {@link #encodedSessions}.
    */
   private @Nullable Mirrored lastStored;
+
+  private boolean lastStoredIsEncoded;
 
   /** The latest dump's sequence number when a session was last ignored; null if none is missing. */
   private @Nullable Long dumpAtLastOverflow;
@@ -66,7 +72,7 @@ public final class Mirror {
   }
 
   synchronized @Nullable Mirrored find(HttpKey key) {
-    return sessions.get(encodeKey(key), this::decodeSession);
+    return encodedSessions().get(encodeKey(key), decoder);
   }
 
   private Mirrored decodeSession(byte[] from, int at, int length) {
@@ -104,7 +110,7 @@ public final class Mirror {
   }
 
   private synchronized PackedMapView snapshotSessions() {
-    return sessions.copyOnWriteView();
+    return encodedSessions().copyOnWriteView();
   }
 
   /**
@@ -131,7 +137,7 @@ public final class Mirror {
 
   /** Returns the number of sessions. */
   public synchronized int size() {
-    return sessions.size();
+    return encodedSessions().size();
   }
 
   /** Returns the maximum number of sessions. */
@@ -154,7 +160,7 @@ public final class Mirror {
 
   /** Returns whether sessions are missing and this copy is below the low watermark again. */
   public synchronized boolean hasSpaceForMissingSessions() {
-    return isMissingSessions() && LowWatermark.isBelow(sessions.size(), capacity);
+    return isMissingSessions() && LowWatermark.isBelow(encodedSessions().size(), capacity);
   }
 
   /** Marks this copy as complete, unless a session was ignored after the dump was requested. */
@@ -165,7 +171,7 @@ public final class Mirror {
   }
 
   synchronized boolean containsSession(HttpKey key) {
-    return sessions.get(encodeKey(key), (from, at, length) -> true) != null;
+    return encodedSessions().get(encodeKey(key), (from, at, length) -> true) != null;
   }
 
   /** Returns the number of sessions in the given service. */
@@ -205,7 +211,7 @@ public final class Mirror {
     HttpKey key = session.key();
     Mirrored known = find(key);
     if (known == null) {
-      if (sessions.size() >= capacity) {
+      if (encodedSessions().size() >= capacity) {
         overflows++;
         dumpAtLastOverflow = dumpSequenceNumber;
         return null;
@@ -217,12 +223,21 @@ public final class Mirror {
     return now;
   }
 
+  /** The session must be {@link #lastStored}, or follow a lookup that has encoded that entry. */
   private void storeSession(Mirrored session) {
     lastStored = session;
-    buffer.clear();
-    session.encodeTo(buffer);
-    boolean unused =
-        sessions.put(buffer.array(), buffer.position(), PackedMap.RemovalListener.IGNORE);
+    lastStoredIsEncoded = false;
+  }
+
+  /** Returns all sessions, including the one that was stored last. Overwrites {@link #buffer}. */
+  private PackedMap encodedSessions() {
+    if (lastStored != null && !lastStoredIsEncoded) {
+      lastStoredIsEncoded = true;
+      lastStored.encodeTo(buffer.clear());
+      boolean unused =
+          sessions.put(buffer.array(), buffer.position(), PackedMap.RemovalListener.IGNORE);
+    }
+    return sessions;
   }
 
   /**
@@ -246,7 +261,7 @@ public final class Mirror {
     Mirrored removed = find(key);
     if (removed != null) {
       lastStored = null;
-      boolean unused = sessions.remove(encodeKey(key), PackedMap.RemovalListener.IGNORE);
+      boolean unused = encodedSessions().remove(encodeKey(key), PackedMap.RemovalListener.IGNORE);
       countByService.computeIfPresent(
           ServiceId.of(key), (service, count) -> count > 1 ? count - 1 : null);
     }
