@@ -4,6 +4,7 @@ import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.node.Strangers;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -15,6 +16,7 @@ import org.slf4j.LoggerFactory;
  * so that a reader never sees partial content.
  */
 final class SingleNumberFileWriter {
+  private static final String PERMISSIONS = "rw-r--r--";
   private static final Logger log = LoggerFactory.getLogger(SingleNumberFileWriter.class);
 
   private SingleNumberFileWriter() {}
@@ -27,10 +29,16 @@ final class SingleNumberFileWriter {
     Path next = file.resolveSibling("." + file.getFileName() + ".next");
     Strangers.link(file)
         .ifPresent(why -> log.warn("{} is {}. Replacing it with a regular file.", file, why));
-    if (!Files.isDirectory(next, LinkOption.NOFOLLOW_LINKS)) {
+    byte[] content = (value + "\n").getBytes(StandardCharsets.US_ASCII);
+    try {
+      AtomicFile.replaceWithPermissions(file, next, content, PERMISSIONS);
+    } catch (FileAlreadyExistsException e) {
+      // A failed or interrupted write has left the temporary file behind.
+      if (Files.isDirectory(next, LinkOption.NOFOLLOW_LINKS)) {
+        throw e;
+      }
       Files.deleteIfExists(next);
+      AtomicFile.replaceWithPermissions(file, next, content, PERMISSIONS);
     }
-    AtomicFile.replaceWithPermissions(
-        file, next, (value + "\n").getBytes(StandardCharsets.US_ASCII), "rw-r--r--");
   }
 }
