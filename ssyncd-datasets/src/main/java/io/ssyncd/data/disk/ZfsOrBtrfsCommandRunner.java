@@ -168,17 +168,7 @@ class ZfsOrBtrfsCommandRunner {
    * Runs a command and copies its standard output to a stream. Returns the number of bytes copied.
    */
   long copyOutputTo(List<String> arguments, OutputStream to) throws IOException {
-    return runAndParseOutput(
-        arguments,
-        from -> {
-          byte[] buffer = new byte[64 * 1024];
-          long length = 0;
-          for (int count = from.read(buffer); count >= 0; count = from.read(buffer)) {
-            to.write(buffer, 0, count);
-            length += count;
-          }
-          return length;
-        });
+    return runAndParseOutput(arguments, from -> ChunkedCopy.copy(from, to));
   }
 
   /**
