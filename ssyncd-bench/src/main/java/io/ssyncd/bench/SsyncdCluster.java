@@ -29,6 +29,9 @@ final class SsyncdCluster implements MeasuredCluster {
 
   private static final int METRICS_PORT = Host.PORT + 1;
 
+  /** Holds keepalived's track files in memory, as {@code /run} does in the shipped examples. */
+  private final Path runDirectory = Files.createTempDirectory(Path.of("/dev/shm"), "ssyncd-bench");
+
   private final DaemonCluster cluster;
   private final TestClusterMember leader;
   private final long term;
@@ -45,12 +48,15 @@ final class SsyncdCluster implements MeasuredCluster {
     try {
       for (TestClusterMember member : cluster.members()) {
         restoreDefaults(member);
+        member.replaceInConfigFile(
+            member.keepalivedTrackFile().toString(),
+            runDirectory.resolve(member.name()).toString());
         startPoundWithControlSocket(member);
       }
       leader = cluster.start().awaitLeader();
       term = readTerm(leader);
     } catch (IOException | RuntimeException | AssertionError e) {
-      cluster.close();
+      close();
       throw e;
     }
   }
@@ -194,5 +200,10 @@ final class SsyncdCluster implements MeasuredCluster {
   @Override
   public void close() {
     cluster.close();
+    try {
+      SystemBench.deleteRecursively(runDirectory);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 }
