@@ -1,6 +1,7 @@
 package io.ssyncd.sink.pound;
 
 import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.source.pound.Dump;
 import io.ssyncd.source.pound.PoundConnection;
 import io.ssyncd.source.pound.PoundLink;
 import java.io.IOException;
@@ -98,6 +99,17 @@ final class PoundSessionDumpScheduler {
   /** Requests a dump if there is space again for sessions that were ignored. Call periodically. */
   void recoverIgnoredSessionsIfPossible() {
     if (link.mirror().hasSpaceForMissingSessions()) {
+      boolean unused = tryRequestDump(this::claimConnectionIfRecoveryIsDue);
+    }
+  }
+
+  /** Arranges the dump that must show which restored sessions are unused before they expire. */
+  void requestDumpForExpiry(PoundConnection pound) {
+    Dump last = pound.lastDump();
+    if (!pound.isTelling()) {
+      scheduleSessionDumpAfterWrite(pound);
+    } else if (last != null && last.liveness() == Dump.Liveness.UNPROVEN) {
+      // The dump of a dry run has no canary, so it does not prove that Pound sends events.
       boolean unused = tryRequestDump(this::claimConnectionIfRecoveryIsDue);
     }
   }

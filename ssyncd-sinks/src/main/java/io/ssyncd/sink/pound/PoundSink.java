@@ -536,7 +536,7 @@ public final class PoundSink implements SessionSink {
     }
     try {
       if (control.get().deleteExpiredSessions(pound, writeLock::hasQueuedThreads)) {
-        catchUp.scheduleSessionDumpAfterWrite(pound);
+        catchUp.requestDumpForExpiry(pound);
       }
     } catch (InterruptedException e) {
       // The thread is interrupted only when the endpoint is closing.

@@ -3,12 +3,14 @@ package io.ssyncd.sink.pound;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.node.HostClock;
 import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.pound.standin.SimulatorControlSocketServer;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.pound.PoundLinkConfig;
 import io.ssyncd.table.TableView;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -21,6 +23,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -34,6 +38,7 @@ class PoundControlSocketTest extends PoundFixture {
   private static final int COUNT = 200;
   private static final int AGE_S = 200;
 
+  private final AtomicLong wallClockStepS = new AtomicLong();
   private PoundSimulator pound;
   private SimulatorControlSocketServer control;
   private PoundEndpoint endpoint;
@@ -48,6 +53,15 @@ class PoundControlSocketTest extends PoundFixture {
         closeAfterTest(pound.openControlSocket(socket(), SimulatorControlSocketServer.ADD_SESSION));
     endpoint = connect();
     replicate(COUNT);
+  }
+
+  @Override
+  PoundLinkConfig config() {
+    return super.config()
+        .withClock(
+            new HostClock(
+                () -> (nowS.get() + wallClockStepS.get()) * 1000,
+                () -> TimeUnit.SECONDS.toNanos(nowS.get())));
   }
 
   private Path socket() {
@@ -205,12 +219,14 @@ class PoundControlSocketTest extends PoundFixture {
     assertThat(sessionsIn(pound)).containsOnlyKeys(httpKey(0, 0, "k0"));
   }
 
-  @Test
-  void purgeErasesTheKeyFromTheSavedTimestamps() throws Exception {
+  @ParameterizedTest
+  @ValueSource(ints = {0, 30})
+  void purgeErasesTheKeyFromTheSavedTimestamps(int clockStepS) throws Exception {
     table.put(session(0, 0, 0, "secret-cookie", AGE_S));
     write(endpoint);
     assertThat(Files.readString(journal(), StandardCharsets.ISO_8859_1)).contains("secret-cookie");
     long sizeBefore = Files.size(journal());
+    wallClockStepS.set(clockStepS);
 
     endpoint.forget(List.of(httpKey(0, 0, "secret-cookie")));
     expireUntil(() -> journal().toFile().length() < sizeBefore);
@@ -243,15 +259,57 @@ class PoundControlSocketTest extends PoundFixture {
   }
 
   @Test
-  void fallsBackIfControlThreadHangsAndCorrectsItsLateCommands() throws Exception {
+  void deletesExpiredSessionsAfterADumpWithoutACanary() throws Exception {
+    write(endpoint);
+    endpoint.link().connection().dump(/* prove= */ false);
+
+    nowS.addAndGet(301 - AGE_S);
+    expireUntil(() -> !Files.exists(journal()));
+
+    assertThat(sessionsIn(pound)).isEmpty();
+  }
+
+  @Test
+  void rewritesSessionsWhoseBackendALateCommandReverted() throws Exception {
+    control.stallAfter(50);
+    write(endpoint);
+    for (int i = 0; i < COUNT; i++) {
+      commit(endpoint, session(0, i % 2, 1 - i / 2 % 2, "k" + i, 50));
+    }
+    write(endpoint);
+    control.stallAfter(Long.MAX_VALUE);
+    awaitWithTimeout().until(() -> countStampedNow() >= COUNT - 50);
+
+    awaitWithTimeout()
+        .untilAsserted(
+            () -> {
+              endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table));
+              assertThat(sessionsIn(pound)).isEqualTo(table.asMap());
+            });
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {5, 60})
+  void fallsBackIfControlThreadHangsAndCorrectsItsLateCommands(int delayS) throws Exception {
     control.stallAfter(50);
     assertThat(write(endpoint).applied()).isEqualTo(COUNT);
     assertThat(countStampedNow()).isZero();
-    nowS.addAndGet(5);
+    nowS.addAndGet(delayS);
+    long eventsBefore = endpoint.link().status().events();
     control.stallAfter(Long.MAX_VALUE);
-    awaitWithTimeout().until(() -> countStampedNow() >= COUNT - 50);
+    // The queue ends with a canary that is added and deleted.
+    awaitWithTimeout()
+        .during(Duration.ofMillis(200))
+        .until(
+            () ->
+                countStampedNow() >= COUNT - 50
+                    && endpoint.link().status().events() - eventsBefore >= countStampedNow() + 2);
     endpoint.link().connection().dumpSessionsAndCheckEventDelivery();
     assertDaemonSeesRealTimestamps();
+    if (delayS > 10) {
+      // After such a delay, a restarted daemon needs the outcomes that the periodic task saves.
+      ((PoundSink) endpoint.sink()).deleteExpiredRestoredSessions();
+    }
     restartDaemon();
     assertDaemonSeesRealTimestamps();
   }

@@ -270,6 +270,7 @@ public final class PoundConnection {
   /** Stops all sending and fails any dump in progress. Called after the read loop has exited. */
   void onReadLoopExit(String reason) {
     sender.close();
+    frames.restoredTimestamps().forgetQueuedCommands();
     SessionDumpEndDetector activeDump = dump;
     if (activeDump != null) {
       activeDump.dumpCompletionFuture().completeExceptionally(new IOException(reason));

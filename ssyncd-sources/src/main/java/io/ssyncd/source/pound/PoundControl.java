@@ -13,9 +13,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -58,11 +60,14 @@ public final class PoundControl {
   private @Nullable PoundConnection probedConnection;
   private @Nullable PoundControlCommands commands;
   private long retryAtMs;
-  private boolean lastScanWasPartial;
   private long nextExpiryScanMs = Long.MIN_VALUE;
   private List<RestoredTimestamp> expired = List.of();
   private volatile boolean overdue;
   private final AtomicBoolean purgeRequested = new AtomicBoolean();
+
+  /** The entries of purged sessions that have not been deleted from Pound yet, by key. */
+  private final Map<HttpKey, RestoredTimestamp> purged = new ConcurrentHashMap<>();
+
   private boolean journalHasPurgedKeys;
   private boolean journalFailing;
 
@@ -127,6 +132,7 @@ public final class PoundControl {
       link.frameHandler().setCanaryDeletedCallback(probed::onCanaryDeleted);
       pound.settled();
       probed.probe();
+      timestamps.forgetQueuedCommands();
       log.info("Farm {}: large writes use Pound's control socket {}.", link.config().farm(), path);
       return probed;
     } catch (IOException e) {
@@ -194,10 +200,11 @@ public final class PoundControl {
       throws InterruptedException {
     try {
       for (int i = 0; i < sessions.size(); i++) {
-        timestamps.put(pending.get(i));
+        timestamps.onCommandQueued(pending.get(i));
         probed.add(sessions.get(i));
       }
       probed.awaitExecuted();
+      timestamps.forgetQueuedCommands();
       retry.reset();
       return true;
     } catch (IOException e) {
@@ -250,8 +257,10 @@ public final class PoundControl {
    * @param key the session's key in the local Pound, or null if that Pound lacks its service
    */
   public void onPurged(@Nullable HttpKey key) {
-    if (key != null) {
-      timestamps.expireAt(key, link.config().clock().clusterTimeMillis());
+    RestoredTimestamp entry =
+        key == null ? null : timestamps.expireAt(key, link.config().clock().clusterTimeMillis());
+    if (entry != null) {
+      purged.put(entry.key(), entry);
     }
     purgeRequested.set(true);
   }
@@ -276,8 +285,8 @@ public final class PoundControl {
         && nowMs >= timestamps.earliestExpiryMs()
         && clock.steadyMillis() >= nextExpiryScanMs) {
       expired = timestamps.findExpired(nowMs, MAX_DELETIONS_PER_CALL);
-      lastScanWasPartial = expired.size() >= MAX_DELETIONS_PER_CALL;
-      nextExpiryScanMs = clock.steadyMillis() + (lastScanWasPartial ? 0 : EXPIRY_INTERVAL_MS);
+      boolean partial = expired.size() >= MAX_DELETIONS_PER_CALL;
+      nextExpiryScanMs = clock.steadyMillis() + (partial ? 0 : EXPIRY_INTERVAL_MS);
     }
     expired = expired.stream().filter(entry -> isStillExpired(entry, nowMs)).toList();
     Dump dump = pound.lastDump();
@@ -288,7 +297,8 @@ public final class PoundControl {
     try {
       Set<HttpKey> unused = journal.appendOutcomes();
       journal.deleteIfUnused();
-      if (journalHasPurgedKeys && expired.isEmpty() && !lastScanWasPartial) {
+      purged.keySet().removeIf(key -> !isPurged(timestamps.get(key)));
+      if (journalHasPurgedKeys && purged.isEmpty()) {
         journal.eraseRemovedEntries();
         journalHasPurgedKeys = false;
       }
@@ -299,7 +309,7 @@ public final class PoundControl {
     expired.forEach(entry -> forgetIfExpiredInPound(entry, mirrorIsCurrent, nowMs));
     expired = expired.stream().filter(entry -> timestamps.get(entry.key()) != null).toList();
     overdue = expired.stream().anyMatch(entry -> nowMs - entry.expiresAtMs() > OVERDUE_MS);
-    return !expired.isEmpty() && !pound.isTelling();
+    return !expired.isEmpty() && !mirrorIsCurrent;
   }
 
   /**
@@ -308,10 +318,17 @@ public final class PoundControl {
    */
   private boolean isStillExpired(RestoredTimestamp entry, long nowMs) {
     RestoredTimestamp current = timestamps.get(entry.key());
-    return current != null
-        && current.expiresAtMs()
-                + link.config().clock().sumRecentForwardClockStepsMs(entry.lifetimeMs())
-            <= nowMs;
+    long stepsMs = link.config().clock().sumRecentForwardClockStepsMs(entry.lifetimeMs());
+    return current != null && (isPurged(current) || current.expiresAtMs() + stepsMs <= nowMs);
+  }
+
+  /** Returns false for a session that was restored again after its purge. */
+  private boolean isPurged(@Nullable RestoredTimestamp current) {
+    if (current == null) {
+      return false;
+    }
+    RestoredTimestamp atPurge = purged.get(current.key());
+    return atPurge != null && atPurge.expiresAtMs() == current.expiresAtMs();
   }
 
   /**

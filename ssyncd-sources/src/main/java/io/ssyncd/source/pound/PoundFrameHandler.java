@@ -151,9 +151,18 @@ final class PoundFrameHandler {
     } else if (corrected == null) {
       onSession(session, null, SessionReportOrigin.EVENT);
     } else {
-      // The event echoes a control command of ssyncd. It is neither traffic nor a new change.
-      Mirrored unusedEntry = mirror.put(corrected, generation.get());
-      HttpSession unusedOlderWrite = sent.remove(corrected.key());
+      onControlCommandExecuted(corrected);
+    }
+  }
+
+  /** Handles the event for a control command of ssyncd, which is neither traffic nor a change. */
+  private void onControlCommandExecuted(HttpSession added) {
+    HttpSession lastWritten = sent.remove(added.key());
+    HttpSession replaced = lastWritten == null ? mirror.get(added.key()) : lastWritten;
+    Mirrored unused = mirror.put(added, generation.get());
+    if (replaced != null && replaced.backend() != added.backend()) {
+      // A delayed command may have undone a later write, so compare the session again.
+      notifySessionDeleted(added.key());
     }
   }
 

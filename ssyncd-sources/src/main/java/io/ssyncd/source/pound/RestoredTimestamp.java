@@ -2,7 +2,6 @@ package io.ssyncd.source.pound;
 
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
-import io.ssyncd.table.packed.PackedMapView;
 import java.nio.ByteBuffer;
 
 /**
@@ -18,8 +17,9 @@ import java.nio.ByteBuffer;
 record RestoredTimestamp(
     HttpKey key, long backend, long lastAccessMs, long poundTimeMs, long expiresAtMs) {
   /**
-   * A report that Pound stamped later than this after the command is attributed to a client. A
-   * wrong attribution then extends the session, whereas the opposite error would log a client out.
+   * A report that Pound stamped later than this after the command is attributed to a client, unless
+   * it is the awaited event of that command. A wrong attribution then extends the session, whereas
+   * the opposite error would log a client out.
    */
   private static final long MAX_COMMAND_DELAY_MS = 10_000;
 
@@ -55,7 +55,7 @@ record RestoredTimestamp(
         key, from.getInt(), from.getLong(), from.getLong(), from.getLong());
   }
 
-  static long readExpiresAtMs(PackedMapView.Cursor at) {
-    return ByteBuffer.wrap(at.bytes()).getLong(at.offset() + at.length() - Long.BYTES);
+  static long readExpiresAtMs(byte[] from, int at, int length) {
+    return ByteBuffer.wrap(from).getLong(at + length - Long.BYTES);
   }
 }

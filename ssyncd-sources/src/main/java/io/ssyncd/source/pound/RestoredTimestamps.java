@@ -7,7 +7,9 @@ import io.ssyncd.table.packed.PackedMapView;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,6 +18,9 @@ import org.jspecify.annotations.Nullable;
  * that time. An entry lasts until the session is used, overwritten or deleted. Thread-safe.
  */
 final class RestoredTimestamps {
+  /** Limits how long a search for expired entries blocks the socket reader thread. */
+  private static final int SEGMENTS_PER_STEP = 32;
+
   private final String farm;
   private final PackedMap entries = new PackedMap(Mirrored.KEY_PREFIX_BYTES);
   private final ByteBuffer buffer = ByteBuffer.allocate(RestoredTimestamp.MAX_BYTES);
@@ -23,8 +28,14 @@ final class RestoredTimestamps {
   /** Created once, because the C1 compiler allocates a bound method reference slowly. */
   private final PackedMap.RecordDecoder<RestoredTimestamp> decoder = this::decode;
 
-  /** No entry expires before this time. */
+  /** No entry expires before this time. The bound is not raised when entries are removed. */
   private long earliestExpiryMs = Long.MAX_VALUE;
+
+  /**
+   * The keys whose command may still be queued in the connected Pound. Their next "add" event is
+   * attributed to that command, however late it is. The set holds at most one batch.
+   */
+  private final Set<HttpKey> queuedCommands = new HashSet<>();
 
   RestoredTimestamps(String farm) {
     this.farm = farm;
@@ -41,8 +52,23 @@ final class RestoredTimestamps {
   synchronized void put(RestoredTimestamp entry) {
     entry.encodeTo(buffer.clear());
     boolean unused =
-        entries.put(buffer.array(), buffer.position(), PackedMap.RemovalListener.IGNORE);
+        entries.put(
+            buffer.array(),
+            buffer.position(),
+            entry.expiresAtMs(),
+            PackedMap.RemovalListener.IGNORE);
     earliestExpiryMs = Math.min(earliestExpiryMs, entry.expiresAtMs());
+  }
+
+  /** Adds a pending entry whose command is about to be sent. */
+  synchronized void onCommandQueued(RestoredTimestamp pending) {
+    put(pending);
+    queuedCommands.add(pending.key());
+  }
+
+  /** Call when Pound has executed all commands, or the connection for their events has closed. */
+  synchronized void forgetQueuedCommands() {
+    queuedCommands.clear();
   }
 
   synchronized @Nullable RestoredTimestamp get(HttpKey key) {
@@ -69,7 +95,8 @@ final class RestoredTimestamps {
     }
     boolean sameBackend = entry.backend() == reported.backend();
     if (entry.isPending()) {
-      if (entry.isTooLateForCommand(poundTimeMs)) {
+      boolean eventIsExpected = !duringDump && queuedCommands.contains(reported.key());
+      if (!eventIsExpected && entry.isTooLateForCommand(poundTimeMs)) {
         remove(reported.key());
         return null;
       }
@@ -87,6 +114,8 @@ final class RestoredTimestamps {
 
   /** Handles Pound's deletion of a session, and returns whether its time was being corrected. */
   synchronized boolean onDeleted(HttpKey key) {
+    // From now on, a client can also cause an "add" event for this key.
+    queuedCommands.remove(key);
     RestoredTimestamp entry = get(key);
     if (entry == null || entry.isPending()) {
       return false;
@@ -109,34 +138,36 @@ final class RestoredTimestamps {
     }
   }
 
-  /** Ends the TTL of a restored session at the given time. Does nothing for other sessions. */
-  synchronized void expireAt(HttpKey key, long nowMs) {
+  /**
+   * Ends the TTL of a restored session at the given time. Returns the changed entry, or null if the
+   * session has none.
+   */
+  synchronized @Nullable RestoredTimestamp expireAt(HttpKey key, long nowMs) {
     RestoredTimestamp entry = get(key);
     if (entry != null) {
       put(
           new RestoredTimestamp(
               key, entry.backend(), entry.lastAccessMs(), entry.poundTimeMs(), nowMs));
     }
+    return get(key);
   }
 
-  /** Returns up to {@code limit} expired entries. The scan does not block the reader thread. */
+  /** Returns up to {@code limit} expired entries. Reads only the segments that contain one. */
   List<RestoredTimestamp> findExpired(long nowMs, int limit) {
-    PackedMapView.Cursor each;
-    synchronized (this) {
-      each = cursor();
-      earliestExpiryMs = Long.MAX_VALUE;
-    }
     List<RestoredTimestamp> expired = new ArrayList<>();
-    long earliest = Long.MAX_VALUE;
-    while (each.next()) {
-      long expiresAtMs = RestoredTimestamp.readExpiresAtMs(each);
-      earliest = Math.min(earliest, expiresAtMs);
-      if (expiresAtMs <= nowMs && expired.size() < limit) {
-        expired.add(decode(each.bytes(), each.offset(), each.length()));
+    PackedMap.DeadlineVisitor collector =
+        (from, at, length) -> {
+          long expiresAtMs = RestoredTimestamp.readExpiresAtMs(from, at, length);
+          if (expiresAtMs <= nowMs && expired.size() < limit) {
+            expired.add(decode(from, at, length));
+          }
+          return expiresAtMs;
+        };
+    int position = 0;
+    while (position >= 0 && expired.size() < limit) {
+      synchronized (this) {
+        position = entries.visitDueSegments(nowMs, position, SEGMENTS_PER_STEP, collector);
       }
-    }
-    synchronized (this) {
-      earliestExpiryMs = Math.min(earliestExpiryMs, earliest);
     }
     return expired;
   }
