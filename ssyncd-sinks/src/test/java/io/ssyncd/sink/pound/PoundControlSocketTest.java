@@ -306,21 +306,20 @@ class PoundControlSocketTest extends PoundFixture {
                     && endpoint.link().status().events() - eventsBefore >= countStampedNow() + 2);
     endpoint.link().connection().dumpSessionsAndCheckEventDelivery();
     assertDaemonSeesRealTimestamps();
-    if (delayS > 10) {
-      // After such a delay, a restarted daemon needs the outcomes that the periodic task saves.
-      ((PoundSink) endpoint.sink()).deleteExpiredRestoredSessions();
-    }
+    // The periodic task saves the outcomes of the late commands.
+    ((PoundSink) endpoint.sink()).deleteExpiredRestoredSessions();
     restartDaemon();
     assertDaemonSeesRealTimestamps();
   }
 
-  @Test
-  void clientThatReturnsAfterAFailedCommandCountsAsTraffic() throws Exception {
+  @ParameterizedTest
+  @ValueSource(ints = {1, 60})
+  void clientThatReturnsAfterAFailedCommandCountsAsTraffic(int delayS) throws Exception {
     control.stallAfter(50);
     write(endpoint);
     endpoint.link().connection().dumpSessionsAndCheckEventDelivery();
     endpoint.close();
-    nowS.addAndGet(60);
+    nowS.addAndGet(delayS);
     sessionsIn(pound)
         .keySet()
         .forEach(

@@ -16,13 +16,6 @@ import java.nio.ByteBuffer;
  */
 record RestoredTimestamp(
     HttpKey key, long backend, long lastAccessMs, long poundTimeMs, long expiresAtMs) {
-  /**
-   * A report that Pound stamped later than this after the command is attributed to a client, unless
-   * it is the awaited event of that command. A wrong attribution then extends the session, whereas
-   * the opposite error would log a client out.
-   */
-  private static final long MAX_COMMAND_DELAY_MS = 10_000;
-
   static final int MAX_BYTES =
       Mirrored.KEY_PREFIX_BYTES + 1 + HttpKey.MAX_KEY_BYTES + Integer.BYTES + 3 * Long.BYTES;
 
@@ -34,9 +27,13 @@ record RestoredTimestamp(
     return poundTimeMs < 0;
   }
 
-  /** Returns whether a time on Pound's clock is too late to result from this pending command. */
-  boolean isTooLateForCommand(long reportedPoundTimeMs) {
-    return reportedPoundTimeMs > -poundTimeMs + MAX_COMMAND_DELAY_MS;
+  /**
+   * Returns whether Pound's timestamp is from a later second than this pending command, and may
+   * therefore come from a client. In doubt, a report is attributed to the client: that error only
+   * extends a session, whereas the opposite error would log the client out.
+   */
+  boolean mayComeFromClient(long reportedPoundTimeMs) {
+    return reportedPoundTimeMs > -poundTimeMs;
   }
 
   RestoredTimestamp withPoundTime(long timeMs) {

@@ -96,7 +96,7 @@ final class RestoredTimestamps {
     boolean sameBackend = entry.backend() == reported.backend();
     if (entry.isPending()) {
       boolean eventIsExpected = !duringDump && queuedCommands.contains(reported.key());
-      if (!eventIsExpected && entry.isTooLateForCommand(poundTimeMs)) {
+      if (!eventIsExpected && entry.mayComeFromClient(poundTimeMs)) {
         remove(reported.key());
         return null;
       }
