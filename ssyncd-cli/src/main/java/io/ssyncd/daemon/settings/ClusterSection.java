@@ -74,8 +74,9 @@ final class ClusterSection {
     } else if (heartbeat.multipliedBy(2).compareTo(election) > 0) {
       cluster.wrong(
           "heartbeat",
-          "must be at most half of cluster.election-timeout, or followers would start needless"
-              + " elections");
+          ("must be at most half of cluster.election-timeout, but they are %d ms and %d ms; change"
+                  + " one of them, or replace both with cluster.timers = short")
+              .formatted(heartbeat.toMillis(), election.toMillis()));
     }
     Durability durability = cluster.word("durability", Durability.FSYNC, Durability.class);
     minFree =
