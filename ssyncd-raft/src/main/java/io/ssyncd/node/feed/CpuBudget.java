@@ -28,6 +28,11 @@ final class CpuBudget {
   synchronized void recordUsage(long cpuNanos, long nowNanos) {
     long begin = nextAllowedNanos - nowNanos > 0 ? nextAllowedNanos : nowNanos;
     nextAllowedNanos = begin + cpuNanos * (100 - percent) / percent;
+    recordUsageWithoutPause(cpuNanos, nowNanos);
+  }
+
+  /** Includes a task in the reported usage, but does not delay the next task. */
+  synchronized void recordUsageWithoutPause(long cpuNanos, long nowNanos) {
     discardUsageOlderThanWindow(nowNanos);
     spent[(int) (second % WINDOW_SECONDS)] += cpuNanos;
   }

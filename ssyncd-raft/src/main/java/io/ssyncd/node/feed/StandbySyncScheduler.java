@@ -209,6 +209,8 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   private void startWrite(StandbySyncTracker feed, boolean proxyMayHaveClients) {
+    // The pause after filling a large proxy would leave it without new sessions for minutes.
+    boolean fillsProxy = feed.needsInitialProxyWrite();
     CancellableTask<List<ScopeReport>> write =
         feed.startWrite(
             table, new StandbySyncAbortCheck(feed, proxyMayHaveClients), proxyMayHaveClients);
@@ -224,7 +226,11 @@ public final class StandbySyncScheduler implements TableListener {
                 (reports, error) ->
                     loop.execute(
                         () -> {
-                          budget.recordUsage(write.cpuNanos(), System.nanoTime());
+                          if (fillsProxy && error == null) {
+                            budget.recordUsageWithoutPause(write.cpuNanos(), System.nanoTime());
+                          } else {
+                            budget.recordUsage(write.cpuNanos(), System.nanoTime());
+                          }
                           feed.onWriteEnded(reports, config.pause(feed.feed().kind()));
                         }));
   }

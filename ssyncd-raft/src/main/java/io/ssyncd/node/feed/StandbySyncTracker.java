@@ -134,6 +134,15 @@ final class StandbySyncTracker {
     return changeCount - writtenChangeCount;
   }
 
+  /**
+   * Returns whether the proxy has not been written since it started, or since this member became a
+   * follower.
+   */
+  boolean needsInitialProxyWrite() {
+    return feed().kind().isProxy()
+        && (standbySyncStatus().writes() == 0 || local.sink().isProxyEmptyAfterRestart());
+  }
+
   /** Returns whether changes are pending and the next write may start now. */
   synchronized boolean isWriteDue(long nowNanos) {
     // Compare kernel tables in full at regular intervals. Pound is exempt, because reading all its

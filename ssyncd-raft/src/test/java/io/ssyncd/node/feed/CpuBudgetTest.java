@@ -24,6 +24,15 @@ class CpuBudgetTest {
   }
 
   @Test
+  void exemptTaskIsReportedButCausesNoPause() {
+    CpuBudget budget = new CpuBudget(10);
+    long now = System.nanoTime();
+    budget.recordUsageWithoutPause(15 * SECOND, now);
+    assertThat(budget.mayStartNextTask(now)).isTrue();
+    assertThat(budget.averageCoresUsedInLastMinute(now)).isEqualTo(0.25);
+  }
+
+  @Test
   void cpuUsageOfConcurrentTasksIsSummed() {
     CpuBudget budget = new CpuBudget(50);
     long now = System.nanoTime();
