@@ -2,9 +2,7 @@ package io.ssyncd.log.file;
 
 import io.ssyncd.log.OwnFiles;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.nio.ByteBuffer;
-import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,7 +10,6 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Objects;
-import java.util.Set;
 
 /**
  * Replaces a small file by writing a temporary file and renaming it, so that a reader sees either
@@ -94,15 +91,10 @@ public final class AtomicFile {
    */
   public static void replaceWithPermissions(
       Path file, Path temporary, byte[] content, String permissions) throws IOException {
-    try (OutputStream out =
-        Channels.newOutputStream(
-            Files.newByteChannel(
-                temporary,
-                Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-                PosixFilePermissions.asFileAttribute(
-                    PosixFilePermissions.fromString(permissions))))) {
-      out.write(content);
-    }
+    Files.createFile(
+        temporary,
+        PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(permissions)));
+    Files.write(temporary, content);
     Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
   }
 }
