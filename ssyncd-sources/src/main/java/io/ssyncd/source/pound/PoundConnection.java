@@ -40,6 +40,16 @@ public final class PoundConnection {
   private static final int IDLE_WAIT_MS = 100;
   private static final int DUMP_WAIT_MS = 1;
 
+  /** A read of this size during a dump suggests that Pound was blocked on a full socket. */
+  private static final int DUMP_BACKLOG_BYTES = 8192;
+
+  /**
+   * How long the reader leaves its core to Pound after it has unblocked a dump. Pound's dump thread
+   * holds {@code send_lock} while the socket is full, and every request needs that lock. A request
+   * can take the lock only between two frames, so it must run at the same time as the dump thread.
+   */
+  private static final long DUMP_PAUSE_NANOS = 500_000;
+
   private final PoundLinkConfig config;
   private final PoundSocket socket;
   private final Peer peer;
@@ -169,6 +179,9 @@ public final class PoundConnection {
         if (bytes > 0) {
           if (activeDump == null || !activeDump.isDumpRequestUnreadByPound()) {
             progressNanos = System.nanoTime();
+          }
+          if (activeDump != null && bytes >= DUMP_BACKLOG_BYTES) {
+            LockSupport.parkNanos(DUMP_PAUSE_NANOS);
           }
           framesInLastRead = 0;
           frames.onBytesReceived();
