@@ -20,7 +20,7 @@ public final class RecordKindAndFarmArguments {
 
   @Parameters(
       index = "0",
-      paramLabel = "http|recent|nft",
+      paramLabel = "http|recent|nft|haproxy",
       converter = RecordKindArgument.class,
       completionCandidates = RecordKindArgument.class,
       description = "The record kind.")
@@ -30,7 +30,9 @@ public final class RecordKindAndFarmArguments {
       index = "1",
       arity = "0..1",
       paramLabel = "FARM",
-      description = "The name of the farm. Required after http; omit it after recent or nft.")
+      description =
+          "The name of the farm. Required after http. After nft it is ignored, and the command"
+              + " applies to all maps.")
   private @Nullable String farm;
 
   public String recordKind() {
@@ -45,11 +47,12 @@ public final class RecordKindAndFarmArguments {
   @Override
   public String toString() {
     RecordKindLabels nouns = RecordKindLabels.forRecordKind(kind);
-    return farm == null ? nouns.allFarmsOrTablesLabel() : nouns.containerNoun() + " " + farm;
+    return !isPoundFarm() ? nouns.allFarmsOrTablesLabel() : nouns.containerNoun() + " " + farm;
   }
 
   public ObjectNode buildRequest(String commandName) {
-    if (isPoundFarm() != (farm != null)) {
+    // Zevenet's scripts name a farm after nft, but run "stop nft" only for the last farm.
+    if (isPoundFarm() != (farm != null) && !kind.equals(RecordKindArgument.NFT)) {
       throw new ParameterException(
           Objects.requireNonNull(spec).commandLine(),
           isPoundFarm()
@@ -62,6 +65,6 @@ public final class RecordKindAndFarmArguments {
                   + " and takes no name");
     }
     ObjectNode request = CliContext.newRequest(commandName).put("kind", kind);
-    return farm == null ? request : request.put("scope", farm);
+    return isPoundFarm() ? request.put("scope", farm) : request;
   }
 }

@@ -293,6 +293,11 @@ record PairModeMemberConfig(
     // As in the legacy C++ ssyncd, xt_recent entries are replicated only after the command "start
     // recent".
     text.append("ssyncd.recent.enabled = false\n");
+    // Likewise, "start nft" replicates the maps in which nftlb keeps its sessions.
+    text.append("ssyncd.nft.enabled = false\n");
+    text.append(
+        "ssyncd.nft.maps = [\"ip nftlb persist-*\", \"ip6 nftlb persist-*\", \"netdev nftlb"
+            + " persist-*\"]\n");
     savedOptions
         .poundConfig()
         .ifPresent(pattern -> appendSetting(text, "http.config-pattern", pattern));
