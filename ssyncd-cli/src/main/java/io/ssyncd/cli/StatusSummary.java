@@ -50,7 +50,7 @@ public final class StatusSummary {
           case "INGESTING" -> ", replicating its changes to the other members";
           case "ELECTED", "CAUGHT_UP" -> ", taking over";
           case "VERIFIED" -> ", not replicating its changes to the other members";
-          case "WRITING" -> ", taking over: restoring replicated records into its Pound or kernel";
+          case "WRITING" -> ", taking over: restoring replicated records into its proxy or kernel";
           case "DRAINING" -> ", handing leadership to another member";
           default -> "";
         };

@@ -123,7 +123,7 @@ public final class RecordCodec {
 
   /** Returns whether records of this kind can be grouped by {@link #templateOf}. */
   public static boolean hasKnownTarget(Kind kind) {
-    return kind == Kind.HTTP || kind == Kind.RECENT || kind == Kind.NFT;
+    return kind == Kind.HTTP || kind == Kind.RECENT || kind == Kind.NFT || kind.hasTargetHeader();
   }
 
   /**
@@ -145,6 +145,9 @@ public final class RecordCodec {
       return new OpaqueRecord(
           new OpaqueKey(element.key().scope(), Bytes.of(key)), 0, element.value());
     }
+    if (record instanceof OpaqueRecord opaque && opaque.key().kind().hasTargetHeader()) {
+      return new OpaqueRecord(new OpaqueKey(opaque.key().scope(), BLANK_KEY), 0, opaque.target());
+    }
     return record instanceof RecentEntry
         ? new RecentEntry(new RecentKey(record.key().scopeName(), BLANK_KEY), 0, 0L)
         : record;
@@ -155,6 +158,12 @@ public final class RecordCodec {
    * Copies nothing unless the kind {@link #hasKnownTarget}.
    */
   public static int copyTarget(Kind kind, byte[] from, int offset, int length, byte[] to) {
+    if (kind.hasTargetHeader()) {
+      int beforeValue = encodedKeySize(kind, from, offset) + Long.BYTES + Short.BYTES;
+      int size = targetHeaderSize(from, offset + beforeValue, length - beforeValue);
+      System.arraycopy(from, offset + beforeValue, to, 0, size);
+      return size;
+    }
     if (kind != Kind.HTTP && kind != Kind.NFT) {
       return 0;
     }
@@ -177,6 +186,14 @@ public final class RecordCodec {
       timestampMs = (timestampMs << 8) | (from[at] & 0xFF);
     }
     return timestampMs;
+  }
+
+  /** Returns the size of a value's header with its length prefix, but at most the value's size. */
+  private static int targetHeaderSize(byte[] from, int valueAt, int valueSize) {
+    return valueSize < Short.BYTES
+        ? valueSize
+        : Math.min(
+            valueSize, Short.BYTES + (((from[valueAt] & 0xFF) << 8) | (from[valueAt + 1] & 0xFF)));
   }
 
   private static int encodedKeySize(Kind kind, byte[] from, int offset) {

@@ -58,6 +58,16 @@ public interface SessionSink {
    */
   default void changed(List<Mutation> mutations) {}
 
+  /**
+   * Sets the handler through which the sink requests a write of all records, for example because
+   * its proxy has restarted. Unlike {@link Intake#replaced}, a request works on followers too, has
+   * no backoff, and does not pause the source. The sink must therefore tolerate client traffic.
+   *
+   * <p>The node ignores a request while it may not write or is already writing, so the sink should
+   * repeat it about once a second. The handler never blocks, and replaces any previous handler.
+   */
+  default void setWriteRequestHandler(Runnable handler) {}
+
   /** Returns the number of records that the running write has yet to send, or empty if unknown. */
   default OptionalLong left() {
     return OptionalLong.empty();

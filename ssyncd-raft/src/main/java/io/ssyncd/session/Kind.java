@@ -4,7 +4,7 @@ import java.util.Arrays;
 import java.util.Locale;
 
 /**
- * The record kind, which says whether a record comes from Pound, xt_recent, nftables or an
+ * The record kind, which says whether a record comes from Pound, HAProxy, xt_recent, nftables or an
  * embedding program. Later releases may add constants, so a {@code switch} needs a {@code default}.
  */
 public enum Kind {
@@ -18,7 +18,9 @@ public enum Kind {
    * Records of a program that embeds this library. The cluster treats them as bytes; see {@link
    * OpaqueRecord}.
    */
-  CUSTOM(127);
+  CUSTOM(127),
+  /** Entries of HAProxy's stick tables, grouped by table. */
+  HAPROXY(4);
 
   private final int code;
 
@@ -34,8 +36,9 @@ public enum Kind {
   }
 
   /**
-   * Returns whether records of this kind are held by a proxy process such as Pound, rather than by
-   * the kernel. A proxy differs from the kernel in three ways:
+   * Returns whether records of this kind are held by a proxy that works like Pound. This is false
+   * for HAProxy; see {@link #isHeldByProcess}. Such a proxy differs from other stores in three
+   * ways:
    *
    * <ul>
    *   <li>Each farm has its own proxy process.
@@ -57,11 +60,27 @@ public enum Kind {
 
   /**
    * Returns whether the timestamps of this record kind never go backwards, even if the system clock
-   * is set back. That holds for nftables elements, because their poller compensates for clock
-   * steps.
+   * is set back. That holds if the kind's source compensates for clock steps.
    */
   public boolean hasMonotonicTimestamps() {
-    return this == NFT;
+    return this == NFT || this == HAPROXY;
+  }
+
+  /**
+   * Returns whether an application process holds these records and pushes their changes, as Pound
+   * and HAProxy do. Such a process loses its records when it restarts, also sees health checks on a
+   * standby, and may use secrets as keys.
+   */
+  public boolean isHeldByProcess() {
+    return this == HTTP || this == HAPROXY;
+  }
+
+  /**
+   * Returns whether each value starts with a header, {@code n u16, header[n]}, that determines the
+   * record's backend and lifetime. The cluster counts and expires such records by their header.
+   */
+  public boolean hasTargetHeader() {
+    return this == HAPROXY;
   }
 
   /** Returns the lower-case name that operators see and type, such as {@code http}. */

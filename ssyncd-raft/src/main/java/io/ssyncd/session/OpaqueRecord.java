@@ -1,5 +1,7 @@
 package io.ssyncd.session;
 
+import java.nio.ByteBuffer;
+
 /**
  * An immutable record that the cluster stores as uninterpreted bytes.
  *
@@ -32,7 +34,17 @@ public record OpaqueRecord(OpaqueKey key, long usedMs, Bytes value) implements S
 
   @Override
   public boolean sameTarget(SessionRecord other) {
-    return other instanceof OpaqueRecord that && value.equals(that.value);
+    return other instanceof OpaqueRecord that && target().equals(that.target());
+  }
+
+  /** Returns the value's {@linkplain Kind#hasTargetHeader header}, or all of it if it has none. */
+  public Bytes target() {
+    if (!key.kind().hasTargetHeader() || value.length() < Short.BYTES) {
+      return value;
+    }
+    byte[] bytes = value.toArray();
+    int size = Short.BYTES + ByteBuffer.wrap(bytes).getChar();
+    return Bytes.of(bytes, 0, Math.min(size, bytes.length));
   }
 
   /** Omits the contents of the key and the value, because they may be secrets. */

@@ -11,7 +11,7 @@ import picocli.CommandLine.Option;
 public final class RecordFilterOptions {
   @Option(
       names = "--kind",
-      paramLabel = "http|recent|nft",
+      paramLabel = "http|recent|nft|haproxy",
       converter = RecordKindArgument.class,
       completionCandidates = RecordKindArgument.class,
       description = "Match only records of this kind.")

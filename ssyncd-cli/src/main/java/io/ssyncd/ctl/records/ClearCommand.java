@@ -22,9 +22,10 @@ import picocli.CommandLine.Parameters;
     name = "clear",
     description = {
       "Deletes the replicated records of one kind, farm, table or map.",
-      "Forms: clear http [FARM], clear recent [TABLE], clear nft [FAMILY TABLE MAP].",
-      "The kernel tables and maps are emptied on every running member. Pound keeps its own"
-          + " sessions. On a terminal, the command asks for confirmation first."
+      "Forms: clear http [FARM], clear recent [TABLE], clear nft [FAMILY TABLE MAP], clear haproxy"
+          + " [TABLE].",
+      "Stick tables, kernel tables and maps are emptied on every running member. Pound keeps its"
+          + " own sessions. On a terminal, the command asks for confirmation first."
     },
     footer = {
       "",
@@ -40,12 +41,12 @@ public final class ClearCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
-      paramLabel = "http|recent|nft",
+      paramLabel = "http|recent|nft|haproxy",
       converter = RecordKindArgument.class,
       completionCandidates = RecordKindArgument.class,
       description =
-          "What to delete: Pound sessions (http), xt_recent entries (recent) or nftables map"
-              + " elements (nft).")
+          "What to delete: Pound sessions (http), xt_recent entries (recent), nftables map"
+              + " elements (nft) or stick-table entries (haproxy).")
   private String kind = RecordKindArgument.HTTP;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = FarmOrTableArgument.DESCRIPTION)

@@ -17,7 +17,8 @@ import picocli.CommandLine.Parameters;
     name = "count",
     description = {
       "Counts the replicated records by service, table or map.",
-      "Forms: count http [FARM], count recent [TABLE], count nft [FAMILY TABLE MAP]."
+      "Forms: count http [FARM], count recent [TABLE], count nft [FAMILY TABLE MAP], count haproxy"
+          + " [TABLE]."
     },
     footer = {
       "",
@@ -33,12 +34,12 @@ public final class CountCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
-      paramLabel = "http|recent|nft",
+      paramLabel = "http|recent|nft|haproxy",
       converter = RecordKindArgument.class,
       completionCandidates = RecordKindArgument.class,
       description =
-          "What to count: Pound sessions (http), xt_recent entries (recent) or nftables map"
-              + " elements (nft).")
+          "What to count: Pound sessions (http), xt_recent entries (recent), nftables map"
+              + " elements (nft) or stick-table entries (haproxy).")
   private String kind = RecordKindArgument.HTTP;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = FarmOrTableArgument.DESCRIPTION)

@@ -45,8 +45,8 @@ final class LegacyItemPrinter implements ItemPrinter {
           .println(
               "ssyncdctl: "
                   + listing.hiddenSecretKeyCount()
-                  + " session keys are hidden, because their services use BASIC authentication or"
-                  + " are missing from this host's pound.cfg. Root and the group in control.secrets"
+                  + " session keys are hidden, because they may contain passwords or"
+                  + " cookies. Root and the group in control.secrets"
                   + " can show them with --reveal.");
     }
   }

@@ -21,7 +21,8 @@ import picocli.CommandLine.Parameters;
     name = "show",
     description = {
       "Lists the replicated records, or this member's role.",
-      "Forms: show http [FARM], show recent [TABLE], show nft [FAMILY TABLE MAP], show mode."
+      "Forms: show http [FARM], show recent [TABLE], show nft [FAMILY TABLE MAP], show haproxy"
+          + " [TABLE], show mode."
     },
     footer = {
       "",
@@ -46,7 +47,7 @@ public final class ShowCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
-      paramLabel = "http|recent|nft|mode",
+      paramLabel = "http|recent|nft|haproxy|mode",
       converter = RecordKindArgument.ShowCommandArgument.class,
       completionCandidates = RecordKindArgument.ShowCommandArgument.class,
       description =

@@ -16,8 +16,8 @@ import picocli.CommandLine.Mixin;
 @Command(
     name = "start",
     description = {
-      "Starts replicating a farm, the xt_recent tables or the nftables maps.",
-      "Forms: start http FARM, start recent, start nft.",
+      "Starts replicating a farm, or all tables or maps of one kind.",
+      "Forms: start http FARM, start recent, start nft, start haproxy.",
       "Replication starts for the whole cluster, and stays on after restarts and failovers."
     },
     footer = {

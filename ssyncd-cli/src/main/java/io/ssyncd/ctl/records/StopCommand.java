@@ -16,8 +16,8 @@ import picocli.CommandLine.Mixin;
 @Command(
     name = "stop",
     description = {
-      "Stops replicating a farm, the xt_recent tables or the nftables maps.",
-      "Forms: stop http FARM, stop recent, stop nft.",
+      "Stops replicating a farm, or all tables or maps of one kind.",
+      "Forms: stop http FARM, stop recent, stop nft, stop haproxy.",
       "The cluster keeps the records that it has already replicated."
     },
     footer = {

@@ -21,9 +21,10 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "write",
     description = {
-      "Restores the replicated records into this host's Pound and kernel.",
+      "Restores the replicated records into this host's proxies and kernel.",
       "The command then reads the records back to verify them.",
-      "Forms: write http [FARM], write recent [TABLE], write nft [FAMILY TABLE MAP], write all."
+      "Forms: write http [FARM], write recent [TABLE], write nft [FAMILY TABLE MAP], write haproxy"
+          + " [TABLE], write all."
     },
     footer = {
       "",
@@ -42,12 +43,12 @@ public final class WriteCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
-      paramLabel = "http|recent|nft|all",
+      paramLabel = "http|recent|nft|haproxy|all",
       converter = RecordKindArgument.RecordKindFilterArgument.class,
       completionCandidates = RecordKindArgument.RecordKindFilterArgument.class,
       description =
           "What to restore on this host: Pound sessions (http), xt_recent entries (recent),"
-              + " nftables map elements (nft), or all of them.")
+              + " nftables map elements (nft), stick-table entries (haproxy), or all of them.")
   private String kindOrAll = RecordKindArgument.RecordKindFilterArgument.ALL;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = FarmOrTableArgument.DESCRIPTION)

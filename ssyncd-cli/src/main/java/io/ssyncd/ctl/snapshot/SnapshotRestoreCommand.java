@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
     description = {
       "Replaces the records on all members with those in a saved file.",
       "Sessions that were used after the file was saved are kept. The leader writes the restored"
-          + " records to its Pound and kernel before it resumes replication. On a terminal, the"
+          + " records to its proxy and kernel before it resumes replication. On a terminal, the"
           + " command asks for confirmation first."
     },
     footer = {

@@ -58,6 +58,7 @@ final class HostDiagnostics {
           List.of("systemctl", "--version"),
           List.of("keepalived", "--version"),
           List.of("pound", "-V"),
+          List.of("haproxy", "-v"),
           List.of("nft", "--version"),
           List.of("conntrack", "--version"));
 

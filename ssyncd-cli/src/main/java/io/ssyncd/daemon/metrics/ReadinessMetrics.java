@@ -45,7 +45,7 @@ final class ReadinessMetrics {
         subjects.stream());
     builder.gauge(
         "ssyncd_subject_backlog_records",
-        "Number of records that the member would have to write to Pound or the kernel at a"
+        "Number of records that the member would have to write to the proxy or the kernel at a"
             + " failover. A backlog that takes less than a second to write is reported as 0.",
         backlogs.stream());
     builder.gauge(

@@ -21,8 +21,8 @@ final class RecordWriteMetrics {
   static void addToScrape(NodeStatus status, MetricsBuilder builder) {
     builder.gauge(
         "ssyncd_sink_state",
-        "Status of this member's writes of replicated records to Pound or the kernel. The series"
-            + " for the current state is 1; the others are 0.",
+        "Status of this member's writes of replicated records to the proxy or the kernel. The"
+            + " series for the current state is 1; the others are 0.",
         status.feeds().stream()
             .flatMap(
                 feed ->
@@ -39,24 +39,25 @@ final class RecordWriteMetrics {
             .map(feed -> new Point(feed.sink().since().toEpochMilli() / 1e3, feed.feed())));
     builder.gauge(
         "ssyncd_sink_last_write_timestamp_seconds",
-        "Unix time of the last write to Pound or the kernel.",
+        "Unix time of the last write to the proxy or the kernel.",
         status.feeds().stream().flatMap(RecordWriteMetrics::lastWriteTimestampSeconds));
     builder.gauge(
         "ssyncd_sink_last_write_records",
-        "Records in the last write to Pound or the kernel, by outcome and by farm, table or map.",
+        "Records in the last write to the proxy or the kernel, by outcome and by farm, table or"
+            + " map.",
         status.feeds().stream().flatMap(RecordWriteMetrics::recordCountsByWriteResult));
     builder.gauge(
         "ssyncd_sink_last_write_passed_over",
-        "Records that the last write to Pound or the kernel skipped, by reason. Skipping expired"
-            + " records is harmless.",
+        "Records that the last write to the proxy or the kernel skipped, by reason. Skipping"
+            + " expired records is harmless.",
         status.feeds().stream().flatMap(RecordWriteMetrics::recordCountsBySkipReason));
     builder.counter(
         "ssyncd_sink_writes",
-        "Completed writes to Pound or the kernel.",
+        "Completed writes to the proxy or the kernel.",
         status.feeds().stream().map(feed -> new Point(feed.sink().writes(), feed.feed())));
     builder.counter(
         "ssyncd_sink_write_failures",
-        "Failed writes to Pound or the kernel.",
+        "Failed writes to the proxy or the kernel.",
         status.feeds().stream().map(feed -> new Point(feed.sink().failures(), feed.feed())));
   }
 

@@ -22,31 +22,31 @@ public final class StandbySyncMetricsCollector implements MultiCollector {
     return new MetricsBuilder()
         .gauge(
             "ssyncd_materialise_cpu_ratio",
-            "CPU used during the last minute by standby sync (a follower's writes to its Pound or"
+            "CPU used during the last minute by standby sync (a follower's writes to its proxy or"
                 + " kernel), as a fraction of one core.",
             now.cpuShare())
         .gauge(
             "ssyncd_materialise_cpu_bound_ratio",
-            "CPU limit for a follower's writes to its Pound or kernel, as a fraction of one core."
+            "CPU limit for a follower's writes to its proxy or kernel, as a fraction of one core."
                 + " The setting is follower.cpu-percent.",
             now.cpuBound())
         .gauge(
             "ssyncd_materialise_lag_entries",
-            "Raft log entries that this follower has not yet written to its Pound or kernel.",
+            "Raft log entries that this follower has not yet written to its proxy or kernel.",
             toDataPoints(now, FollowedSinks.Sink::lagEntries))
         .gauge(
             "ssyncd_materialise_paused",
-            "1 while standby sync (a follower's writes to its Pound or kernel) is paused for this"
+            "1 while standby sync (a follower's writes to its proxy or kernel) is paused for this"
                 + " farm or record kind.",
             toDataPoints(now, sink -> sink.paused() == null ? 0 : 1))
         .counter(
             "ssyncd_materialise_writes",
-            "Writes of replicated records to the local Pound or kernel (standby sync) since this"
+            "Writes of replicated records to the local proxy or kernel (standby sync) since this"
                 + " member became a follower.",
             toDataPoints(now, FollowedSinks.Sink::writes))
         .counter(
             "ssyncd_materialise_records",
-            "Records that this member has written to or deleted from its Pound or kernel since it"
+            "Records that this member has written to or deleted from its proxy or kernel since it"
                 + " became a follower.",
             toDataPoints(now, FollowedSinks.Sink::records))
         .build();

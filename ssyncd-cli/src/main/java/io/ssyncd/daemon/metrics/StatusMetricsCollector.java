@@ -187,7 +187,7 @@ final class StatusMetricsCollector implements MultiCollector {
         status.feeds().stream().map(f -> new Point(f.ingesting() ? 1 : 0, f.feed())));
     builder.counter(
         "ssyncd_feed_events",
-        "Changes read from Pound or the kernel.",
+        "Changes read from the proxy or the kernel.",
         status.feeds().stream().map(f -> new Point(f.events(), f.feed())));
     builder.counter(
         "ssyncd_feed_malformed",
@@ -199,8 +199,8 @@ final class StatusMetricsCollector implements MultiCollector {
       NodeStatus status, MetricsBuilder builder) {
     builder.gauge(
         "ssyncd_feed_not_adopted",
-        "Records that were already in Pound or the kernel when this member became leader, and that"
-            + " an adopt setting (such as http.adopt) excludes from replication.",
+        "Records that were already in the proxy or the kernel when this member became leader, and"
+            + " that an adopt setting (such as http.adopt) excludes from replication.",
         status.feeds().stream().map(f -> new Point(f.notAdopted(), f.feed())));
   }
 

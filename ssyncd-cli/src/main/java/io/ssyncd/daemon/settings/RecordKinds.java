@@ -2,6 +2,7 @@ package io.ssyncd.daemon.settings;
 
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.session.Kind;
+import io.ssyncd.sink.haproxy.HaproxySection;
 import io.ssyncd.sink.nft.NftSection;
 import io.ssyncd.sink.pound.HttpSection;
 import io.ssyncd.sink.recent.RecentSection;
@@ -13,8 +14,8 @@ import java.util.SortedMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
- * The registry of the kinds of records that the daemon replicates (Pound sessions, xt_recent
- * entries and nftables map elements), with the configuration reader of each kind.
+ * The registry of the kinds of records that the daemon replicates, with the configuration reader of
+ * each kind.
  */
 public final class RecordKinds {
   private static final SortedMap<Kind, Reader> ALL =
@@ -25,7 +26,9 @@ public final class RecordKinds {
               Kind.RECENT,
               (section, maxRecords, data) -> RecentSection.read(section),
               Kind.NFT,
-              (section, maxRecords, data) -> NftSection.read(section)));
+              (section, maxRecords, data) -> NftSection.read(section),
+              Kind.HAPROXY,
+              (section, maxRecords, data) -> HaproxySection.read(section, maxRecords)));
 
   private RecordKinds() {}
 

@@ -180,9 +180,9 @@ final class SettingDescriptions {
   private static void describePromotionKeys() {
     describeKey(
         "promotion.write",
-        "Lists the kinds of replicated sessions that a new leader writes to its local Pound or"
-            + " kernel: http (Pound), recent (xt_recent) and nft (nftables). The leader writes them"
-            + " in the listed order, before it starts to replicate its own changes.");
+        "Lists the kinds of replicated sessions that a new leader writes to its proxies or kernel:"
+            + " http (Pound), recent (xt_recent), nft (nftables) and haproxy. The leader writes"
+            + " them in the listed order, before it starts to replicate its own changes.");
     describeKey(
         "promotion.vip",
         "Lists the VIPs that receive client traffic. If this is set, the leader replicates its"
@@ -194,7 +194,7 @@ final class SettingDescriptions {
             + " for not ready. keepalived adds that number to its VRRP priority.");
     describeKey(
         "promotion.deadline",
-        "Sets how long a new leader may take to write all replicated sessions to Pound and the"
+        "Sets how long a new leader may take to write all replicated sessions to the proxy and the"
             + " kernel. After this time, the leader reports itself as degraded and serves clients"
             + " with the sessions that it has written so far.");
     describeKey(
@@ -333,7 +333,7 @@ final class SettingDescriptions {
   private static void describeMiscellaneousKeys() {
     describeKey(
         "follower.cpu-percent",
-        "Sets the CPU limit for standby sync (a follower's continuous writes to Pound and the"
+        "Sets the CPU limit for standby sync (a follower's continuous writes to the proxy and the"
             + " kernel), in percent of one core.");
     for (HookEvent event : HookEvent.values()) {
       describeKey("hooks." + event.configKey(), "Runs " + describeWhenHookRuns(event) + ".");
@@ -361,7 +361,7 @@ final class SettingDescriptions {
               + " Pound and the kernel";
       case INGESTING ->
           "when this member, as the new leader, starts to replicate the session changes from its"
-              + " own Pound and kernel";
+              + " own proxy and kernel";
       case DRAINING -> "when this member stops being the Raft leader";
       case QUORUM_LOST -> "when this member loses contact with the quorum";
       case QUORUM_BACK -> "when this member first reaches a quorum, and whenever it regains one";

@@ -40,6 +40,8 @@ final class SettingsDocumentationOverrides {
     documentAsOptionalKey("recent.materialise", STANDBY_SYNC_MODES, "continuous");
     documentAsRequiredKey("nft.from-recent.MAP.seconds", SECONDS);
     documentAsOptionalKey("nft.materialise", STANDBY_SYNC_MODES, "continuous");
+    documentAsOptionalKey("haproxy.name", "peer name", "the host name");
+    documentAsOptionalKey("haproxy.materialise", STANDBY_SYNC_MODES, "continuous");
     documentAsOptionalKey("promotion.track-file", "path", "");
     documentAsOptionalKey("promotion.notify-fifo", "path", "");
     documentAsOptionalKey("promotion.instances", "list", "all instances");

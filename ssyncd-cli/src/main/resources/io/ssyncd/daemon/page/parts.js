@@ -10,6 +10,7 @@ const STATES = {
 };
 const RECORD_NAMES = {
   http: ["Pound session", "Pound sessions"], recent: ["xt_recent entry", "xt_recent entries"], nft: ["nftables element", "nftables elements"],
+  haproxy: ["stick-table entry", "stick-table entries"],
 };
 const NOT_A_MEMBER = "This daemon is not a member of its cluster.";
 
@@ -307,7 +308,7 @@ function sink(feed) {
 function feeds() {
   draw(at("fed"), `Replication on ${status.node}`);
   table("feeds",
-    [["Farm, tables or maps"], ["Connected to Pound or kernel"], ["State"]],
+    [["Farm, tables or maps"], ["Connected to proxy or kernel"], ["State"]],
     status.feeds.map(feed => ["", feed.scope === "*" && feed.kind !== "http" ? scopeName(feed.kind, feed.kind === "nft" ? "(all maps)" : "(all tables)") : scopeName(feed.kind, feed.scope),
       feed.connected ? "yes" : ["b", { class: "bad" }, "no"], sink(feed)]),
     "This member is a witness, or it has no farm, table or map configured.");

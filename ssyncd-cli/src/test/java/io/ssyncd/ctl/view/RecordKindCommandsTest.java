@@ -58,7 +58,8 @@ class RecordKindCommandsTest {
   void startAndStopApplyToNftablesAsAWhole() throws IOException {
     assertThat(run(document().put("first", false), "stop", "nft")).isEqualTo(ExitCode.OK);
     assertThat(out()).isEqualTo("stopping nft sync service\n\n");
-    assertThat(run(document(), "start", "nft", "shop")).isEqualTo(ExitCode.USAGE);
+    assertThat(run(document(), "start", "nft", "shop")).isEqualTo(ExitCode.OK);
+    assertThat(run(document(), "stop", "haproxy", "shop")).isEqualTo(ExitCode.USAGE);
     assertThat(err()).contains("takes no name");
   }
 

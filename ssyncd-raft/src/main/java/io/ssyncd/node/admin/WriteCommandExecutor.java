@@ -191,7 +191,7 @@ public final class WriteCommandExecutor {
     Scope scope = request.scope();
     if (config.witness()) {
       reportBuilder.addError(
-          config.name() + " is a witness and has no Pound or kernel tables to write to");
+          config.name() + " is a witness and has no proxy or kernel tables to write to");
       return List.of();
     }
     if (scope != null && !request.kinds().contains(scope.kind())) {
@@ -235,7 +235,7 @@ public final class WriteCommandExecutor {
     } catch (LogUnavailableException e) {
       reportBuilder.addError(
           e.getMessage()
-              + " Use --last-known to write the local replica's records to Pound or the kernel"
+              + " Use --last-known to write the local replica's records to the proxy or the kernel"
               + " anyway.");
       return false;
     }

@@ -225,7 +225,7 @@ public final class FeedReadiness {
   private Readiness computeReadinessFromLastWrite() {
     SinkWriteHealthTracker health = local.health();
     if (health.state() == SinkState.FAILED && !local.backlog().isWriting()) {
-      String reason = "the last write to Pound or the kernel failed and will be retried";
+      String reason = "the last write to the proxy or the kernel failed and will be retried";
       // The writes may have failed for a known reason that no longer applies, such as a stopped
       // Pound. The retry should then succeed. Report "catching up", so that a planned handover
       // waits for the retry instead of being refused.
@@ -253,9 +253,9 @@ public final class FeedReadiness {
               "standby sync is off, so records are restored only during a failover",
               replicatedRecordCount);
     }
-    if (local.sink().isProxyEmptyAfterRestart() && !backlog.isWriting()) {
-      backlog.markAllRecordsUnwritten();
-    } else if (roleAndSettings.isLeader() && !local.health().isRestoringOrLastWriteFailed()) {
+    if (!backlog.markAllRecordsUnwrittenIfIdle(local.sink()::isProxyEmptyAfterRestart)
+        && roleAndSettings.isLeader()
+        && !local.health().isRestoringOrLastWriteFailed()) {
       backlog.markUpToDate();
     }
     OptionalLong left =

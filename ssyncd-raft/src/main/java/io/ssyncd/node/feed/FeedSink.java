@@ -52,6 +52,11 @@ public final class FeedSink {
     backlog.addChangedRecordCount(puts);
   }
 
+  /** See {@link io.ssyncd.node.SessionSink#setWriteRequestHandler}. */
+  void setWriteRequestHandler(Runnable handler) {
+    endpoint.runIfOpen(end -> end.sink().setWriteRequestHandler(handler));
+  }
+
   private boolean isResponsibleForKey(SessionKey key) {
     return key.kind() == feed.kind()
         && (!feed.kind().isProxy() || key.scopeName().equals(feed.name()));

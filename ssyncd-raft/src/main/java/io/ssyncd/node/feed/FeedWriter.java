@@ -112,8 +112,8 @@ public final class FeedWriter {
                 reportFailedOrCancelledWrite(write, order, trigger, FailureCause.unwrap(error));
               } else if (write.isCancelled()) {
                 log.info(
-                    "{}: The daemon tried to cancel a write to Pound or the kernel, but the write"
-                        + " completed anyway.",
+                    "{}: The daemon tried to cancel a write to the proxy or the kernel, but the"
+                        + " write completed anyway.",
                     feed);
               } else if (!order.dryRun()) {
                 boolean allScopes = order.scopes().isEmpty() || feed.kind().isProxy();

@@ -3,6 +3,7 @@ package io.ssyncd.node.feed;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -62,16 +63,18 @@ public final class FollowerTrafficDetector {
     TreeSet<String> merged = new TreeSet<>();
     TreeSet<String> lost = new TreeSet<>();
     for (LocalFeed local : feeds) {
-      TrafficSample its = local.feed().kind().isProxy() ? takeSample(local) : null;
+      Kind kind = local.feed().kind();
+      TrafficSample its = kind.isHeldByProcess() ? takeSample(local) : null;
       if (its != null && its.consecutiveWindowsWithTraffic() >= WINDOWS) {
-        (local.changeForwardingSwitch().isForwarding() ? merged : lost).add(local.feed().name());
+        (local.changeForwardingSwitch().isForwarding() ? merged : lost)
+            .add(kind.isProxy() ? local.feed().name() : kind.word());
       }
     }
     warning =
         merged.isEmpty() && lost.isEmpty()
             ? null
             : WarningCatalogue.FOLLOWER_TRAFFIC.createWarning(
-                "Clients are using this member's Pound, but another member is the leader."
+                "Clients are using this member's proxy, but another member is the leader."
                     + describeReplicationStatusOfFarms(merged, "are being forwarded to the leader")
                     + describeReplicationStatusOfFarms(lost, "are not being replicated")
                     + " Check which host holds the VIP.");

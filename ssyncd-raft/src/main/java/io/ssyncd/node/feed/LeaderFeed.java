@@ -15,6 +15,7 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -176,6 +177,7 @@ public final class LeaderFeed {
   void startRestoringRecords() {
     if (phase == PromotionPhase.WAITING) {
       writeStartNanos = System.nanoTime();
+      local.sink().setWriteRequestHandler(() -> loop.execute(this::onWriteRequested));
     }
     phase = PromotionPhase.WRITING;
     CancellableTask<List<ScopeReport>> now =
@@ -206,6 +208,30 @@ public final class LeaderFeed {
       merged.startWriteIfPending();
     }
     onPhaseChange.run();
+  }
+
+  /** Writes all records at the sink's request, while local changes continue to be replicated. */
+  private void onWriteRequested() {
+    if (write != null || !leaderTerm.holds()) {
+      return;
+    }
+    if (phase == PromotionPhase.RETRYING) {
+      startRestoringRecords();
+    } else if (areRecordsRestored()) {
+      CancellableTask<?> requested =
+          local
+              .writer()
+              .enqueueWriteToProxyOrKernel(
+                  WriteOrder.ofStandbySyncToLiveProxy(localTimeTable, Set.of(), leaderTerm),
+                  FeedWriter.WriteTrigger.STANDBY_SYNC);
+      write = requested;
+      var unused =
+          requested
+              .result()
+              .whenComplete(
+                  (reports, error) ->
+                      loop.execute(() -> write = write == requested ? null : write));
+    }
   }
 
   private void scheduleRetry() {

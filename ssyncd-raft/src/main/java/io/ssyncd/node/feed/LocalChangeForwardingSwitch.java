@@ -106,7 +106,7 @@ public final class LocalChangeForwardingSwitch {
     long now = System.nanoTime();
     if (vip.holdsVip()
         || vip.becameVrrpMasterWithin(STARTUP_REPORT_WINDOW)
-        || local.feed().kind().isProxy()) {
+        || local.feed().kind().isHeldByProcess()) {
       neededUntilNanos = now + LINGER.toNanos();
     }
     boolean needed = now - neededUntilNanos < 0;

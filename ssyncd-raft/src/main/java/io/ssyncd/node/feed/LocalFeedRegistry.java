@@ -176,7 +176,7 @@ public final class LocalFeedRegistry implements HostRecords {
    * not know count as secret.
    */
   public boolean mayContainSecret(SessionKey key) {
-    return queryEndpoint(key, its -> its.isSecret(key), key.kind().isProxy());
+    return queryEndpoint(key, its -> its.isSecret(key), key.kind().isHeldByProcess());
   }
 
   @Override

@@ -277,7 +277,7 @@ public final class SinkWriteHealthTracker {
         ? null
         : WarningCatalogue.SINK_PARTIAL.createWarning(
             feed
-                + ": The last write to Pound or the kernel was incomplete. "
+                + ": The last write to the proxy or the kernel was incomplete. "
                 + reports.stream().mapToLong(ScopeReport::refused).sum()
                 + " records were refused, and "
                 + reports.stream().mapToLong(ScopeReport::mismatched).sum()

@@ -174,8 +174,21 @@ public final class StandbySyncScheduler implements TableListener {
             .toList();
     feedSyncs.values().removeIf(each -> !open.contains(each.localFeed()));
     for (LocalFeed local : open) {
-      feedSyncs.computeIfAbsent(
-          local.feed(), unused -> new StandbySyncTracker(local, new Backoff(RETRY, RETRY_MAX)));
+      if (!feedSyncs.containsKey(local.feed())) {
+        feedSyncs.put(local.feed(), new StandbySyncTracker(local, new Backoff(RETRY, RETRY_MAX)));
+        local.sink().setWriteRequestHandler(() -> loop.execute(() -> onWriteRequested(local)));
+      }
+    }
+  }
+
+  /** Schedules a write of all records. A restarted proxy is written without the usual pauses. */
+  private void onWriteRequested(LocalFeed local) {
+    StandbySyncTracker feed = feedSyncs.get(local.feed());
+    if (following
+        && feed != null
+        && feed.requestFullSyncIfIdle()
+        && local.sink().isProxyEmptyAfterRestart()) {
+      startWrite(feed, /* proxyMayHaveClients= */ true);
     }
   }
 

@@ -121,6 +121,12 @@ final class StandbySyncTracker {
     }
   }
 
+  /** Makes the next write cover all records. Returns false and does nothing during a write. */
+  synchronized boolean requestFullSyncIfIdle() {
+    fullSyncNeeded |= write == null;
+    return write == null;
+  }
+
   private void markScopesDirty(Set<Scope> scopes) {
     dirtyScopes.addAll(scopes);
     fullSyncNeeded |= dirtyScopes.size() > MAX_DIRTY_SCOPES;
@@ -139,7 +145,7 @@ final class StandbySyncTracker {
    * follower.
    */
   boolean needsInitialProxyWrite() {
-    return feed().kind().isProxy()
+    return feed().kind().isHeldByProcess()
         && (standbySyncStatus().writes() == 0 || local.sink().isProxyEmptyAfterRestart());
   }
 

@@ -5,6 +5,7 @@ import io.ssyncd.session.Feed;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.OptionalLong;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -117,6 +118,18 @@ final class UnwrittenRecordEstimator {
   }
 
   /**
+   * Calls {@link #markAllRecordsUnwritten} if the proxy is empty and no write is running, and
+   * returns whether it did. The check is atomic, because no further write would follow a late mark.
+   */
+  synchronized boolean markAllRecordsUnwrittenIfIdle(BooleanSupplier isProxyEmpty) {
+    boolean empty = running == null && isProxyEmpty.getAsBoolean();
+    if (empty) {
+      markAllRecordsUnwritten();
+    }
+    return empty;
+  }
+
+  /**
    * Marks all changes so far as written. Called on the leader, because its changes come from its
    * own proxy or kernel and are therefore already there.
    */
@@ -222,7 +235,8 @@ final class UnwrittenRecordEstimator {
     excessSinceNanos = since;
     return nowNanos - since >= GRACE_PERIOD.toNanos()
         ? Readiness.catchingUp(
-            "the standby sync has not yet written all replicated records to Pound or the kernel",
+            "the standby sync has not yet written all replicated records to the proxy or the"
+                + " kernel",
             records,
             estimate)
         : Readiness.READY;

@@ -271,7 +271,7 @@ public final class LeaderPromotion {
     feeds = delegate.createLeaderFeeds(activeTerm, this);
     transitionTo(
         NodeState.WRITING,
-        "Restoring the replicated records to Pound and the kernel on this host.");
+        "Restoring the replicated records to the proxy and the kernel on this host.");
     advancePromotion();
   }
 

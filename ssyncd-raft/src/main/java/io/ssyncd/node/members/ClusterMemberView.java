@@ -371,7 +371,7 @@ public final class ClusterMemberView {
    * Returns the other members whose last status message shows that they do not support a log entry
    * format.
    */
-  List<String> membersLackingSupportForLogFormat(int formatCode) {
+  public List<String> membersLackingSupportForLogFormat(int formatCode) {
     return otherMemberNames(
         known ->
             known.statusMessage() != null

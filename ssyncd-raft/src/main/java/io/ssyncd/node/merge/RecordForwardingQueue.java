@@ -5,6 +5,7 @@ import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.feed.LocalChangeForwardingSwitch;
 import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
@@ -113,7 +114,7 @@ final class RecordForwardingQueue implements LocalChangeForwardingSwitch.Forward
     // stale ARP entry still reach this host's NAT rules, so these records belong to real clients.
     // No time limit is needed here, because this member stops polling the kernel tables soon after
     // the VIP has left.
-    boolean allCount = timeSinceVipLeft.isZero() || !local.feed().kind().isProxy();
+    boolean allCount = timeSinceVipLeft.isZero() || !local.feed().kind().isHeldByProcess();
     long vipUntilMs =
         allCount ? Long.MAX_VALUE : nowMs - timeSinceVipLeft.minus(VIP_SLACK).toMillis();
     for (SessionRecord record : collected.removeMatching(each -> each.usedMs() <= vipUntilMs)) {
@@ -141,7 +142,10 @@ final class RecordForwardingQueue implements LocalChangeForwardingSwitch.Forward
    */
   private long nowMs() {
     HostClock clock = HostClock.system();
-    return local.feed().kind().isProxy() ? clock.clusterTimeMillis() : clock.millis();
+    Kind kind = local.feed().kind();
+    return kind.isProxy()
+        ? clock.clusterTimeMillis()
+        : clock.millis() + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);
   }
 
   private SessionRecord resolveBackendConflict(

@@ -253,6 +253,19 @@ public final class ReadinessMonitor {
       return Readiness.notReplicating(
           "the size limit of the replicated state was reached, so some records are not replicated");
     }
+    for (LocalFeed local : inputs.feeds().allFeeds()) {
+      Kind kind = local.feed().kind();
+      List<String> outdated =
+          kind.isReadByAll()
+              ? List.of()
+              : inputs.members().membersLackingSupportForLogFormat(kind.code());
+      if (!outdated.isEmpty()) {
+        return Readiness.notReplicating(
+            kind.word()
+                + " records are not replicated until you upgrade "
+                + String.join(", ", outdated));
+      }
+    }
     for (Kind kind : Kind.values()) {
       if (inputs.limits().countLimit(kind).isFull()) {
         return Readiness.notReplicating(

@@ -210,7 +210,7 @@ public final class TrackFileValuePolicy {
     if (late) {
       return new TrackFileValue(
           TrackFile.DEGRADED,
-          "promotion.deadline has passed, and records are still being restored to Pound or the"
+          "promotion.deadline has passed, and records are still being restored to the proxy or the"
               + " kernel");
     }
     if (promotionSnapshot.allRecordsRestored()) {
@@ -220,7 +220,7 @@ public final class TrackFileValuePolicy {
     return notReadyTrackValue(
         promotionSnapshot.state() == NodeState.DRAINING
             ? "this member is no longer the leader"
-            : "records are being restored to Pound or the kernel");
+            : "records are being restored to the proxy or the kernel");
   }
 
   private TrackFileValue notReadyTrackValue(String why) {

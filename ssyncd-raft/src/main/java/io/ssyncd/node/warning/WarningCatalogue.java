@@ -37,9 +37,9 @@ public enum WarningCatalogue {
       "Start the other members, or restore the network between them.",
       "No changes can be committed, because a majority of the members is unreachable or too slow.",
       "Start the missing members. If the quorum is still missing after `promotion.deadline`, the"
-          + " VIP holder writes its local copy of the replicated sessions to Pound and the kernel."
-          + " A member needs `promotion.vip` or `promotion.notify-fifo` to know that it holds the"
-          + " VIP. Without that knowledge it writes nothing, so run `ssyncdctl write all"
+          + " VIP holder writes its local copy of the replicated sessions to the proxy and the"
+          + " kernel. A member needs `promotion.vip` or `promotion.notify-fifo` to know that it"
+          + " holds the VIP. Without that knowledge it writes nothing, so run `ssyncdctl write all"
           + " --last-known` on the balancer that receives the traffic.",
       WarningField.LAST_KNOWN) {
     @Override
@@ -528,8 +528,8 @@ public enum WarningCatalogue {
       WarningPrivacy.PUBLIC,
       "Some records could not be restored on this host",
       "Run ssyncdctl write all --dry-run for the records and reasons.",
-      "When ssyncd last wrote replicated records to Pound or the kernel, some were refused or had a"
-          + " different value when read back. The warning clears after a write in which every"
+      "When ssyncd last wrote replicated records to the proxy or the kernel, some were refused or"
+          + " had a different value when read back. The warning clears after a write in which every"
           + " record is accepted, when Pound restarts, or when another member becomes leader. The"
           + " warning also clears when all records from before the incomplete write have expired or"
           + " have been refreshed by new client traffic.",
@@ -542,7 +542,7 @@ public enum WarningCatalogue {
       "The promotion is taking longer than its deadline",
       "Wait. If the warning sink-failed is also shown, fix its cause.",
       "This member has been the leader for longer than `promotion.deadline`, and is still writing"
-          + " the replicated sessions to Pound or the kernel. The message counts the missing"
+          + " the replicated sessions to the proxy or the kernel. The message counts the missing"
           + " records of each farm or record kind. This member already serves the farms whose"
           + " sessions it has finished writing.",
       "Wait. If `sink-failed` is also reported, fix the cause of that warning."),
@@ -552,9 +552,9 @@ public enum WarningCatalogue {
       WarningPrivacy.PUBLIC,
       "Some records would not be restored after a failover",
       "Enable or start the farm or record kind here, and check promotion.write.",
-      "The cluster holds replicated records that this member would not write to Pound or the kernel"
-          + " after a failover. Their farm or record kind was stopped with `ssyncdctl stop`, is not"
-          + " configured on this host, or is excluded from `promotion.write`.",
+      "The cluster holds replicated records that this member would not write to the proxy or the"
+          + " kernel after a failover. Their farm or record kind was stopped with `ssyncdctl stop`,"
+          + " is not configured on this host, or is excluded from `promotion.write`.",
       "Enable the farm or record kind in the configuration, run `ssyncdctl start`, or correct"
           + " `promotion.write`. If no member needs the records any more, delete them with"
           + " `ssyncdctl clear`."),
@@ -735,6 +735,68 @@ public enum WarningCatalogue {
       "The message gives the cause. Run `sysctl net.netfilter.nf_conntrack_events=1`. If no rule"
           + " uses conntrack, or all packets of these clients are dropped, set `recent.conntrack ="
           + " off`."),
+  HAPROXY_UNREACHABLE(
+      WarningTopic.HAPROXY,
+      Severity.DEGRADED,
+      WarningPrivacy.PRIVATE,
+      "HAProxy is not reachable",
+      "Start HAProxy. Compare its peers section with haproxy.peer and .name.",
+      "ssyncd has had no peer connection to the local HAProxy for a second, or HAProxy refused the"
+          + " handshake. The member counts as unable to serve clients.",
+      "Start HAProxy, or correct the setting that the message names. HAProxy opens the socket only"
+          + " if a stick table uses the `peers` section. See [HAProxy](../guides/haproxy.md)."),
+  HAPROXY_MALFORMED(
+      WarningTopic.HAPROXY,
+      Severity.DEGRADED,
+      WarningPrivacy.PRIVATE,
+      "The peer connection to HAProxy carried invalid data",
+      "Check that haproxy.peer belongs to HAProxy 2.6 or later.",
+      "A message was malformed or exceeded a limit. ssyncd closes the connection and retries. No"
+          + " replicated entry is lost.",
+      "Check which program listens on `haproxy.peer`. If it is HAProxy, report its version and the"
+          + " message."),
+  HAPROXY_TABLE_MISSING(
+      WarningTopic.HAPROXY,
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A stick table is missing",
+      "Add peers to the stick-table line, and check haproxy.tables.",
+      "The cluster has entries for a stick table that the local HAProxy does not share or that"
+          + " `haproxy.tables` excludes. The warning also appears if a name in `haproxy.tables`"
+          + " matches no table.",
+      "Add `peers ssyncd` to the `stick-table` line, and reload HAProxy. If the table no longer"
+          + " exists, run `ssyncdctl clear haproxy TABLE`."),
+  HAPROXY_TABLE_DIFFERS(
+      WarningTopic.HAPROXY,
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A stick table does not match its replicated entries",
+      "Use the same stick-table line on all balancers, and reload HAProxy.",
+      "The local table has another key type or length, a shorter `expire`, or lacks data that the"
+          + " replicated entries have. The warning also appears for keys of more than 254 bytes,"
+          + " which are not replicated.",
+      "Use the same `stick-table` line and stick rules on all balancers. After a deliberate change"
+          + " of the key, wait until the old entries expire, or run `ssyncdctl clear haproxy"
+          + " TABLE`."),
+  HAPROXY_TABLE_FULL(
+      WarningTopic.HAPROXY,
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A stick table is full",
+      "Raise the table's size in haproxy.cfg, or haproxy.max-entries.",
+      "HAProxy did not keep all entries that ssyncd wrote, or has more than twice"
+          + " `haproxy.max-entries`. This does not move the VIP.",
+      "Raise the table's `size` on all balancers, or the setting that the message names. Avoid"
+          + " `nopurge`, because such a table ignores all updates from peers while it is full."),
+  HAPROXY_PEER_OPEN(
+      WarningTopic.HAPROXY,
+      Severity.NOTICE,
+      WarningPrivacy.PRIVATE,
+      "HAProxy's peer socket is a TCP port",
+      "Bind the peers section to a Unix socket with mode 600.",
+      "The peers protocol has no authentication. Anyone who can connect to the port can read and"
+          + " change the stick tables, and can crash HAProxy 2.6 and 3.0.",
+      "Use a Unix socket, or restrict the port with a firewall."),
   NFT_MAP_MISSING(
       WarningTopic.KERNEL,
       Severity.DEGRADED,

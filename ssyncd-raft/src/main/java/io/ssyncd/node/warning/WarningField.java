@@ -33,7 +33,7 @@ public enum WarningField {
   LAST_KNOWN(
       "lastKnown",
       "`true` if this member has a local copy of the replicated sessions, which `ssyncdctl write"
-          + " all --last-known` can write to Pound and the kernel without a quorum.");
+          + " all --last-known` can write to the proxy and the kernel without a quorum.");
 
   public record FieldValue(WarningField field, String value) {}
 

@@ -4,6 +4,7 @@ package io.ssyncd.node.warning;
 enum WarningTopic {
   CLUSTER("The cluster"),
   POUND("Pound and its configuration"),
+  HAPROXY("HAProxy"),
   WRITES("Ingesting and restoring records"),
   KERNEL("Kernel tables and nftables maps"),
   VIP("The VIP and keepalived"),

@@ -48,7 +48,7 @@ public final class PairModeWriteHandler implements ControlHandler {
           WriteCommandResultJson.exitCode(report), WriteCommandResultJson.toJson(report));
     } catch (ExecutionException e) {
       throw new IllegalStateException(
-          "writing records to Pound or the kernel failed", e.getCause());
+          "writing records to the proxy or the kernel failed", e.getCause());
     }
   }
 

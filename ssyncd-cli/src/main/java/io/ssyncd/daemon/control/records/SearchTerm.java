@@ -107,9 +107,11 @@ final class SearchTerm {
       return true;
     }
     boolean equal = text.equals(utf8) || text.equals(latin1);
-    // A search for an IP address needs no permission to see secret session keys. Secret keys are
-    // Base64 credentials, so an IP address can never match one.
-    return address != null ? equal : !aliasOnly && redactor.isMatchVisibleToClient(key, equal);
+    // Pound's secret keys are Base64 credentials, which an IP address can never match. A search
+    // for an address therefore needs no permission there. Other secret keys can be any text.
+    return address != null && key.kind().isProxy()
+        ? equal
+        : !aliasOnly && redactor.isMatchVisibleToClient(key, equal);
   }
 
   /**

@@ -36,7 +36,7 @@ public final class WriteHandler implements ControlHandler {
           WriteCommandResultJson.exitCode(report), WriteCommandResultJson.toJson(report));
     } catch (ExecutionException e) {
       throw new IllegalStateException(
-          "writing records to Pound or the kernel failed", e.getCause());
+          "writing records to the proxy or the kernel failed", e.getCause());
     }
   }
 

@@ -100,9 +100,11 @@ final class BackendSessionCounter {
       for (SessionRecord record : custom ? table.records(scope) : byTarget.keySet()) {
         Fields target = converter.backendFieldsFromReplicatedRecord(record);
         if (target.isEmpty()) {
-          // Some record kinds, such as xt_recent entries, have no backend. If one record has none,
-          // neither do the others in its table, so skip the rest of the table.
-          break;
+          if (custom) {
+            // The plug-in names no backends, so reading the rest of the table would be wasted.
+            break;
+          }
+          continue;
         }
         counts.computeIfAbsent(
                     new BackendKey(

@@ -1,0 +1,122 @@
+package io.ssyncd.sink.haproxy;
+
+import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.Figure;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.SessionSink;
+import io.ssyncd.node.SessionSource;
+import io.ssyncd.node.Warning;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.sink.readiness.ReadinessPoller;
+import io.ssyncd.source.haproxy.HaproxyConfig;
+import io.ssyncd.source.haproxy.HaproxyLink;
+import io.ssyncd.source.haproxy.KeyType;
+import io.ssyncd.source.haproxy.LocalTables;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+
+/** The source, the sink and the readiness check for the local HAProxy. */
+final class HaproxyEndpoint implements Endpoint {
+  private final HaproxyConfig config;
+  private final HaproxyLink link;
+  private final HaproxySink sink;
+  private final ReadinessPoller tableCheck;
+
+  HaproxyEndpoint(HaproxyConfig config) {
+    this.config = config;
+    link = new HaproxyLink(config);
+    sink = new HaproxySink(config, link);
+    tableCheck =
+        new ReadinessPoller("the stick tables", ReadinessPoller.INTERVAL, sink::checkTables);
+    link.open(sink::requestWriteIfNeeded);
+  }
+
+  @Override
+  public SessionSource source() {
+    return link;
+  }
+
+  @Override
+  public SessionSink sink() {
+    return sink;
+  }
+
+  @Override
+  public Optional<Readiness> readiness(TableView table) {
+    return Optional.of(tableCheck.currentReadiness(table).worseOf(connectionReadiness()));
+  }
+
+  private Readiness connectionReadiness() {
+    Warning problem = link.problem();
+    if (problem != null) {
+      return Readiness.unavailable("HAProxy is not reachable (" + problem.code() + ")");
+    }
+    LocalTables tables = link.tables();
+    if (tables == null) {
+      return Readiness.catchingUp("ssyncd is connecting to HAProxy", 0, Duration.ZERO);
+    }
+    return tables.hasLostEntries()
+        ? Readiness.catchingUp("HAProxy has lost entries that must be restored", 0, Duration.ZERO)
+        : Readiness.READY;
+  }
+
+  @Override
+  public SortedMap<Scope, Integer> clear(Set<Scope> scopes)
+      throws IOException, InterruptedException {
+    return sink.clear(scopes);
+  }
+
+  @Override
+  public int forget(Collection<SessionKey> keys) throws IOException, InterruptedException {
+    return sink.forget(keys);
+  }
+
+  /** String and binary keys are secret, because they are often cookies or TLS session IDs. */
+  @Override
+  public boolean isSecret(SessionKey key) {
+    KeyType type = KeyType.of((OpaqueKey) key).orElse(KeyType.BINARY);
+    return type == KeyType.STRING || type == KeyType.BINARY;
+  }
+
+  @Override
+  public List<NodeStatus.QueueStatus> queues() {
+    return List.of(link.deferredCounters(), sink.pendingWrites());
+  }
+
+  @Override
+  public List<Figure> figures() {
+    LocalTables tables = link.tables();
+    return List.of(
+        Figure.counter(
+            "haproxy_connections",
+            "Peer connections to HAProxy. Each reload or restart of HAProxy adds one.",
+            link.connectionCount()),
+        Figure.gauge(
+            "haproxy_tables",
+            "Stick tables that the local HAProxy shares with ssyncd.",
+            tables == null ? 0 : tables.sharedNames().size()),
+        Figure.gauge(
+            "haproxy_entries",
+            "Entries that ssyncd tracks in the local HAProxy's replicated stick tables.",
+            tables == null ? 0 : tables.size()),
+        Figure.gauge(
+            "haproxy_entries_limit",
+            "Maximum number of entries that ssyncd tracks in the local HAProxy.",
+            config.maxMirroredEntries()));
+  }
+
+  @Override
+  public void close() {
+    tableCheck.close();
+    link.close();
+  }
+}

@@ -1,0 +1,113 @@
+package io.ssyncd.sink.haproxy;
+
+import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.EndpointFactory;
+import io.ssyncd.node.Fields;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.haproxy.HaproxyConfig;
+import io.ssyncd.source.haproxy.KeyType;
+import io.ssyncd.source.haproxy.StickEntry;
+import io.ssyncd.source.haproxy.StickEntryCodec;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.UnknownHostException;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
+
+/** Opens the endpoint for the local HAProxy, and defines how stick-table entries are displayed. */
+public final class HaproxyEndpoints implements EndpointFactory {
+  private final HaproxyConfig config;
+
+  public HaproxyEndpoints(HaproxyConfig config) {
+    this.config = config;
+  }
+
+  @Override
+  public Kind kind() {
+    return Kind.HAPROXY;
+  }
+
+  @Override
+  public Endpoint open(Feed feed) {
+    if (config.tables().toString().isEmpty()) {
+      throw new IllegalArgumentException("haproxy.tables " + HaproxySection.NO_TABLES);
+    }
+    return new HaproxyEndpoint(config);
+  }
+
+  @Override
+  public List<Warning> objections() {
+    return config.peer() instanceof InetSocketAddress
+        ? List.of(
+            WarningCatalogue.HAPROXY_PEER_OPEN.createWarning(
+                "haproxy.peer is a TCP address. Anyone who can connect to it can read and change"
+                    + " the stick tables, and can crash HAProxy. Use a Unix socket."))
+        : List.of();
+  }
+
+  @Override
+  public boolean forgets() {
+    return true;
+  }
+
+  @Override
+  public Fields identityOf(SessionKey key) {
+    OpaqueKey opaque = (OpaqueKey) key;
+    byte[] bytes = Arrays.copyOfRange(opaque.key().toArray(), 1, opaque.key().length());
+    return switch (KeyType.of(opaque).orElse(KeyType.BINARY)) {
+      case INTEGER -> Fields.of("key", Integer.toUnsignedString(ByteBuffer.wrap(bytes).getInt()));
+      case IP, IPV6 -> Fields.of("key", formatAddress(bytes), "address", formatAddress(bytes));
+      case STRING -> Fields.of("key", Bytes.of(bytes).latin1());
+      case BINARY -> Fields.of("key", HexFormat.of().withUpperCase().formatHex(bytes));
+    };
+  }
+
+  private static String formatAddress(byte[] address) {
+    try {
+      return InetAddress.getByAddress(address).getHostAddress();
+    } catch (UnknownHostException e) {
+      throw new IllegalArgumentException("an IP address must have 4 or 16 bytes", e);
+    }
+  }
+
+  @Override
+  public Fields valuesOf(SessionRecord record) {
+    StickEntry entry = StickEntryCodec.decode(record, null);
+    long usedMs = record.usedMs();
+    if (entry == null) {
+      return Fields.of("text", "(written by a newer ssyncd release)", "usedMs", usedMs);
+    }
+    long lifeMs = entry.layout().expireMs();
+    if (lifeMs == 0) {
+      return Fields.of("text", entry.describeData(), "usedMs", usedMs);
+    }
+    long leftSeconds = (usedMs + lifeMs - config.nowMs()) / 1000;
+    String expiry = leftSeconds < 0 ? ", expired" : ", expires in " + leftSeconds + " s";
+    return Fields.of(
+        "text",
+        entry.describeData() + expiry,
+        "endMs",
+        usedMs + lifeMs,
+        "lifeMs",
+        lifeMs,
+        "usedMs",
+        usedMs);
+  }
+
+  @Override
+  public Fields targetOf(SessionRecord record) {
+    return StickEntryCodec.decodeHeader(record)
+        .filter(header -> header.server().length() > 0)
+        .map(header -> Fields.of("data", header.server().latin1()))
+        .orElse(Fields.NONE);
+  }
+}

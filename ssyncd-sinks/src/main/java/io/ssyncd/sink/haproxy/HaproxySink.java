@@ -1,0 +1,282 @@
+package io.ssyncd.sink.haproxy;
+
+import io.ssyncd.node.FencedException;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Reason;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.SessionSink;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.haproxy.HaproxyConfig;
+import io.ssyncd.source.haproxy.HaproxyLink;
+import io.ssyncd.source.haproxy.LocalEntry;
+import io.ssyncd.source.haproxy.LocalTables;
+import io.ssyncd.source.haproxy.PeerWriter;
+import io.ssyncd.source.haproxy.TableLayout;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Writes replicated entries to HAProxy. A full write compares all entries and reads them back. An
+ * incremental write sends only the changed ones, and the link's next periodic read verifies them.
+ */
+final class HaproxySink implements SessionSink {
+  /** Up to this size a full read takes about 50 ms, so promotions and purges include one. */
+  private static final int MAX_ENTRIES_FOR_QUICK_READ = 20_000;
+
+  private final HaproxyConfig config;
+  private final HaproxyLink link;
+  private final ChangedKeys changed = new ChangedKeys();
+  private final FullTables fullTables = new FullTables();
+  private volatile @Nullable AtomicLong remaining;
+  private volatile @Nullable StickTableCheck lastCheck;
+  private volatile Runnable writeRequestHandler = () -> {};
+
+  HaproxySink(HaproxyConfig config, HaproxyLink link) {
+    this.config = config;
+    this.link = link;
+  }
+
+  @Override
+  public Feed feed() {
+    return HaproxyLink.FEED;
+  }
+
+  @Override
+  public void changed(List<Mutation> mutations) {
+    // The leader's changes come from its HAProxy. It compares everything once it has stepped down.
+    changed.onApplied(link.isIngesting() ? List.of() : mutations);
+  }
+
+  @Override
+  public void setWriteRequestHandler(Runnable handler) {
+    writeRequestHandler = handler;
+  }
+
+  void requestWriteIfNeeded(LocalTables tables) {
+    if (needsFullWrite(tables)) {
+      writeRequestHandler.run();
+    }
+  }
+
+  /** The leader does not retry a full table, because that would evict its active clients. */
+  private boolean needsFullWrite(LocalTables tables) {
+    return tables.needsFullWrite() || (!link.isIngesting() && fullTables.isRetryDue());
+  }
+
+  @Override
+  public List<ScopeReport> write(WriteOrder order)
+      throws IOException, InterruptedException, FencedException {
+    try (PeerWriter haproxy = link.openWriter()) {
+      LocalTables tables = haproxy.tables();
+      boolean byOperator = !order.isStandbySync() && !order.promotion();
+      if (byOperator || (order.promotion() && tables.size() <= MAX_ENTRIES_FOR_QUICK_READ)) {
+        haproxy.readAll();
+      }
+      if (order.dryRun() || (byOperator && !order.scopes().isEmpty())) {
+        return writeTables(createContext(haproxy, order), Set.of(), /* full= */ true);
+      }
+      Set<OpaqueKey> keys = changed.drain();
+      boolean full = keys == null || byOperator || needsFullWrite(tables);
+      try {
+        List<ScopeReport> reports =
+            writeTables(
+                createContext(haproxy, order.withScopes(Set.of())),
+                keys == null ? Set.of() : keys,
+                full);
+        if (full) {
+          tables.onFullWriteCompleted();
+        }
+        return reports;
+      } catch (IOException | InterruptedException | FencedException | RuntimeException e) {
+        changed.restore(keys);
+        throw e;
+      }
+    } finally {
+      remaining = null;
+    }
+  }
+
+  private StickTableWrite.Context createContext(PeerWriter haproxy, WriteOrder order) {
+    return new StickTableWrite.Context(
+        config, haproxy, order, link.isIngesting(), new AtomicLong());
+  }
+
+  @Override
+  public void writeForwardedRecords(WriteOrder order, List<SessionRecord> records)
+      throws IOException, InterruptedException, FencedException {
+    try (PeerWriter haproxy = link.openWriter()) {
+      writeTables(
+          new StickTableWrite.Context(
+              config, haproxy, order, /* preferLocal= */ false, new AtomicLong()),
+          records.stream().map(record -> (OpaqueKey) record.key()).toList(),
+          /* full= */ false);
+    } finally {
+      remaining = null;
+    }
+  }
+
+  private List<ScopeReport> writeTables(
+      StickTableWrite.Context context, Collection<OpaqueKey> changedKeys, boolean full)
+      throws IOException, InterruptedException, FencedException {
+    WriteOrder order = context.order();
+    LocalTables tables = context.haproxy().tables();
+    context.remaining().set(full ? order.table().count(Kind.HAPROXY) : changedKeys.size());
+    remaining = context.remaining();
+    Map<Scope, List<OpaqueKey>> keysByTable =
+        changedKeys.stream().collect(Collectors.groupingBy(OpaqueKey::scope));
+    SortedMap<Scope, Integer> counts = new TreeMap<>(order.table().counts());
+    tables.scopes().forEach(scope -> counts.putIfAbsent(scope, 0));
+    counts.keySet().removeIf(scope -> !feed().covers(scope) || !order.wants(scope));
+
+    List<ScopeReport> reports = new ArrayList<>();
+    List<StickTableWrite> writes = new ArrayList<>();
+    for (Map.Entry<Scope, Integer> table : counts.entrySet()) {
+      Scope scope = table.getKey();
+      TableLayout layout = tables.layout(scope);
+      if (layout == null) {
+        ScopeReport.Tally tally = new ScopeReport.Tally(scope);
+        reports.add(tally.refused(Reason.TABLE_MISSING, table.getValue(), scope.name()).report());
+        continue;
+      }
+      StickTableWrite write = new StickTableWrite(context, scope, layout);
+      writes.add(write);
+      if (full) {
+        write.writeAll(keysByTable.getOrDefault(scope, List.of()));
+      } else {
+        write.writeChanged(keysByTable.getOrDefault(scope, List.of()));
+      }
+    }
+    context.haproxy().flush();
+    context.remaining().set(0);
+    readBack(context.haproxy(), writes);
+    writes.forEach(write -> reports.add(write.report()));
+    if (full && !order.dryRun()) {
+      fullTables.update(reports, tables);
+    }
+    return reports;
+  }
+
+  private static void readBack(PeerWriter haproxy, List<StickTableWrite> writes)
+      throws IOException, InterruptedException, FencedException {
+    if (writes.stream().anyMatch(StickTableWrite::needsReadBack)) {
+      haproxy.readAll();
+      for (StickTableWrite write : writes) {
+        write.verify();
+      }
+    }
+  }
+
+  /** Erases all entries of the given tables, or of all tables if the set is empty. */
+  SortedMap<Scope, Integer> clear(Set<Scope> scopes) throws IOException, InterruptedException {
+    SortedMap<Scope, Integer> erased = new TreeMap<>();
+    if (isDisconnected()) {
+      return erased;
+    }
+    try (PeerWriter haproxy = link.openWriter()) {
+      haproxy.readAll();
+      for (Scope scope : haproxy.tables().scopes()) {
+        if (scopes.isEmpty() || scopes.contains(scope)) {
+          erased.put(scope, erase(haproxy, haproxy.keys(scope)));
+          fullTables.forget(scope);
+        }
+      }
+    }
+    return erased;
+  }
+
+  int forget(Collection<SessionKey> keys) throws IOException, InterruptedException {
+    if (isDisconnected()) {
+      return 0;
+    }
+    try (PeerWriter haproxy = link.openWriter()) {
+      return erase(haproxy, keys.stream().map(OpaqueKey.class::cast).iterator());
+    }
+  }
+
+  /** Without a connection nothing needs erasing, because the next one starts with a full write. */
+  private boolean isDisconnected() {
+    return link.problem() != null && link.tables() == null;
+  }
+
+  private static int erase(PeerWriter haproxy, Iterator<OpaqueKey> keys)
+      throws IOException, InterruptedException {
+    boolean readBack = haproxy.tables().size() <= MAX_ENTRIES_FOR_QUICK_READ;
+    List<OpaqueKey> toVerify = new ArrayList<>();
+    int count = 0;
+    while (keys.hasNext()) {
+      OpaqueKey key = keys.next();
+      if (haproxy.erase(key)) {
+        count++;
+        if (readBack) {
+          toVerify.add(key);
+        }
+      }
+    }
+    haproxy.flush();
+    if (!toVerify.isEmpty()) {
+      haproxy.readAll();
+      for (OpaqueKey key : toVerify) {
+        LocalEntry local = haproxy.get(key);
+        if (local != null && local.isErasable() && !local.isLive()) {
+          throw new IOException(
+              "stick table " + key.scopeName() + " is full and has nopurge, so it ignores changes");
+        }
+      }
+    }
+    return count;
+  }
+
+  @Override
+  public OptionalLong left() {
+    AtomicLong count = remaining;
+    return count == null ? OptionalLong.empty() : OptionalLong.of(Math.max(0, count.get()));
+  }
+
+  @Override
+  public boolean isUnwritten() {
+    LocalTables tables = link.tables();
+    return tables != null && !tables.isWritten();
+  }
+
+  @Override
+  public List<Warning> warnings() {
+    StickTableCheck check = lastCheck;
+    return check == null || link.tables() == null
+        ? List.of()
+        : Stream.concat(check.warnings().stream(), fullTables.warnings().stream()).toList();
+  }
+
+  /** Compares the table definitions with the replicated state, and updates the warnings. */
+  Readiness checkTables(TableView state) {
+    LocalTables tables = link.tables();
+    StickTableCheck check = tables == null ? null : new StickTableCheck(config, tables, state);
+    lastCheck = check;
+    return check == null ? Readiness.READY : check.readiness();
+  }
+
+  NodeStatus.QueueStatus pendingWrites() {
+    return changed.status();
+  }
+}

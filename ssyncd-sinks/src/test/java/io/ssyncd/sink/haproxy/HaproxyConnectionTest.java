@@ -1,0 +1,237 @@
+package io.ssyncd.sink.haproxy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.node.FencedException;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.testkit.HaproxyProcess;
+import io.ssyncd.testkit.Host;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Tests the handshake, reloads, stalls and concurrent traffic with real HAProxy processes. */
+class HaproxyConnectionTest extends HaproxyFixture {
+  private static void edit(HaproxyProcess haproxy, String from, String to) throws IOException {
+    Files.writeString(
+        haproxy.configFile(), Files.readString(haproxy.configFile()).replace(from, to));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "' haproxy', ' other', localpeer",
+    "server ssyncd, server other, no server named ssyncd"
+  })
+  void saysWhichNameIsWrong(String from, String to, String message) throws Exception {
+    HaproxyProcess haproxy = configure(STICKY);
+    edit(haproxy, from, to);
+    Balancer balancer = new Balancer(haproxy.start());
+
+    balancer.awaitWarning("haproxy-unreachable", message, Readiness.State.NOT_READY);
+    assertThat(balancer.link().status().connected()).isFalse();
+  }
+
+  @Test
+  void connectsOverTcpWithAWarning() throws Exception {
+    String host = Host.createLoopbackHosts(1).get(0).address();
+    HaproxyProcess haproxy = configure(STICKY);
+    edit(haproxy, haproxy.peerSocket() + " mode 600", host + ":10000");
+    haproxy.start().visit(CLIENTS);
+    InetSocketAddress peer = new InetSocketAddress(host, 10000);
+    open(peer, "haproxy").source().start(cluster);
+
+    awaitRecords(300);
+    assertThat(factory(peer, "haproxy").objections())
+        .extracting(Warning::code)
+        .containsExactly("haproxy-peer-open");
+  }
+
+  @Test
+  void detectsHungProcessAndRecovers() throws Exception {
+    Balancer leader = start(STICKY).lead();
+    populate(leader);
+    long worker = leader.haproxy.workerPid();
+    HaproxyProcess.signal("STOP", worker);
+    leader.awaitWarning("haproxy-unreachable", "does not respond", Readiness.State.NOT_READY);
+    HaproxyProcess.signal("CONT", worker);
+
+    assertThat(leader.sync().unchanged()).isEqualTo(300);
+  }
+
+  @Test
+  @Tag("long")
+  void idleConnectionOutlastsThePeerTimeout() throws Exception {
+    Balancer leader = start(sticky("type string len 32 size 1k expire 11s")).lead();
+    populate(leader);
+
+    awaitRecords(0);
+    assertThat(leader.link().connectionCount()).isEqualTo(1);
+  }
+
+  @Test
+  void doesNotMistakeRepeatedUpdatesForNewUses() throws Exception {
+    HaproxyProcess unattended = configure(STICKY).start();
+    unattended.visit(CLIENTS);
+    List<String> later = populate(start(STICKY).lead());
+    Balancer standby = new Balancer(unattended);
+    standby.sync();
+
+    assertThat(standby.link().traffic()).isZero();
+    assertThat(unattended.visit(CLIENTS)).isEqualTo(later);
+  }
+
+  @Test
+  void doesNotOverwriteNewerLocalEntries() throws Exception {
+    Balancer standby = start(STICKY);
+    standby.sync();
+    populate(start(STICKY).lead());
+    List<String> later = standby.haproxy.visit(CLIENTS);
+    await(() -> standby.link().traffic() >= 300);
+    standby.endpoint.sink().changed(List.of());
+
+    assertThat(standby.sync().applied()).isZero();
+    assertThat(standby.haproxy.visit(CLIENTS)).isEqualTo(later);
+  }
+
+  @Test
+  void refillsAfterReloadRightAfterTheStart() throws Exception {
+    Balancer leader = start(STICKY).lead();
+    List<String> servers = populate(leader);
+    leader.reload();
+
+    assertThat(leader.endpoint.sink().isUnwritten()).isTrue();
+    assertThat(leader.sync().complete()).isTrue();
+    assertThat(leader.haproxy.visit(CLIENTS)).isEqualTo(servers);
+  }
+
+  @Test
+  @Tag("long")
+  void refillsAfterReloadInChrootThatHidesThePeerSocket() throws Exception {
+    assumeTrue("root".equals(System.getProperty("user.name")), "chroot needs root");
+    populate(start(STICKY).lead());
+    Balancer jailed = start(STICKY + "global\nchroot $DIR");
+    jailed.sync();
+    awaitEndOfInitialResync(jailed.haproxy);
+    jailed.reload();
+
+    assertThat(jailed.sync().applied()).isEqualTo(300);
+    assertThat(jailed.haproxy.entryCount("shop")).isEqualTo(300);
+  }
+
+  /** HAProxy transfers its entries at a reload only after its own resync has timed out. */
+  private static void awaitEndOfInitialResync(HaproxyProcess haproxy) {
+    await(() -> haproxy.command("show peers").contains("resync_timeout=<PAST>"));
+  }
+
+  @Test
+  @Tag("long")
+  void readsUnderTrafficAndDuringReloadDeleteNothing() throws Exception {
+    List<String> many = HaproxyProcess.cookies(0, 50_000);
+    Balancer leader = start(STICKY).lead();
+    leader.haproxy.visitPipelined(many);
+    awaitRecords(many.size());
+    List<String> servers = leader.haproxy.visit(CLIENTS);
+    for (int to = many.size(); to > 40_000; to -= 500) {
+      leader.link().resync();
+      leader.haproxy.visitPipelined(many.subList(to - 500, to));
+    }
+    assertThat(leader.link().tables().hasLostEntries()).isFalse();
+    awaitEndOfInitialResync(leader.haproxy);
+    leader.reload();
+
+    assertThat(leader.sync().complete()).isTrue();
+    assertThat(cluster.acceptedMutations()).noneMatch(Mutation.Delete.class::isInstance);
+    assertThat(leader.haproxy.entryCount("shop")).isEqualTo(many.size());
+    assertThat(leader.haproxy.visit(CLIENTS)).isEqualTo(servers);
+  }
+
+  @Test
+  void adoptsEntriesFromAPlainPeer() throws Exception {
+    HaproxyProcess ours = configure(STICKY);
+    HaproxyProcess plain = configure(STICKY);
+    edit(plain, " haproxy", " plain");
+    edit(plain, "server ssyncd", "server haproxy " + ours.peerSocket() + " #");
+    ours.configure("server plain " + plain.peerSocket() + "\n" + STICKY);
+    new Balancer(ours.start()).lead();
+    List<String> servers = plain.start().visit(CLIENTS);
+
+    awaitRecords(300);
+    assertThat(replicatedData(CLIENTS.get(0))).isEqualTo("server=" + servers.get(0));
+  }
+
+  @Test
+  void resyncRecoversChangesThatAFullQueueDropped() throws Exception {
+    Balancer leader = start(STICKY).lead();
+    cluster.setQueueFull(true);
+    leader.haproxy.visit(CLIENTS);
+    leader.readAll();
+    assertThat(recordCount()).isZero();
+    cluster.setQueueFull(false);
+    leader.link().resync();
+
+    awaitRecords(300);
+  }
+
+  @Test
+  void dryRunAndFencedWriteChangeNothing() throws Exception {
+    populate(start(STICKY).lead());
+    Balancer standby = start(STICKY);
+    ScopeReport plan =
+        standby.write(
+            new WriteOrder(
+                cluster.table(),
+                Set.of(),
+                /* dryRun= */ true,
+                /* force= */ false,
+                WriteOrder.Fence.NONE));
+
+    assertThat(plan.applied()).isEqualTo(300);
+    assertThat(plan.toString()).doesNotContain("secret");
+    assertThatThrownBy(() -> standby.write(WriteOrder.ofPromotion(cluster.table(), () -> false)))
+        .isInstanceOf(FencedException.class);
+    assertThat(standby.haproxy.entryCount("shop")).isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"ff00, reserved class", "0a80ffff7f, length", "0a820102, shorter"})
+  void malformedInputEndsTheConnectionAndKeepsAllRecords(String hex, String cause)
+      throws Exception {
+    Balancer leader = start(STICKY).lead();
+    List<String> servers = populate(leader);
+    leader.haproxy.close();
+    Files.deleteIfExists(leader.haproxy.peerSocket());
+    try (ServerSocketChannel mock = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
+        SocketChannel peer =
+            mock.bind(UnixDomainSocketAddress.of(leader.haproxy.peerSocket())).accept()) {
+      peer.write(ByteBuffer.wrap(HexFormat.of().parseHex("3230300a" + hex)));
+      assertThat(Channels.newInputStream(peer).readAllBytes())
+          .asString()
+          .startsWith("HAProxyS 2.1");
+      leader.awaitWarning("haproxy-malformed", cause, Readiness.State.NOT_READY);
+    }
+    leader.haproxy.start();
+    leader.sync();
+
+    assertThat(leader.link().status().malformed()).isEqualTo(1);
+    assertThat(leader.haproxy.visit(CLIENTS)).isEqualTo(servers);
+  }
+}

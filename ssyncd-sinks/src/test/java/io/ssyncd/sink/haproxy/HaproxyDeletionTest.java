@@ -1,0 +1,123 @@
+package io.ssyncd.sink.haproxy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.ssyncd.node.Reason;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.testkit.HaproxyProcess;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * The peers protocol has no deletion, in either direction. These tests use real HAProxy processes.
+ */
+class HaproxyDeletionTest extends HaproxyFixture {
+  @Test
+  void periodicReadReplicatesClearTableOnTheLeader() throws Exception {
+    Balancer leader = start(STICKY).lead();
+    populate(leader);
+    leader.readAll();
+    Balancer standby = start(STICKY);
+    standby.sync();
+    cluster.clearAcceptedMutations();
+    leader.haproxy.command("clear table shop key " + CLIENTS.get(0));
+
+    awaitRecords(299);
+    standby.endpoint.sink().changed(cluster.acceptedMutations());
+    assertThat(standby.sync().removed()).isEqualTo(1);
+    assertThat(standby.haproxy.command("show table shop key " + CLIENTS.get(0)))
+        .doesNotContainPattern("server_key=[abc]");
+  }
+
+  @Test
+  void neitherReadNorDeferredCounterRevivesAPurgedEntry() throws Exception {
+    counterInterval = Duration.ofMinutes(1);
+    Balancer leader = start(sticky(HaproxyProcess.DEFAULT_TABLE + " store gpc0")).lead();
+    populate(leader);
+    leader.haproxy.command("set table shop key " + CLIENTS.get(0) + " data.gpc0 1");
+    leader.readAll();
+    cluster.recordClearOrPurgeTime(SHOP, System.currentTimeMillis());
+    cluster.offer(new Mutation.ClearScope(SHOP));
+    leader.readAll();
+    leader.link().stop();
+
+    assertThat(recordCount()).isZero();
+  }
+
+  @Test
+  void periodicReadReplicatesEviction() throws Exception {
+    Balancer leader = start(sticky("type string len 32 size 100 expire 30m")).lead();
+    leader.readAll();
+    leader.haproxy.visit(CLIENTS);
+
+    await(() -> !replicatedData(CLIENTS.get(299)).isEmpty() && recordCount() <= 100);
+    assertThat(replicatedData(CLIENTS.get(0))).isEmpty();
+  }
+
+  @Test
+  void periodicReadFindsIncrementalWritesThatAFullTableDropped() throws Exception {
+    Balancer standby = start(sticky("type string len 32 size 100 expire 30m nopurge"));
+    standby.sync();
+    AtomicBoolean requested = new AtomicBoolean();
+    standby.endpoint.sink().setWriteRequestHandler(() -> requested.set(true));
+    populate(start(STICKY).lead());
+    standby.endpoint.sink().changed(cluster.acceptedMutations());
+    standby.sync();
+
+    await(requested::get);
+    assertThat(standby.sync().reasons()).containsEntry(Reason.TABLE_FULL, 200L);
+    assertThatThrownBy(() -> standby.endpoint.clear(Set.of())).hasMessageContaining("nopurge");
+  }
+
+  @Test
+  void newLeaderRestoresEntriesThatItLostAsAStandby() throws Exception {
+    Balancer first = start(STICKY).lead();
+    List<String> servers = populate(first);
+    first.endpoint.close();
+    Balancer second = start(STICKY);
+    second.sync();
+    second.haproxy.command("clear table shop");
+    second.link().start(cluster);
+
+    await(() -> second.link().tables().hasLostEntries());
+    assertThat(second.sync().applied()).isEqualTo(300);
+    assertThat(second.haproxy.visit(CLIENTS)).isEqualTo(servers);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"", " expire 30m"})
+  void erasedClientsAreBalancedAgain(String expire) throws Exception {
+    String table = "type string len 32 size 1k" + expire;
+    populate(start(HaproxyProcess.stickyBackend(table, "a")).lead());
+    Balancer standby = start(sticky(table));
+    standby.sync();
+
+    assertThat(standby.endpoint.clear(Set.of())).containsEntry(SHOP, 300);
+    assertThat(standby.haproxy.visit(CLIENTS)).contains("a", "b", "c");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"", " expire 30m"})
+  void erasesEntryThatWasPurgedWhileTheDaemonWasDown(String expire) throws Exception {
+    String config = sticky("type string len 32 size 1k" + expire);
+    Balancer first = start(config).lead();
+    populate(first);
+    first.endpoint.close();
+    Balancer second = start(config);
+    second.sync();
+    second.endpoint.close();
+    cluster.offer(new Mutation.Delete(key(CLIENTS.get(0))));
+    cluster.recordClearOrPurgeTime(SHOP, System.currentTimeMillis());
+    new Balancer(second.haproxy).lead().readAll();
+
+    assertThat(recordCount()).isEqualTo(299);
+    assertThat(second.haproxy.command("show table shop key " + CLIENTS.get(0)))
+        .doesNotContainPattern("server_key=[abc]");
+  }
+}

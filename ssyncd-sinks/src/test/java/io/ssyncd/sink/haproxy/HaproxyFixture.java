@@ -1,0 +1,174 @@
+package io.ssyncd.sink.haproxy;
+
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.Scope;
+import io.ssyncd.source.haproxy.HaproxyConfig;
+import io.ssyncd.source.haproxy.HaproxyLink;
+import io.ssyncd.source.haproxy.LocalTables;
+import io.ssyncd.source.haproxy.PeerWriter;
+import io.ssyncd.source.haproxy.StickEntry;
+import io.ssyncd.source.haproxy.StickEntryCodec;
+import io.ssyncd.source.nft.MapGlobs;
+import io.ssyncd.testkit.HaproxyProcess;
+import io.ssyncd.testkit.InMemoryReplicatedState;
+import java.io.IOException;
+import java.net.SocketAddress;
+import java.net.UnixDomainSocketAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Real HAProxy processes with their endpoints, which share one in-memory replicated state. */
+abstract class HaproxyFixture {
+  static final Scope SHOP = new Scope(Kind.HAPROXY, "shop");
+  static final List<String> CLIENTS = HaproxyProcess.cookies(0, 300);
+  static final String STICKY = sticky(HaproxyProcess.DEFAULT_TABLE);
+
+  final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
+  final AtomicLong clockStepMs = new AtomicLong();
+  Duration counterInterval = Duration.ofSeconds(1);
+  int maxEntries = 1_000_000;
+  @TempDir Path directory;
+  private final Deque<AutoCloseable> resources = new ArrayDeque<>();
+
+  final class Balancer {
+    final HaproxyProcess haproxy;
+    final Endpoint endpoint;
+
+    Balancer(HaproxyProcess haproxy) {
+      this.haproxy = haproxy;
+      this.endpoint = open(UnixDomainSocketAddress.of(haproxy.peerSocket()), "haproxy");
+    }
+
+    HaproxyLink link() {
+      return (HaproxyLink) endpoint.source();
+    }
+
+    Balancer lead() throws Exception {
+      write(WriteOrder.ofPromotion(cluster.table(), WriteOrder.Fence.NONE));
+      link().start(cluster);
+      return this;
+    }
+
+    ScopeReport sync() throws Exception {
+      return write(WriteOrder.ofStandbySync(cluster.table(), Set.of(), WriteOrder.Fence.NONE));
+    }
+
+    ScopeReport write(WriteOrder order) throws Exception {
+      await(() -> link().tables() != null);
+      return endpoint.sink().write(order).get(0);
+    }
+
+    void readAll() throws Exception {
+      try (PeerWriter writer = link().openWriter()) {
+        writer.readAll();
+      }
+    }
+
+    void reload() throws Exception {
+      LocalTables before = link().tables();
+      haproxy.reload();
+      await(() -> Stream.ofNullable(link().tables()).anyMatch(now -> now != before));
+    }
+
+    void awaitWarning(String code, String text, Readiness.State expected) {
+      await(
+          () ->
+              endpoint.readiness(cluster.table()).orElseThrow().state() == expected
+                  && Stream.concat(
+                          endpoint.sink().warnings().stream(), link().status().warnings().stream())
+                      .anyMatch(
+                          warning -> warning.code().equals(code) && warning.text().contains(text)));
+    }
+  }
+
+  @BeforeEach
+  void requireHaproxy() {
+    assumeTrue(HaproxyProcess.isInstalled(), "HAProxy is not installed");
+  }
+
+  @AfterEach
+  void stopEverything() throws Exception {
+    for (AutoCloseable resource : resources) {
+      resource.close();
+    }
+  }
+
+  static String sticky(String table) {
+    return HaproxyProcess.stickyBackend(table, "a", "b", "c");
+  }
+
+  HaproxyProcess configure(String sections) throws IOException {
+    HaproxyProcess haproxy = new HaproxyProcess(directory.resolve("h" + resources.size()));
+    resources.push(haproxy);
+    return haproxy.configure(sections);
+  }
+
+  Balancer start(String sections) throws IOException {
+    return new Balancer(configure(sections).start());
+  }
+
+  HaproxyEndpoints factory(SocketAddress peer, String name) {
+    HostClock clock =
+        new HostClock(() -> System.currentTimeMillis() + clockStepMs.get(), System::nanoTime);
+    MapGlobs tables = new MapGlobs(List.of("*shop*"));
+    return new HaproxyEndpoints(
+        new HaproxyConfig(peer, name, tables, counterInterval, 10, maxEntries, clock));
+  }
+
+  Endpoint open(SocketAddress peer, String name) {
+    Endpoint endpoint = factory(peer, name).open(HaproxyLink.FEED);
+    resources.push(endpoint);
+    return endpoint;
+  }
+
+  /** Sends all clients through the leader, and returns their servers once they are replicated. */
+  List<String> populate(Balancer leader) throws IOException {
+    List<String> servers = leader.haproxy.visit(CLIENTS);
+    awaitRecords(CLIENTS.size());
+    return servers;
+  }
+
+  int recordCount() {
+    return cluster.table().count(Kind.HAPROXY);
+  }
+
+  void awaitRecords(int count) {
+    await(() -> recordCount() == count);
+  }
+
+  static OpaqueKey key(String cookie) {
+    return new OpaqueKey(SHOP, Bytes.utf8("\6" + cookie));
+  }
+
+  String replicatedData(String cookie) {
+    StickEntry entry = StickEntryCodec.decode(cluster.table().get(key(cookie)), null);
+    return entry == null ? "" : entry.describeData();
+  }
+
+  static void await(Callable<Boolean> condition) {
+    Awaitility.await()
+        .atMost(Duration.ofSeconds(40))
+        .pollInterval(Duration.ofMillis(10))
+        .until(condition);
+  }
+}

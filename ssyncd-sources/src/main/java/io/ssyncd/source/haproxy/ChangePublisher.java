@@ -1,0 +1,215 @@
+package io.ssyncd.source.haproxy;
+
+import io.ssyncd.node.Intake;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.StandbyIntake;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides which local changes are replicated, and when. A new key, server or tag is offered at
+ * once, counters once per interval, and a mere use after a share of the table's expiry time. On a
+ * standby, the changes are forwarded to the leader. Thread-safe; no method blocks.
+ */
+final class ChangePublisher {
+  /** Beyond this many entries with deferred counters, further changes are offered at once. */
+  static final int MAX_DEFERRED = 65_536;
+
+  /** Keeps the last use in a table without expiry current enough for {@code purge --older-than}. */
+  private static final long REFRESH_WITHOUT_EXPIRY_MS = 60_000;
+
+  final AtomicLong liveUpdates = new AtomicLong();
+
+  private final HaproxyConfig config;
+  private final Map<OpaqueKey, StickEntry> deferred = new HashMap<>();
+  private long deferredUntilNanos;
+  private long deferredOverflows;
+  private volatile @Nullable Intake leader;
+  private @Nullable StandbyIntake standby;
+  private long standbySinceMs;
+  private long readsWhileIngesting;
+
+  ChangePublisher(HaproxyConfig config) {
+    this.config = config;
+  }
+
+  /** Selects the receiver of changes. At most one of the two may be non-null. */
+  synchronized void switchTo(
+      @Nullable Intake newLeader, @Nullable StandbyIntake newStandby, long sinceMs) {
+    flushDeferred();
+    leader = newLeader;
+    standby = newStandby;
+    standbySinceMs = sinceMs;
+    readsWhileIngesting = 0;
+  }
+
+  boolean isIngesting() {
+    return leader != null;
+  }
+
+  /** Returns the replicated state, or null while the source is stopped. */
+  synchronized @Nullable TableView state() {
+    Intake intake = leader;
+    return intake != null ? intake.table() : standby == null ? null : standby.replicatedState();
+  }
+
+  /**
+   * Handles a client's use of an entry.
+   *
+   * @param before the previous local version, which may be queued but not committed yet
+   */
+  synchronized void onUsed(StickEntry entry, @Nullable StickEntry before) {
+    liveUpdates.incrementAndGet();
+    TableView state = state();
+    if (state == null) {
+      return;
+    }
+    StickEntry replicated = StickEntryCodec.decode(state.get(entry.key()), entry.layout());
+    if (replicated != null && !entry.layout().accepts(replicated)) {
+      // A table that has lost its stick rule must not erase the servers from the cluster.
+      return;
+    }
+    if (before == null || replicated == null || !replicated.layout().equals(entry.layout())) {
+      put(entry);
+      return;
+    }
+    StickEntry.Difference difference =
+        Collections.max(List.of(entry.differenceFrom(before), entry.differenceFrom(replicated)));
+    if (difference == StickEntry.Difference.SERVER_OR_TAG || needsRefresh(entry, replicated)) {
+      put(entry);
+    } else if (difference != StickEntry.Difference.NONE) {
+      defer(entry);
+    }
+  }
+
+  synchronized void onReadStarted() {
+    readsWhileIngesting++;
+  }
+
+  /** Handles an entry of a full read, and returns whether the leader must overwrite it. */
+  synchronized boolean onRead(LocalEntry local) {
+    TableView state = state();
+    StickEntry entry = local.entry();
+    boolean ingesting = isIngesting();
+    boolean newOnStandby =
+        local.origin() == LocalEntry.Origin.READ && entry.usedMs() >= standbySinceMs;
+    if (state == null || !(ingesting || newOnStandby) || deferred.containsKey(entry.key())) {
+      return false;
+    }
+    StickEntry replicated = StickEntryCodec.decode(state.get(entry.key()), entry.layout());
+    if (replicated == null) {
+      if (local.isStaleCopy(state)) {
+        return local.mustBeErased(state, ingesting);
+      }
+      put(entry);
+    } else if (entry.layout().accepts(replicated)) {
+      StickEntry expected = replicated.convertTo(entry.layout(), entry);
+      boolean same = entry.hasSameDataAs(expected);
+      if (local.supersedes(expected, ingesting) && (!same || needsRefresh(entry, expected))) {
+        put(entry);
+      } else if (!same) {
+        return true;
+      } else if (ingesting && !replicated.layout().equals(entry.layout())) {
+        // Records take on the leader's layout, with which the standbys compare their own.
+        put(expected);
+      }
+    }
+    return false;
+  }
+
+  private boolean needsRefresh(StickEntry entry, StickEntry replicated) {
+    long expireMs = entry.layout().expireMs();
+    return entry.usedMs() - replicated.usedMs()
+        > (expireMs == 0 ? REFRESH_WITHOUT_EXPIRY_MS : expireMs * config.refreshPercent() / 100);
+  }
+
+  /**
+   * Returns whether the disappearance of an entry counts as a deletion. It does not in the first
+   * read of a new leader, because the entry may have been lost while this member was a standby.
+   */
+  synchronized boolean mayDelete(LocalEntry missing) {
+    Intake intake = leader;
+    if (intake == null || readsWhileIngesting < 2 || missing.origin() == LocalEntry.Origin.SENT) {
+      return false;
+    }
+    SessionRecord replicated = intake.table().get(missing.entry().key());
+    return replicated == null
+        || !missing.hasTime()
+        || replicated.usedMs() <= missing.entry().usedMs() + LocalEntry.TIME_TOLERANCE_MS;
+  }
+
+  /** Returns whether the deletion was queued. */
+  synchronized boolean delete(OpaqueKey key) {
+    deferred.remove(key);
+    Intake intake = leader;
+    return intake != null && intake.offer(new Mutation.Delete(key));
+  }
+
+  synchronized void put(StickEntry entry) {
+    discardDeferred(entry.key());
+    offer(entry.usedMs() == StickEntry.UNKNOWN_TIME ? entry.withUsedMs(config.nowMs()) : entry);
+  }
+
+  private void offer(StickEntry entry) {
+    Intake intake = leader;
+    if (intake != null) {
+      // After an overflow, the node requests a resync, which finds the dropped change.
+      boolean unused = intake.offer(new Mutation.Put(StickEntryCodec.encode(entry)));
+    } else if (standby != null) {
+      standby.offer(StickEntryCodec.encode(entry));
+    }
+  }
+
+  private void defer(StickEntry entry) {
+    if (deferred.isEmpty()) {
+      deferredUntilNanos = System.nanoTime() + config.interval().toNanos();
+    }
+    if (deferred.size() < MAX_DEFERRED || deferred.containsKey(entry.key())) {
+      deferred.put(entry.key(), entry);
+    } else {
+      deferredOverflows++;
+      offer(entry);
+    }
+  }
+
+  /** Drops a deferred change that a write or a purge has made obsolete. */
+  synchronized void discardDeferred(OpaqueKey key) {
+    if (!deferred.isEmpty()) {
+      deferred.remove(key);
+    }
+  }
+
+  /**
+   * Offers the deferred changes if they are due, and returns the nanoseconds until the next are.
+   */
+  synchronized long flushDeferredIfDue(long nowNanos) {
+    if (nowNanos - deferredUntilNanos >= 0) {
+      flushDeferred();
+    }
+    return deferred.isEmpty() ? Long.MAX_VALUE : deferredUntilNanos - nowNanos;
+  }
+
+  synchronized void flushDeferred() {
+    TableView state = state();
+    for (StickEntry entry : deferred.values()) {
+      // An operator may have purged the entry since its counters changed.
+      if (state != null && !new LocalEntry(entry, LocalEntry.Origin.LIVE).isStaleCopy(state)) {
+        offer(entry);
+      }
+    }
+    deferred.clear();
+  }
+
+  synchronized NodeStatus.QueueStatus queueStatus() {
+    return new NodeStatus.QueueStatus(
+        "haproxy counters", deferred.size(), MAX_DEFERRED, deferredOverflows);
+  }
+}

@@ -1,0 +1,82 @@
+package io.ssyncd.source.haproxy;
+
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.OpaqueRecord;
+import io.ssyncd.table.TableView;
+
+/** An entry in the local HAProxy, with the rules for comparing it with the replicated state. */
+public record LocalEntry(StickEntry entry, Origin origin) {
+  /** The assumed error of a last use that was calculated from a full read. */
+  public static final long TIME_TOLERANCE_MS = 1000;
+
+  /** A smaller difference in the last use can result from clock conversion, and is not written. */
+  private static final long CLOCK_JITTER_MS = 100;
+
+  /** How ssyncd learned the entry's current data. */
+  enum Origin {
+    /** HAProxy reported a use, so the time is exact. */
+    LIVE,
+    /** A full read found it. Its time is slightly too late, or unknown without {@code expire}. */
+    READ,
+    /** Like {@link #READ}, but a client used the entry while ssyncd was disconnected. */
+    REPLAYED,
+    /** ssyncd sent it, and no full read has shown it yet. */
+    SENT,
+    /** ssyncd sent it, and a full read has shown it. */
+    VERIFIED
+  }
+
+  /**
+   * Returns whether this entry takes precedence over the replicated one. The later use wins. If the
+   * times are too close to tell, the leader's HAProxy wins and a standby's loses.
+   */
+  boolean supersedes(StickEntry replicated, boolean ingesting) {
+    long leadMs = entry.usedMs() - replicated.usedMs();
+    return switch (origin) {
+      case SENT, VERIFIED -> false;
+      case LIVE -> ingesting ? leadMs >= 0 : leadMs > 0;
+      case READ, REPLAYED ->
+          ingesting ? !hasTime() || leadMs >= -TIME_TOLERANCE_MS : leadMs > TIME_TOLERANCE_MS;
+    };
+  }
+
+  /** Returns whether HAProxy needs the replicated entry, which must have the local layout. */
+  public boolean isOutdatedBy(StickEntry replicated, boolean ingesting) {
+    if (supersedes(replicated, ingesting)) {
+      return false;
+    }
+    return !entry.hasSameDataAs(replicated)
+        || (hasTime() && replicated.usedMs() > entry.usedMs() + CLOCK_JITTER_MS);
+  }
+
+  /** Returns whether the cluster may have deleted this entry after its last use. */
+  boolean isStaleCopy(TableView state) {
+    if (origin == Origin.REPLAYED && !hasTime() && state.droppedAtMs(entry.key()).isEmpty()) {
+      return false;
+    }
+    return state.isStaleCopyOfDeletedRecord(
+        new OpaqueRecord(entry.key(), entry.usedMs(), Bytes.EMPTY));
+  }
+
+  /**
+   * Returns whether a full write should erase this entry. The leader keeps its clients' entries,
+   * because it executes every purge itself, and such an entry may merely exceed a record limit.
+   */
+  public boolean mustBeErased(TableView state, boolean ingesting) {
+    return !(ingesting && isLive()) && isErasable() && isStaleCopy(state);
+  }
+
+  /** Returns false if the entry is all that remains of a deletion in a table without expiry. */
+  public boolean isErasable() {
+    return entry.layout().expireMs() != 0 || !entry.isBlank();
+  }
+
+  /** Returns whether the entry's current data results from a client's request. */
+  public boolean isLive() {
+    return origin == Origin.LIVE;
+  }
+
+  boolean hasTime() {
+    return entry.usedMs() != StickEntry.UNKNOWN_TIME;
+  }
+}

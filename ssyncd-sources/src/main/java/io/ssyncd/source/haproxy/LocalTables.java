@@ -1,0 +1,242 @@
+package io.ssyncd.source.haproxy;
+
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.Scope;
+import java.nio.ByteBuffer;
+import java.util.Collections;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The selected stick tables of one HAProxy process. Applies HAProxy's reports to the mirrors,
+ * passes them to the {@link ChangePublisher}, and detects when HAProxy has diverged from the
+ * replicated state. The public methods are thread-safe, and the others need the connection's lock.
+ */
+public final class LocalTables {
+  private final HaproxyConfig config;
+  private final ChangePublisher publisher;
+  private final ByteBuffer scratch = ByteBuffer.allocate(PeerProtocol.MAX_MESSAGE_BYTES);
+  private final Map<Scope, TableMirror> mirrors = new ConcurrentHashMap<>();
+  private final Set<String> sharedNames = ConcurrentHashMap.newKeySet();
+
+  /** The number of the last full read during or after which a table had an oversized key. */
+  private final Map<Scope, Long> oversizedKeys = new ConcurrentHashMap<>();
+
+  private final AtomicInteger size = new AtomicInteger();
+  private long readNumber;
+  private boolean overflowedSinceRead;
+  private volatile boolean overflowed;
+  private volatile boolean written;
+  private volatile boolean diverged;
+  private volatile boolean lostEntries;
+
+  LocalTables(HaproxyConfig config, ChangePublisher publisher) {
+    this.config = config;
+    this.publisher = publisher;
+  }
+
+  /** Returns the names of all tables of the peers section, including those not selected. */
+  public SortedSet<String> sharedNames() {
+    return new TreeSet<>(sharedNames);
+  }
+
+  public Set<Scope> scopes() {
+    return Collections.unmodifiableSet(mirrors.keySet());
+  }
+
+  /** Returns a table's layout, or null if HAProxy does not share it or it is not selected. */
+  public @Nullable TableLayout layout(Scope scope) {
+    TableMirror mirror = mirrors.get(scope);
+    return mirror == null ? null : mirror.definition.layout();
+  }
+
+  public boolean hasOversizedKeys(Scope scope) {
+    return oversizedKeys.containsKey(scope);
+  }
+
+  public int size() {
+    return size.get();
+  }
+
+  /** Returns whether HAProxy has more entries than {@link HaproxyConfig#maxMirroredEntries}. */
+  public boolean hasOverflowed() {
+    return overflowed;
+  }
+
+  /** Returns whether a full write to this process has completed. */
+  public boolean isWritten() {
+    return written;
+  }
+
+  /** Returns whether HAProxy has lost entries that no full write has restored yet. */
+  public boolean hasLostEntries() {
+    return lostEntries;
+  }
+
+  public boolean needsFullWrite() {
+    return !written || diverged || lostEntries;
+  }
+
+  /** Call while the {@link PeerWriter} is open, so that no full read can intervene. */
+  public void onFullWriteCompleted() {
+    diverged = false;
+    lostEntries = false;
+    written = true;
+  }
+
+  void define(TableDefinition table) {
+    if (!sharedNames.add(table.scope().name())) {
+      throw new IllegalArgumentException("two tables are named " + table.scope().name());
+    }
+    if (config.tables().match(table.scope().name())) {
+      mirrors.put(table.scope(), new TableMirror(table, scratch));
+    }
+  }
+
+  /** Returns the mirror of a table that has a {@link #layout}. */
+  TableMirror mirror(Scope scope) {
+    return Objects.requireNonNull(mirrors.get(scope));
+  }
+
+  @Nullable LocalEntry get(OpaqueKey key) {
+    TableMirror mirror = mirrors.get(key.scope());
+    return mirror == null ? null : mirror.get(key);
+  }
+
+  void put(TableMirror mirror, LocalEntry local) {
+    if (size() >= config.maxMirroredEntries() && mirror.get(local.entry().key()) == null) {
+      overflowedSinceRead = true;
+      return;
+    }
+    int before = mirror.size();
+    mirror.put(local);
+    size.addAndGet(mirror.size() - before);
+  }
+
+  void remove(OpaqueKey key) {
+    TableMirror mirror = mirror(key.scope());
+    int before = mirror.size();
+    mirror.remove(key);
+    size.addAndGet(mirror.size() - before);
+  }
+
+  /** Returns whether an early full read should drop the expired entries from the mirrors. */
+  boolean isNearlyFull() {
+    return size() > config.maxMirroredEntries() * 0.75;
+  }
+
+  void onOversizedKey(Scope scope) {
+    oversizedKeys.put(scope, readNumber);
+  }
+
+  /**
+   * Handles a use of an entry.
+   *
+   * @param mayBeReplay whether HAProxy may be repeating an update from before this connection
+   */
+  void onLiveEntry(StickEntry entry, boolean mayBeReplay) {
+    TableMirror mirror = mirrors.get(entry.key().scope());
+    if (mirror == null) {
+      return;
+    }
+    LocalEntry before = mirror.get(entry.key());
+    if (mayBeReplay && before != null && before.entry().hasSameDataAs(entry)) {
+      LocalEntry replayed = new LocalEntry(before.entry(), LocalEntry.Origin.REPLAYED);
+      put(mirror, replayed);
+      publisher.onRead(replayed);
+    } else {
+      put(mirror, new LocalEntry(entry, LocalEntry.Origin.LIVE));
+      publisher.onUsed(entry, before == null ? null : before.entry());
+    }
+  }
+
+  void onReadStarted() {
+    readNumber++;
+    overflowedSinceRead = false;
+    mirrors.values().forEach(TableMirror::markAllUnseen);
+    publisher.onReadStarted();
+  }
+
+  void onReadEntry(StickEntry entry) {
+    TableMirror mirror = mirrors.get(entry.key().scope());
+    if (mirror == null) {
+      return;
+    }
+    LocalEntry before = mirror.get(entry.key());
+    LocalEntry now;
+    if (before != null && isConfirmedBy(before.entry(), entry)) {
+      boolean sent = before.origin() == LocalEntry.Origin.SENT;
+      now = sent ? new LocalEntry(before.entry(), LocalEntry.Origin.VERIFIED) : before;
+    } else {
+      now = new LocalEntry(entry, LocalEntry.Origin.READ);
+      if (!publisher.isIngesting()) {
+        diverged = true;
+      }
+    }
+    put(mirror, now);
+    if (publisher.onRead(now)) {
+      diverged = true;
+    }
+  }
+
+  private static boolean isConfirmedBy(StickEntry known, StickEntry read) {
+    return known.hasSameDataAs(read)
+        && (read.usedMs() == StickEntry.UNKNOWN_TIME
+            || Math.abs(read.usedMs() - known.usedMs()) <= LocalEntry.TIME_TOLERANCE_MS);
+  }
+
+  /**
+   * Drops the expired entries that the read did not show, and returns whether others are missing.
+   */
+  boolean dropExpiredAndFindMissing() {
+    long soonMs = config.nowMs() + LocalEntry.TIME_TOLERANCE_MS;
+    AtomicBoolean missing = new AtomicBoolean();
+    forEachUnseen(
+        local -> {
+          if (local.entry().isExpiredAt(soonMs)) {
+            remove(local.entry().key());
+          } else {
+            missing.set(true);
+          }
+        });
+    return missing.get();
+  }
+
+  /**
+   * Deletes the missing entries from the cluster, or arranges for them to be written again.
+   *
+   * @param mayDelete false if the entries must be restored even on the leader
+   */
+  void resolveMissing(boolean mayDelete) {
+    forEachUnseen(
+        local -> {
+          OpaqueKey key = local.entry().key();
+          if (!mayDelete || !publisher.mayDelete(local)) {
+            lostEntries = true;
+            remove(key);
+          } else if (publisher.delete(key)) {
+            remove(key);
+          } else {
+            // The ingest queue is full. The read that follows its overflow finds the entry again.
+            put(mirror(key.scope()), local);
+          }
+        });
+  }
+
+  void onReadCompleted() {
+    overflowed = overflowedSinceRead;
+    oversizedKeys.values().removeIf(lastSeen -> lastSeen < readNumber);
+  }
+
+  private void forEachUnseen(Consumer<LocalEntry> visitor) {
+    mirrors.values().forEach(mirror -> mirror.forEachUnseen(visitor));
+  }
+}

@@ -1,0 +1,177 @@
+package io.ssyncd.source.haproxy;
+
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The protocol state of one connection: full reads, barriers and the detection of a reload. Does no
+ * I/O. Guarded by the connection's lock, except for {@link #isReady}.
+ *
+ * <p>A full read is not a snapshot. It skips an entry that a client uses meanwhile, and HAProxy
+ * reports that entry afterwards. Each pass therefore ends with a barrier, and an entry counts as
+ * missing only if a second pass does not show it either.
+ */
+final class PeerSession implements PeerDecoder.Listener {
+  private static final long MIN_READ_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+  /** Lengthens the interval with the tables, so that reads take about 1% of the time. */
+  private static final long READ_INTERVAL_NANOS_PER_ENTRY = 250_000;
+
+  private static final int EARLY_READ_DIVISOR = 10;
+  private static final long RELOAD_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+
+  /**
+   * After a reload, writes wait while the old process transfers its entries, which may be newer. If
+   * none arrives for this long, the transfer has probably failed; HAProxy itself would wait 5 s.
+   */
+  private static final long RELOAD_STALL_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+  private enum ReadPhase {
+    IDLE,
+    RECEIVING,
+    AWAITING_BARRIER
+  }
+
+  final PeerEncoder encoder = new PeerEncoder();
+  final LocalTables tables;
+
+  private ReadPhase phase = ReadPhase.IDLE;
+  private boolean secondPass;
+  private boolean readMayDelete;
+  private long readBarrier;
+  private long entriesInPass;
+  private long entriesInLastRead;
+  private long completedReads;
+  private long lastReadNanos = System.nanoTime();
+  private long lastGrowthNanos = lastReadNanos;
+  private long barriersSent;
+  private long barriersPassed;
+  private long liveUpdatesSinceRead;
+  private boolean lastPassFinished;
+  private boolean mayBeReloading = true;
+  private volatile boolean ready;
+
+  PeerSession(LocalTables tables) {
+    this.tables = tables;
+  }
+
+  /** Returns whether the mirrors describe HAProxy's tables, so that writes may begin. */
+  boolean isReady() {
+    return ready;
+  }
+
+  boolean isReading() {
+    return phase != ReadPhase.IDLE;
+  }
+
+  long completedReads() {
+    return completedReads;
+  }
+
+  long nanosUntilNextRead(long nowNanos) {
+    long perEntry =
+        READ_INTERVAL_NANOS_PER_ENTRY / (tables.isNearlyFull() ? EARLY_READ_DIVISOR : 1);
+    long interval = MIN_READ_INTERVAL_NANOS + (mayBeReloading ? 0 : entriesInLastRead * perEntry);
+    return lastReadNanos + (ready ? interval : RELOAD_POLL_NANOS) - nowNanos;
+  }
+
+  /**
+   * Requests all entries. No read may be running, and nothing may be written until this one ends.
+   *
+   * @param mayDelete whether a leader may delete missing entries from the cluster
+   */
+  void startRead(boolean mayDelete) {
+    readMayDelete = mayDelete && !mayBeReloading;
+    secondPass = false;
+    tables.onReadStarted();
+    startPass();
+  }
+
+  private void startPass() {
+    phase = ReadPhase.RECEIVING;
+    entriesInPass = 0;
+    encoder.control(PeerProtocol.RESYNC_REQUEST);
+  }
+
+  /**
+   * Sends a message that HAProxy confirms after it has processed all earlier messages and sent its
+   * pending updates. Acknowledgements cannot do this, because only accepted updates get one.
+   */
+  long sendBarrier() {
+    encoder.control(PeerProtocol.RESYNC_PARTIAL);
+    return ++barriersSent;
+  }
+
+  boolean hasPassed(long barrier) {
+    return barriersPassed >= barrier;
+  }
+
+  @Override
+  public void onControl(int code) {
+    if (code == PeerProtocol.RESYNC_REQUEST) {
+      // HAProxy reports nothing until it has a response. "Partial" lets it ask its other peers too.
+      mayBeReloading = false;
+      sendBarrier();
+    } else if (code == PeerProtocol.RESYNC_CONFIRM) {
+      barriersPassed = Math.min(barriersPassed + 1, barriersSent);
+      if (phase == ReadPhase.AWAITING_BARRIER && hasPassed(readBarrier)) {
+        endPass();
+      }
+    } else if (phase == ReadPhase.RECEIVING) {
+      // If a reload's transfer ended during this pass, the pass can lack the last entries.
+      mayBeReloading &=
+          code == PeerProtocol.RESYNC_PARTIAL || (completedReads > 0 && !lastPassFinished);
+      lastPassFinished = code == PeerProtocol.RESYNC_FINISHED;
+      encoder.control(PeerProtocol.RESYNC_CONFIRM);
+      readBarrier = sendBarrier();
+      phase = ReadPhase.AWAITING_BARRIER;
+    }
+  }
+
+  private void endPass() {
+    if (tables.dropExpiredAndFindMissing()) {
+      if (!secondPass) {
+        secondPass = true;
+        startPass();
+        return;
+      }
+      tables.resolveMissing(readMayDelete);
+    }
+    tables.onReadCompleted();
+    phase = ReadPhase.IDLE;
+    completedReads++;
+    lastReadNanos = System.nanoTime();
+    // New clients also add entries, but they cause live updates, which the old process does not.
+    if (entriesInPass > entriesInLastRead + liveUpdatesSinceRead) {
+      lastGrowthNanos = lastReadNanos;
+    }
+    entriesInLastRead =
+        Math.max(entriesInPass, ready ? 0 : entriesInLastRead + liveUpdatesSinceRead);
+    liveUpdatesSinceRead = 0;
+    if (!mayBeReloading || lastReadNanos - lastGrowthNanos >= RELOAD_STALL_NANOS) {
+      ready = true;
+    }
+  }
+
+  @Override
+  public void onDefinition(TableDefinition table) {
+    tables.define(table);
+  }
+
+  @Override
+  public void onEntry(TableDefinition table, StickEntry entry, boolean live) {
+    if (!live) {
+      entriesInPass++;
+      tables.onReadEntry(entry);
+    } else if (completedReads > 0 || phase != ReadPhase.RECEIVING) {
+      // A new connection starts with updates of any age. The first read supplies their times, and
+      // HAProxy then repeats them.
+      liveUpdatesSinceRead += completedReads > 0 ? 1 : 0;
+      tables.onLiveEntry(entry, /* mayBeReplay= */ completedReads == 0);
+    }
+  }
+
+  @Override
+  public void onOversizedKey(TableDefinition table) {
+    tables.onOversizedKey(table.scope());
+  }
+}

@@ -1,0 +1,158 @@
+package io.ssyncd.source.haproxy;
+
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.OpaqueKey;
+import java.util.Arrays;
+import java.util.StringJoiner;
+import org.jspecify.annotations.Nullable;
+
+/** One entry of a stick table. Immutable. {@link StickEntryCodec} defines its replicated form. */
+public final class StickEntry {
+  /** The last use of an entry that was read from a table without {@code expire}. */
+  static final long UNKNOWN_TIME = 0;
+
+  private final OpaqueKey key;
+  private final TableLayout layout;
+  private final long usedMs;
+  private final Bytes server;
+
+  /**
+   * The numbers of all fields, in the layout's order. A rate's period starts at an absolute time,
+   * which is 0 if both of its counts are 0. Never modified.
+   */
+  final long[] values;
+
+  StickEntry(OpaqueKey key, TableLayout layout, long usedMs, Bytes server, long[] values) {
+    this.key = key;
+    this.layout = layout;
+    this.usedMs = usedMs;
+    this.server = server;
+    this.values = values;
+  }
+
+  /** Returns the replicated key: the code of the {@link KeyType}, then HAProxy's key. */
+  public OpaqueKey key() {
+    return key;
+  }
+
+  public TableLayout layout() {
+    return layout;
+  }
+
+  public long usedMs() {
+    return usedMs;
+  }
+
+  /** Returns the server's name, or its address with {@code srvkey addr}; empty if there is none. */
+  public Bytes server() {
+    return server;
+  }
+
+  public boolean isExpiredAt(long nowMs) {
+    return layout.expireMs() != 0 && usedMs + layout.expireMs() <= nowMs;
+  }
+
+  /** Returns whether the entry has no server and only zeros. */
+  boolean isBlank() {
+    return server.length() == 0 && Arrays.stream(values).allMatch(value -> value == 0);
+  }
+
+  StickEntry withUsedMs(long newUsedMs) {
+    return new StickEntry(key, layout, newUsedMs, server, values);
+  }
+
+  /**
+   * Converts this entry for a table with another layout.
+   *
+   * @param existing the table's current entry, which supplies the fields that this entry lacks
+   */
+  public StickEntry convertTo(TableLayout target, @Nullable StickEntry existing) {
+    if (target.equals(layout)) {
+      return this;
+    }
+    long[] converted = existing == null ? new long[target.valueCount] : existing.values.clone();
+    for (TableLayout.Field to : target.fields) {
+      TableLayout.Field from = layout.field(to.type());
+      boolean isPosition = to.type() == DataType.SERVER_ID && target.storesServer;
+      if (from != null && from.periodMs() == to.periodMs() && !isPosition) {
+        int count = Math.min(from.elements(), to.elements()) * to.type().width();
+        System.arraycopy(values, from.offset(), converted, to.offset(), count);
+      }
+    }
+    return new StickEntry(key, target, usedMs, server, converted);
+  }
+
+  /** How much two versions of an entry differ, in ascending order. */
+  enum Difference {
+    NONE,
+    /** A rate has the same counts in another period. Transfer delays can also cause this. */
+    RATE_PERIOD,
+    COUNTERS,
+    SERVER_OR_TAG
+  }
+
+  /** Compares the stored data with that of an entry of the same layout. */
+  Difference differenceFrom(StickEntry other) {
+    if (!server.equals(other.server)) {
+      return Difference.SERVER_OR_TAG;
+    }
+    Difference found = Difference.NONE;
+    if (Arrays.equals(values, other.values)) {
+      return found;
+    }
+    for (TableLayout.Field field : layout.fields) {
+      for (int i = field.offset(); i < field.end(); i++) {
+        if (field.type().isRate() && (i - field.offset()) % field.type().width() == 0) {
+          boolean moved = Math.abs(values[i] - other.values[i]) > field.periodMs() / 2;
+          found = moved && found == Difference.NONE ? Difference.RATE_PERIOD : found;
+        } else if (values[i] != other.values[i]) {
+          if (field.type().isTag()) {
+            return Difference.SERVER_OR_TAG;
+          }
+          found = Difference.COUNTERS;
+        }
+      }
+    }
+    return found;
+  }
+
+  boolean hasSameDataAs(StickEntry other) {
+    return differenceFrom(other).compareTo(Difference.COUNTERS) < 0;
+  }
+
+  /** Describes the stored data, such as {@code server=web1 gpc0=3}. */
+  public String describeData() {
+    StringJoiner text = new StringJoiner(" ").setEmptyValue("no data");
+    if (server.length() > 0) {
+      text.add("server=" + server.latin1());
+    }
+    for (TableLayout.Field field : layout.fields) {
+      DataType type = field.type();
+      if (type != DataType.SERVER_KEY && isReplicated(type, layout)) {
+        StringJoiner numbers = new StringJoiner(",");
+        for (int i = field.offset(); i < field.end(); i += type.width()) {
+          numbers.add(Long.toUnsignedString(type.isRate() ? rateAtLastUse(field, i) : values[i]));
+        }
+        text.add(type.word() + (type.isRate() ? "(" + field.periodMs() + ")=" : "=") + numbers);
+      }
+    }
+    return text.toString();
+  }
+
+  /** Weights each period's count by the part of that period that is inside the sliding window. */
+  private long rateAtLastUse(TableLayout.Field field, int index) {
+    double periods = Math.max(0, usedMs - values[index]) / (double) Math.max(1, field.periodMs());
+    return Math.round(
+        periods < 1
+            ? values[index + 1] + values[index + 2] * (1 - periods)
+            : values[index + 1] * Math.max(0, 2 - periods));
+  }
+
+  /**
+   * Returns false for data that is valid on one host only: the number of open connections, and a
+   * server's position. HAProxy falls back to the position if it does not know the server's name.
+   */
+  static boolean isReplicated(DataType type, TableLayout layout) {
+    return type != DataType.CONN_CUR && (type != DataType.SERVER_ID || !layout.storesServer);
+  }
+}

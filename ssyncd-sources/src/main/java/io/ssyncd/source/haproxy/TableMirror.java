@@ -1,0 +1,96 @@
+package io.ssyncd.source.haproxy;
+
+import io.ssyncd.log.RecordCodec;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.table.packed.PackedMap;
+import io.ssyncd.table.packed.PackedMapView;
+import java.nio.ByteBuffer;
+import java.util.Iterator;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * ssyncd's copy of one stick table, for one connection. HAProxy reports neither expiry, eviction
+ * nor {@code clear table}, so each entry carries a mark that shows whether the current full read
+ * has seen it. Guarded by the connection's lock.
+ *
+ * <p>An entry is packed as {@code n u8, key[n] | mark u8 | origin u8 | usedMs i64 | data}.
+ */
+final class TableMirror {
+  private static final List<LocalEntry.Origin> ORIGINS = List.of(LocalEntry.Origin.values());
+
+  final TableDefinition definition;
+  private final PackedMap entries = new PackedMap(0);
+  private final ByteBuffer scratch;
+  private byte mark;
+
+  TableMirror(TableDefinition definition, ByteBuffer scratch) {
+    this.definition = definition;
+    this.scratch = scratch;
+  }
+
+  int size() {
+    return entries.size();
+  }
+
+  @Nullable LocalEntry get(OpaqueKey key) {
+    return entries.get(RecordCodec.key(key), (from, at, length) -> unpack(key, from, at, length));
+  }
+
+  /** Stores the entry, and marks it as seen. */
+  void put(LocalEntry local) {
+    StickEntry entry = local.entry();
+    RecordCodec.writeKey(entry.key(), scratch.clear());
+    scratch.put(mark).put((byte) ORIGINS.indexOf(local.origin())).putLong(entry.usedMs());
+    StickEntryCodec.writeServer(entry.server(), scratch);
+    StickEntryCodec.writeValues(entry, scratch);
+    entries.put(scratch.array(), scratch.position(), PackedMap.RemovalListener.IGNORE);
+  }
+
+  void remove(OpaqueKey key) {
+    entries.remove(RecordCodec.key(key), PackedMap.RemovalListener.IGNORE);
+  }
+
+  void markAllUnseen() {
+    mark++;
+  }
+
+  /** Returns the current keys. The result stays valid without the lock, while the table changes. */
+  Iterator<OpaqueKey> keys() {
+    PackedMapView view = entries.copyOnWriteView();
+    PackedMapView.Cursor cursor = view.cursor();
+    return Stream.generate(cursor::next)
+        .takeWhile(found -> found)
+        .map(found -> unpackKey(cursor.bytes(), cursor.offset()))
+        .iterator();
+  }
+
+  /**
+   * Visits the entries that were not stored since {@link #markAllUnseen}. The visitor may write.
+   */
+  void forEachUnseen(Consumer<LocalEntry> visitor) {
+    PackedMapView.Cursor cursor = entries.copyOnWriteView().cursor();
+    while (cursor.next()) {
+      byte[] from = cursor.bytes();
+      int at = cursor.offset();
+      if (from[at + 1 + (from[at] & 0xFF)] != mark) {
+        visitor.accept(unpack(unpackKey(from, at), from, at, cursor.length()));
+      }
+    }
+  }
+
+  private OpaqueKey unpackKey(byte[] from, int at) {
+    return new OpaqueKey(definition.scope(), Bytes.of(from, at + 1, from[at] & 0xFF));
+  }
+
+  private LocalEntry unpack(OpaqueKey key, byte[] from, int at, int length) {
+    int skipped = RecordCodec.keySize(key) + 1;
+    ByteBuffer data = ByteBuffer.wrap(from, at + skipped, length - skipped);
+    LocalEntry.Origin origin = ORIGINS.get(data.get());
+    long usedMs = data.getLong();
+    return new LocalEntry(StickEntryCodec.readData(key, definition.layout(), usedMs, data), origin);
+  }
+}

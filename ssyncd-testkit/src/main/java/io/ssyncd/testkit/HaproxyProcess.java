@@ -1,0 +1,253 @@
+package io.ssyncd.testkit;
+
+import java.io.EOFException;
+import java.io.IOException;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import org.awaitility.Awaitility;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A real HAProxy in master-worker mode, as Debian runs it. All its sockets are in one directory.
+ * The environment variable {@code SSYNCD_HAPROXY} selects another build.
+ *
+ * <p>The caller supplies the sections after a frontend that sends all requests to the backend
+ * {@code shop}. In them, {@code $DIR} stands for the directory.
+ */
+public final class HaproxyProcess implements AutoCloseable {
+  public static final String PROGRAM =
+      System.getenv().getOrDefault("SSYNCD_HAPROXY", "/usr/sbin/haproxy");
+  public static final String DEFAULT_TABLE = "type string len 32 size 2m expire 30m";
+
+  private static final Pattern BACKEND = Pattern.compile("\r\nbackend: (\\S+)");
+  private static final int PIPELINED_REQUESTS = 50;
+
+  private final Path directory;
+  private @Nullable Process master;
+
+  public HaproxyProcess(Path directory) throws IOException {
+    this.directory = Files.createDirectories(directory);
+    configure(stickyBackend(DEFAULT_TABLE, "a", "b", "c"));
+  }
+
+  public static boolean isInstalled() {
+    return Files.isExecutable(Path.of(PROGRAM));
+  }
+
+  /** Returns a backend that assigns each new cookie to a random one of the named servers. */
+  public static String stickyBackend(String table, String... servers) {
+    StringBuilder text = new StringBuilder();
+    for (String server : servers) {
+      text.append(
+          """
+          frontend server-%1$s
+            bind $DIR/%1$s.sock
+            http-request return status 200 content-type text/plain string "." hdr backend %1$s
+          """
+              .formatted(server));
+    }
+    text.append(
+        """
+        backend shop
+          balance random
+          stick-table %s peers ssyncd
+          stick on req.cook(SID)
+        """
+            .formatted(table));
+    for (String server : servers) {
+      text.append("  server %1$s $DIR/%1$s.sock\n".formatted(server));
+    }
+    return text.toString();
+  }
+
+  /**
+   * Writes haproxy.cfg. The text continues the peers section, and takes effect at the next start.
+   */
+  public HaproxyProcess configure(String sections) throws IOException {
+    String start =
+        """
+        global
+          maxconn 200
+          localpeer haproxy
+          stats socket $DIR/stats.sock level admin
+        defaults
+          mode http
+          timeout connect 30s
+          timeout client 60s
+          timeout server 60s
+        frontend clients
+          bind $DIR/clients.sock
+          default_backend shop
+        peers ssyncd
+          bind $DIR/peers.sock mode 600
+          server haproxy
+          server ssyncd $DIR/nonexistent
+        """;
+    Files.writeString(
+        configFile(), (start + sections + "\n").replace("$DIR", directory.toString()));
+    return this;
+  }
+
+  public Path configFile() {
+    return directory.resolve("haproxy.cfg");
+  }
+
+  public Path peerSocket() {
+    return directory.resolve("peers.sock");
+  }
+
+  /** Returns the line of ssyncd.conf that replicates the tables {@code shop*} of this HAProxy. */
+  public String ssyncdSection() {
+    return "haproxy { enabled = true, peer = \"%s\", name = haproxy, tables = [\"shop*\"] }"
+        .formatted(peerSocket());
+  }
+
+  /** Starts HAProxy, and waits until it responds. */
+  public HaproxyProcess start() throws IOException {
+    master =
+        new ProcessBuilder(PROGRAM, "-W", "-db", "-f", configFile().toString())
+            .redirectErrorStream(true)
+            .redirectOutput(directory.resolve("haproxy.log").toFile())
+            .start();
+    awaitWorkerOtherThan(0);
+    return this;
+  }
+
+  /** Reloads HAProxy, and waits until the new worker responds. */
+  public void reload() throws IOException {
+    long before = workerPid();
+    long pid = Objects.requireNonNull(master).pid();
+    // The master ignores the signal while it is still starting, and re-executes itself meanwhile.
+    Awaitility.await()
+        .atMost(DaemonCluster.TIMEOUT)
+        .until(() -> Files.readString(Path.of("/proc/" + pid + "/wchan")).contains("poll"));
+    signal("USR2", pid);
+    awaitWorkerOtherThan(before);
+  }
+
+  /** Sends a signal, such as {@code STOP}. */
+  public static void signal(String name, long pid) {
+    ExternalCommand.run(List.of("kill", "-" + name, Long.toString(pid))).assertSuccess();
+  }
+
+  private void awaitWorkerOtherThan(long pid) throws IOException {
+    Process running = Objects.requireNonNull(master);
+    Awaitility.await()
+        .atMost(DaemonCluster.TIMEOUT)
+        .pollInterval(Duration.ofMillis(5))
+        .ignoreExceptionsInstanceOf(IOException.class)
+        .until(() -> !running.isAlive() || workerPid() != pid);
+    if (!running.isAlive()) {
+      throw new IOException(
+          "HAProxy exited: " + Files.readString(directory.resolve("haproxy.log")));
+    }
+  }
+
+  public long workerPid() throws IOException {
+    return queryNumber("show info", "\nPid: (\\d+)");
+  }
+
+  public long entryCount(String table) throws IOException {
+    return queryNumber("show table", "table: " + Pattern.quote(table) + ",.*used:(\\d+)");
+  }
+
+  private long queryNumber(String command, String regex) throws IOException {
+    String response = command(command);
+    Matcher number = Pattern.compile(regex).matcher(response);
+    if (!number.find()) {
+      throw new IOException("Unexpected response to " + command + ": " + response);
+    }
+    return Long.parseLong(number.group(1));
+  }
+
+  /** Runs a command on the runtime socket. */
+  public String command(String command) throws IOException {
+    try (SocketChannel socket = connect("stats.sock")) {
+      socket.write(StandardCharsets.ISO_8859_1.encode(command + "\n"));
+      return new String(
+          Channels.newInputStream(socket).readAllBytes(), StandardCharsets.ISO_8859_1);
+    }
+  }
+
+  /** Returns distinct cookies of 32 characters. */
+  public static List<String> cookies(int from, int toExclusive) {
+    return IntStream.range(from, toExclusive)
+        .mapToObj(i -> "secret-session-cookie-" + (1_000_000_000 + i))
+        .toList();
+  }
+
+  /** Sends one request with each cookie, and returns the servers that responded, in that order. */
+  public List<String> visit(List<String> cookies) throws IOException {
+    List<String> servers = new ArrayList<>();
+    for (String cookie : cookies) {
+      try (SocketChannel socket = connect("clients.sock")) {
+        socket.write(
+            StandardCharsets.ISO_8859_1.encode(
+                "GET / HTTP/1.0\r\nCookie: SID=" + cookie + "\r\n\r\n"));
+        String response =
+            new String(Channels.newInputStream(socket).readAllBytes(), StandardCharsets.ISO_8859_1);
+        Matcher server = BACKEND.matcher(response);
+        if (!server.find()) {
+          throw new IOException("No server responded: " + response);
+        }
+        servers.add(server.group(1));
+      }
+    }
+    return servers;
+  }
+
+  /** Sends one request with each cookie on one connection, and ignores the responses' contents. */
+  public void visitPipelined(List<String> cookies) throws IOException {
+    ByteBuffer input = ByteBuffer.allocate(16_384);
+    try (SocketChannel socket = connect("clients.sock")) {
+      for (int from = 0; from < cookies.size(); from += PIPELINED_REQUESTS) {
+        List<String> batch =
+            cookies.subList(from, Math.min(from + PIPELINED_REQUESTS, cookies.size()));
+        StringBuilder requests = new StringBuilder();
+        batch.forEach(
+            cookie ->
+                requests
+                    .append("GET / HTTP/1.1\r\nCookie: SID=")
+                    .append(cookie)
+                    .append("\r\n\r\n"));
+        socket.write(StandardCharsets.ISO_8859_1.encode(requests.toString()));
+        // HAProxy sends header names in lower case, so each H starts a response.
+        for (int pending = batch.size(); pending > 0; ) {
+          if (socket.read(input.clear()) < 0) {
+            throw new EOFException("HAProxy closed the client's connection.");
+          }
+          for (int i = 0; i < input.position(); i++) {
+            pending -= input.get(i) == 'H' ? 1 : 0;
+          }
+        }
+      }
+    }
+  }
+
+  private SocketChannel connect(String socket) throws IOException {
+    return SocketChannel.open(UnixDomainSocketAddress.of(directory.resolve(socket)));
+  }
+
+  /** Kills all processes with SIGKILL. HAProxy can be started again. */
+  @Override
+  public void close() {
+    Process running = master;
+    if (running != null) {
+      running.descendants().forEach(ProcessHandle::destroyForcibly);
+      running.destroyForcibly().onExit().join();
+      master = null;
+    }
+  }
+}
