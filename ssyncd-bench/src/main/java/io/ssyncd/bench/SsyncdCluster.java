@@ -98,6 +98,10 @@ final class SsyncdCluster implements MeasuredCluster {
     return cluster.members().stream().filter(member -> member != leader).toList();
   }
 
+  DaemonCluster daemons() {
+    return cluster;
+  }
+
   Path leaderControlSocket() {
     return leader.controlSocket();
   }

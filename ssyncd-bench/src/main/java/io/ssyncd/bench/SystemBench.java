@@ -105,6 +105,13 @@ public final class SystemBench {
         case "pound-fill" ->
             new PoundFillBenchmark(directory, configuredWorkloadSizes("100000")[0])
                 .run(configuredRoundCount(5), addResultSection("poundFill"));
+        case "haproxy" -> {
+          ObjectNode section = addResultSection("haproxy");
+          for (int entries : configuredWorkloadSizes("100000,1000000")) {
+            new StickTableBenchmark(directory.resolve("h" + entries), entries)
+                .run(configuredRoundCount(5), section.putObject(Integer.toString(entries)));
+          }
+        }
         case "parser" -> ParserBenchmarkRunner.run(addResultSection("parser"));
         case "recent-sink" -> XtRecentWriteBenchmark.run(addResultSection("recentSink"));
         case "new-clients" ->

@@ -1,9 +1,17 @@
 package io.ssyncd.daemon;
 
 import io.ssyncd.demo.Demo;
+import io.ssyncd.demo.HaproxyDemo;
 import java.io.IOException;
+import java.util.Locale;
+import java.util.Objects;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.Spec;
 
 /**
  * Implements {@code ssyncd demo}, which demonstrates a failover with three members in one process.
@@ -13,13 +21,29 @@ import picocli.CommandLine.Command;
     mixinStandardHelpOptions = true,
     description = {
       "Demonstrates a failover with three members inside one process.",
-      "Each member has a simulated Pound. The demo generates traffic, kills the leader and counts"
-          + " the sticky sessions that survive. It takes at most 30 seconds, does not need root,"
-          + " and removes its files."
+      "By default, each member has a simulated Pound. The demo generates traffic, kills the leader"
+          + " and counts the sticky sessions that survive. It takes at most 30 seconds, does not"
+          + " need root, and removes its files."
     })
 final class DemoCommand implements Callable<Integer> {
+  @Spec private @Nullable CommandSpec spec;
+
+  @Parameters(
+      arity = "0..1",
+      paramLabel = "pound|haproxy",
+      description =
+          "With haproxy, the demo uses real HAProxy processes, also restarts everything, and"
+              + " compares ssyncd with HAProxy's own peers.")
+  private String proxy = "pound";
+
   @Override
   public Integer call() throws IOException, InterruptedException {
-    return new Demo(System.out).run();
+    return switch (proxy.toLowerCase(Locale.ROOT)) {
+      case "pound" -> new Demo(System.out).run();
+      case "haproxy" -> new HaproxyDemo(System.out).run();
+      default ->
+          throw new ParameterException(
+              Objects.requireNonNull(spec).commandLine(), "the demo supports pound and haproxy");
+    };
   }
 }

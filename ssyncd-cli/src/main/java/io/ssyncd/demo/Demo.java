@@ -202,8 +202,7 @@ public final class Demo {
     return found;
   }
 
-  private static SortedMap<String, LogConfig.MemberAddress> allocateMemberAddresses()
-      throws IOException {
+  static SortedMap<String, LogConfig.MemberAddress> allocateMemberAddresses() throws IOException {
     SortedMap<String, LogConfig.MemberAddress> members = new TreeMap<>();
     List<ServerSocket> taken = new ArrayList<>();
     try {
@@ -220,7 +219,7 @@ public final class Demo {
     return members;
   }
 
-  private static void deleteRecursively(Path directory) throws IOException {
+  static void deleteRecursively(Path directory) throws IOException {
     try (Stream<Path> all = Files.walk(directory)) {
       for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(path);

@@ -47,30 +47,8 @@ final class DemoNode implements AutoCloseable {
     Path sockets = Files.createDirectories(directory.resolve("pound"));
     PoundSimulator pound =
         PoundSimulator.start(farm, sockets, PoundSimulator.SimulatorOptions.DEFAULT);
-    LogConfig logConfig =
-        new LogConfig(
-            name,
-            directory.resolve("log"),
-            "demo",
-            members,
-            Duration.ofMillis(500),
-            Duration.ofMillis(100),
-            Durability.OS);
-    NodeConfig config =
-        new NodeConfig(
-            directory,
-            logConfig,
-            List.of(Feed.farm(farm.name())),
-            new NodeConfig.Promotion(
-                List.of(Kind.HTTP),
-                List.of(),
-                Optional.empty(),
-                Duration.ofSeconds(10),
-                NodeConfig.Gate.PRIORITY),
-            new NodeConfig.Limits(1_000_000, 1_000),
-            NodeConfig.DIGEST_EVERY,
-            List.of());
-    AtomixLog log = new AtomixLog(logConfig);
+    NodeConfig config = createConfig(name, members, Feed.farm(farm.name()), directory);
+    AtomixLog log = new AtomixLog(config.log());
     PoundEndpoints endpoints =
         new PoundEndpoints(
             its -> PoundLinkConfig.of(its).withSocketDirectory(sockets),
@@ -85,6 +63,32 @@ final class DemoNode implements AutoCloseable {
       pound.close();
       throw e;
     }
+  }
+
+  static NodeConfig createConfig(
+      String name, SortedMap<String, LogConfig.MemberAddress> members, Feed feed, Path directory) {
+    LogConfig logConfig =
+        new LogConfig(
+            name,
+            directory.resolve("log"),
+            "demo",
+            members,
+            Duration.ofMillis(500),
+            Duration.ofMillis(100),
+            Durability.OS);
+    return new NodeConfig(
+        directory,
+        logConfig,
+        List.of(feed),
+        new NodeConfig.Promotion(
+            List.of(feed.kind()),
+            List.of(),
+            Optional.empty(),
+            Duration.ofSeconds(10),
+            NodeConfig.Gate.PRIORITY),
+        new NodeConfig.Limits(1_000_000, 1_000),
+        NodeConfig.DIGEST_EVERY,
+        List.of());
   }
 
   String name() {
