@@ -98,10 +98,6 @@ final class SsyncdCluster implements MeasuredCluster {
     return cluster.members().stream().filter(member -> member != leader).toList();
   }
 
-  DaemonCluster daemons() {
-    return cluster;
-  }
-
   Path leaderControlSocket() {
     return leader.controlSocket();
   }

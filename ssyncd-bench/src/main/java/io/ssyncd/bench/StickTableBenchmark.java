@@ -62,23 +62,35 @@ final class StickTableBenchmark {
         measureIngest(cluster, round * ENTRIES_PER_INGEST_ROUND);
       }
     }
-    try (SsyncdCluster pounds = new SsyncdCluster(directory.resolve("pound"))) {
-      measureHeap(
-          "pound",
-          pounds.daemons(),
-          () -> {
-            pounds.createRecords(SessionKeyGenerator.withPaddedPrefix("heap"), entries);
-            // An operator's write fills the standbys without the pauses of follower.cpu-percent.
-            pounds
-                .daemons()
-                .followers()
-                .forEach(each -> each.runCtl("write", "http").assertSuccess());
-          });
-    }
+    measurePoundHeap();
     results.writeToJson(out);
     results.writeRatio(out, "leaderHeapToPound", "haproxyLeaderBytesEach", "poundLeaderBytesEach");
     results.writeRatio(
         out, "followerHeapToPound", "haproxyFollowerBytesEach", "poundFollowerBytesEach");
+  }
+
+  private void measurePoundHeap() {
+    // Without their CPU limit, the standbys fill their Pounds in seconds instead of minutes.
+    ClusterSpec spec =
+        SystemBench.threeMemberSpec(directory.resolve("pound"))
+            .addConfigLine("follower.cpu-percent = 100");
+    try (DaemonCluster daemons = spec.build()) {
+      TestClusterMember leader = daemons.startPounds().start().awaitLeader();
+      measureHeap(
+          "pound",
+          daemons,
+          () -> {
+            leader
+                .pound(SystemBench.FARM)
+                .simulateClientRequests(
+                    SessionKeyGenerator.withPaddedPrefix("heap").prefix(), entries);
+            daemons.awaitThat(
+                "all sessions in every Pound",
+                () ->
+                    daemons.members().stream()
+                        .allMatch(each -> each.pound(SystemBench.FARM).sessionCount() >= entries));
+          });
+    }
   }
 
   private void measureHeap(String kind, DaemonCluster daemons, Runnable fill) {

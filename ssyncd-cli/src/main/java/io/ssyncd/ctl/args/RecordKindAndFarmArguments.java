@@ -64,6 +64,12 @@ public final class RecordKindAndFarmArguments {
                   + RecordKindLabels.forRecordKind(kind).allFarmsOrTablesLabel()
                   + " and takes no name");
     }
+    if (farm != null && !isPoundFarm() && commandName.equals("stop")) {
+      Objects.requireNonNull(spec)
+          .commandLine()
+          .getErr()
+          .println("ssyncdctl: stop nft ignores the name, and stops replicating all maps.");
+    }
     ObjectNode request = CliContext.newRequest(commandName).put("kind", kind);
     return isPoundFarm() ? request.put("scope", farm) : request;
   }

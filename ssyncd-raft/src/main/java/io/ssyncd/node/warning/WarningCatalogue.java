@@ -740,7 +740,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       WarningPrivacy.PRIVATE,
       "HAProxy is not reachable",
-      "Start HAProxy. Compare its peers section with haproxy.peer and .name.",
+      "Start HAProxy, and check haproxy.peer and haproxy.name.",
       "ssyncd has had no peer connection to the local HAProxy for a second, or HAProxy refused the"
           + " handshake. The member counts as unable to serve clients.",
       "Start HAProxy, or correct the setting that the message names. HAProxy opens the socket only"
@@ -771,7 +771,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "A stick table does not match its replicated entries",
-      "Use the same stick-table line on all balancers, and reload HAProxy.",
+      "Use one stick-table line on all balancers, with a len of at most 254.",
       "The local table has another key type or length, a shorter `expire`, or lacks data that the"
           + " replicated entries have. The warning also appears for keys of more than 254 bytes,"
           + " which are not replicated.",

@@ -39,6 +39,10 @@ final class FullTables {
     }
   }
 
+  synchronized boolean contains(Scope scope) {
+    return shortfalls.containsKey(scope);
+  }
+
   synchronized void forget(Scope scope) {
     shortfalls.remove(scope);
   }

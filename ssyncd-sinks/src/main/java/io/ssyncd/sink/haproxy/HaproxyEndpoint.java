@@ -64,7 +64,7 @@ final class HaproxyEndpoint implements Endpoint {
     if (tables == null) {
       return Readiness.catchingUp("ssyncd is connecting to HAProxy", 0, Duration.ZERO);
     }
-    return tables.hasLostEntries()
+    return sink.hasLostEntries(tables)
         ? Readiness.catchingUp("HAProxy has lost entries that must be restored", 0, Duration.ZERO)
         : Readiness.READY;
   }

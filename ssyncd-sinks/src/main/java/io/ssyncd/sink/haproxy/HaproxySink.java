@@ -82,7 +82,14 @@ final class HaproxySink implements SessionSink {
 
   /** The leader does not retry a full table, because that would evict its active clients. */
   private boolean needsFullWrite(LocalTables tables) {
-    return tables.needsFullWrite() || (!link.isIngesting() && fullTables.isRetryDue());
+    return tables.needsFullWrite()
+        || hasLostEntries(tables)
+        || (!link.isIngesting() && fullTables.isRetryDue());
+  }
+
+  /** Ignores full tables, which lose entries continuously and are retried once a minute. */
+  boolean hasLostEntries(LocalTables tables) {
+    return !tables.tablesWithLostEntries().stream().allMatch(fullTables::contains);
   }
 
   @Override
@@ -91,7 +98,9 @@ final class HaproxySink implements SessionSink {
     try (PeerWriter haproxy = link.openWriter()) {
       LocalTables tables = haproxy.tables();
       boolean byOperator = !order.isStandbySync() && !order.promotion();
-      if (byOperator || (order.promotion() && tables.size() <= MAX_ENTRIES_FOR_QUICK_READ)) {
+      if (order.dryRun()) {
+        haproxy.refresh();
+      } else if (byOperator || (order.promotion() && tables.size() <= MAX_ENTRIES_FOR_QUICK_READ)) {
         haproxy.readAll();
       }
       if (order.dryRun() || (byOperator && !order.scopes().isEmpty())) {
@@ -195,7 +204,7 @@ final class HaproxySink implements SessionSink {
       return erased;
     }
     try (PeerWriter haproxy = link.openWriter()) {
-      haproxy.readAll();
+      haproxy.refreshIncludingExpired();
       for (Scope scope : haproxy.tables().scopes()) {
         if (scopes.isEmpty() || scopes.contains(scope)) {
           erased.put(scope, erase(haproxy, haproxy.keys(scope)));
@@ -236,7 +245,7 @@ final class HaproxySink implements SessionSink {
     }
     haproxy.flush();
     if (!toVerify.isEmpty()) {
-      haproxy.readAll();
+      haproxy.refresh();
       for (OpaqueKey key : toVerify) {
         LocalEntry local = haproxy.get(key);
         if (local != null && local.isErasable() && !local.isLive()) {

@@ -42,9 +42,9 @@ final class StickTableCheck {
     if (!missing.isEmpty()) {
       add(
           WarningCatalogue.HAPROXY_TABLE_MISSING,
-          "Stick table %s is not replicated on this host. HAProxy shares these tables: %s. haproxy.tables selects: %s."
+          "These stick tables are not replicated on this host: %s. HAProxy shares these tables: %s. haproxy.tables selects: %s."
               .formatted(list(missing), list(shared), config.tables()),
-          Readiness.notReady("stick table " + list(missing) + " is missing"));
+          Readiness.notReady("stick tables are missing: " + list(missing)));
     }
     for (Scope scope : tables.scopes()) {
       if (tables.hasOversizedKeys(scope)) {

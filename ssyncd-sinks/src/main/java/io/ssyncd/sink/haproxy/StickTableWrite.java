@@ -158,7 +158,7 @@ final class StickTableWrite {
       tally.refused(Reason.TYPE_DIFFERS, () -> describe(record.key()));
       return false;
     }
-    StickEntry needed = convertIfNeeded(replicated);
+    StickEntry needed = convertIfNeeded(replicated, /* replacePlaceholder= */ true);
     if (needed == null) {
       tally.unchanged(1);
       return false;
@@ -177,10 +177,17 @@ final class StickTableWrite {
   }
 
   /** Returns the entry in the local layout, or null if HAProxy has it or a newer version. */
-  private @Nullable StickEntry convertIfNeeded(StickEntry replicated) {
+  private @Nullable StickEntry convertIfNeeded(StickEntry replicated, boolean replacePlaceholder) {
     LocalEntry local = haproxy.get(replicated.key());
     StickEntry converted = replicated.convertTo(layout, local == null ? null : local.entry());
-    return local == null || local.isOutdatedBy(converted, context.preferLocal()) ? converted : null;
+    if (local == null
+        || (replacePlaceholder && haproxy.tables().isPlaceholder(local.entry(), converted))) {
+      return converted;
+    }
+    // A new leader's HAProxy may have served clients while its daemon was down.
+    boolean preferLocal =
+        context.preferLocal() || (context.order().promotion() && local.wasUsedAtUnknownTime());
+    return local.isOutdatedBy(converted, preferLocal) ? converted : null;
   }
 
   boolean needsReadBack() {
@@ -199,7 +206,7 @@ final class StickTableWrite {
       if (entry != null
           && layout.accepts(entry)
           && !isExpiredAt(entry, nowMs + 2 * LocalEntry.TIME_TOLERANCE_MS)
-          && convertIfNeeded(entry) != null
+          && convertIfNeeded(entry, /* replacePlaceholder= */ false) != null
           && state.get(entry.key()) != null) {
         tally.applied(sent.get(index) ? -1 : 0).unchanged(sent.get(index) ? 0 : -1);
         tally.refused(Reason.TABLE_FULL, () -> describe(record.key()));

@@ -100,6 +100,35 @@ class HaproxyConnectionTest extends HaproxyFixture {
   }
 
   @Test
+  void trackingBeforeTheRefillErasesNeitherServerNorTag() throws Exception {
+    Balancer leader = start(sticky(HaproxyProcess.DEFAULT_TABLE + " store gpt0,conn_cnt")).lead();
+    String expected = "server=" + leader.haproxy.visit(List.of("alice")).get(0) + " gpt0=7";
+    leader.haproxy.command("set table shop key alice data.gpt0 7");
+    await(() -> replicatedData("alice").startsWith(expected));
+    leader.haproxy.close();
+    await(() -> leader.link().tables() == null);
+    leader.haproxy.start().command("set table shop key alice data.conn_cnt 1");
+    await(() -> leader.link().tables() != null && leader.link().tables().size() == 1);
+
+    assertThat(leader.sync().applied()).isEqualTo(1);
+    leader.readAll();
+    assertThat(replicatedData("alice")).startsWith(expected);
+    assertThat(leader.haproxy.command("show table shop")).contains("gpt0=7");
+  }
+
+  @Test
+  void newLeaderKeepsUndatedChangesFromWhileItsDaemonWasDown() throws Exception {
+    Balancer leader = start(sticky("type string len 32 size 1k store gpt0")).lead();
+    populate(leader);
+    leader.endpoint.close();
+    await(() -> leader.link().tables() == null);
+    leader.haproxy.command("set table shop key " + CLIENTS.get(0) + " data.gpt0 7");
+    new Balancer(leader.haproxy).lead().readAll();
+
+    assertThat(replicatedData(CLIENTS.get(0))).contains("gpt0=7");
+  }
+
+  @Test
   void doesNotOverwriteNewerLocalEntries() throws Exception {
     Balancer standby = start(STICKY);
     standby.sync();
@@ -154,7 +183,7 @@ class HaproxyConnectionTest extends HaproxyFixture {
       leader.link().resync();
       leader.haproxy.visitPipelined(many.subList(to - 500, to));
     }
-    assertThat(leader.link().tables().hasLostEntries()).isFalse();
+    assertThat(leader.link().tables().tablesWithLostEntries()).isEmpty();
     awaitEndOfInitialResync(leader.haproxy);
     leader.reload();
 

@@ -200,6 +200,8 @@ class HaproxyDataTest extends HaproxyFixture {
     awaitRecords(0);
     second.readAll();
     assertThat(recordCount()).isZero();
+    second.endpoint.clear(Set.of());
+    assertThat(second.haproxy.command("show table shop")).doesNotContainPattern("server_key=[abc]");
   }
 
   @Test
@@ -251,6 +253,9 @@ class HaproxyDataTest extends HaproxyFixture {
 
     assertThat(rows(standby, "shop").get(0)).contains("gpc0=0 conn_rate(60000)=0 gpc1=7");
     standby.awaitWarning("haproxy-table-differs", "conn_rate", Readiness.State.READY);
+    leader.endpoint.close();
+    standby.lead().readAll();
+    assertThat(replicatedData("alice")).contains("conn_rate(3600000)=9");
   }
 
   @ParameterizedTest

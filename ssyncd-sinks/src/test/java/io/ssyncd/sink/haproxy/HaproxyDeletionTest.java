@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.node.Reason;
+import io.ssyncd.node.WriteOrder;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.testkit.HaproxyProcess;
 import java.time.Duration;
@@ -19,7 +20,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class HaproxyDeletionTest extends HaproxyFixture {
   @Test
-  void periodicReadReplicatesClearTableOnTheLeader() throws Exception {
+  void replicatesClearTableOnTheLeaderEvenAfterADryRun() throws Exception {
     Balancer leader = start(STICKY).lead();
     populate(leader);
     leader.readAll();
@@ -28,6 +29,13 @@ class HaproxyDeletionTest extends HaproxyFixture {
     cluster.clearAcceptedMutations();
     leader.haproxy.command("clear table shop key " + CLIENTS.get(0));
 
+    leader.write(
+        new WriteOrder(
+            cluster.table(),
+            Set.of(),
+            /* dryRun= */ true,
+            /* force= */ false,
+            WriteOrder.Fence.NONE));
     awaitRecords(299);
     standby.endpoint.sink().changed(cluster.acceptedMutations());
     assertThat(standby.sync().removed()).isEqualTo(1);
@@ -48,6 +56,19 @@ class HaproxyDeletionTest extends HaproxyFixture {
     leader.link().stop();
 
     assertThat(recordCount()).isZero();
+  }
+
+  @Test
+  void standbyErasesEntriesWhoseDeletionItDidNotSee() throws Exception {
+    Balancer leader = start(STICKY).lead();
+    populate(leader);
+    leader.endpoint.close();
+    Balancer standby = start(STICKY);
+    standby.sync();
+    cluster.offer(new Mutation.ClearScope(SHOP));
+    standby.endpoint.sink().changed(List.of());
+
+    assertThat(standby.sync().removed()).isEqualTo(300);
   }
 
   @Test
@@ -85,7 +106,7 @@ class HaproxyDeletionTest extends HaproxyFixture {
     second.haproxy.command("clear table shop");
     second.link().start(cluster);
 
-    await(() -> second.link().tables().hasLostEntries());
+    await(() -> second.link().tables().tablesWithLostEntries().contains(SHOP));
     assertThat(second.sync().applied()).isEqualTo(300);
     assertThat(second.haproxy.visit(CLIENTS)).isEqualTo(servers);
   }

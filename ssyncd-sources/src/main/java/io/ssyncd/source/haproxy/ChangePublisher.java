@@ -72,6 +72,10 @@ final class ChangePublisher {
     if (state == null) {
       return;
     }
+    if (before == null && entry.layout().storesServer) {
+      put(entry);
+      return;
+    }
     StickEntry replicated = StickEntryCodec.decode(state.get(entry.key()), entry.layout());
     if (replicated != null && !entry.layout().accepts(replicated)) {
       // A table that has lost its stick rule must not erase the servers from the cluster.
@@ -117,7 +121,9 @@ final class ChangePublisher {
         put(entry);
       } else if (!same) {
         return true;
-      } else if (ingesting && !replicated.layout().equals(entry.layout())) {
+      } else if (ingesting
+          && !replicated.layout().equals(entry.layout())
+          && entry.layout().describeDataLoss(replicated.layout()).isEmpty()) {
         // Records take on the leader's layout, with which the standbys compare their own.
         put(expected);
       }

@@ -120,7 +120,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
 
   private void onFailure(Warning warning, Duration grace) {
     publisher.flushDeferred();
-    if (tables() != null) {
+    if (connection != null && problem == null) {
       log.info("The connection to HAProxy has ended. ssyncd reconnects and compares all entries.");
       lostNanos = System.nanoTime();
     }

@@ -18,8 +18,11 @@ public record LocalEntry(StickEntry entry, Origin origin) {
     LIVE,
     /** A full read found it. Its time is slightly too late, or unknown without {@code expire}. */
     READ,
-    /** Like {@link #READ}, but a client used the entry while ssyncd was disconnected. */
-    REPLAYED,
+    /**
+     * Like {@link #READ}, but a client used the entry while ssyncd was disconnected, or on a plain
+     * peer.
+     */
+    UNREPORTED,
     /** ssyncd sent it, and no full read has shown it yet. */
     SENT,
     /** ssyncd sent it, and a full read has shown it. */
@@ -35,7 +38,7 @@ public record LocalEntry(StickEntry entry, Origin origin) {
     return switch (origin) {
       case SENT, VERIFIED -> false;
       case LIVE -> ingesting ? leadMs >= 0 : leadMs > 0;
-      case READ, REPLAYED ->
+      case READ, UNREPORTED ->
           ingesting ? !hasTime() || leadMs >= -TIME_TOLERANCE_MS : leadMs > TIME_TOLERANCE_MS;
     };
   }
@@ -51,7 +54,10 @@ public record LocalEntry(StickEntry entry, Origin origin) {
 
   /** Returns whether the cluster may have deleted this entry after its last use. */
   boolean isStaleCopy(TableView state) {
-    if (origin == Origin.REPLAYED && !hasTime() && state.droppedAtMs(entry.key()).isEmpty()) {
+    if (origin == Origin.SENT || origin == Origin.VERIFIED) {
+      return state.get(entry.key()) == null;
+    }
+    if (wasUsedAtUnknownTime() && state.droppedAtMs(entry.key()).isEmpty()) {
       return false;
     }
     return state.isStaleCopyOfDeletedRecord(
@@ -74,6 +80,11 @@ public record LocalEntry(StickEntry entry, Origin origin) {
   /** Returns whether the entry's current data results from a client's request. */
   public boolean isLive() {
     return origin == Origin.LIVE;
+  }
+
+  /** Returns whether the entry has a use that this member never replicated and cannot date. */
+  public boolean wasUsedAtUnknownTime() {
+    return origin == Origin.UNREPORTED && !hasTime();
   }
 
   boolean hasTime() {

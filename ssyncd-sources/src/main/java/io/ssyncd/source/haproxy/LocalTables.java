@@ -2,6 +2,7 @@ package io.ssyncd.source.haproxy;
 
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
+import io.ssyncd.table.TableView;
 import java.nio.ByteBuffer;
 import java.util.Collections;
 import java.util.Map;
@@ -10,6 +11,7 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
@@ -21,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  * replicated state. The public methods are thread-safe, and the others need the connection's lock.
  */
 public final class LocalTables {
+  /** Limits the wait for the first write, which never comes if the configuration disables it. */
+  private static final long MAX_WITHHOLDING_NANOS = TimeUnit.SECONDS.toNanos(30);
+
   private final HaproxyConfig config;
   private final ChangePublisher publisher;
   private final ByteBuffer scratch = ByteBuffer.allocate(PeerProtocol.MAX_MESSAGE_BYTES);
@@ -36,7 +41,16 @@ public final class LocalTables {
   private volatile boolean overflowed;
   private volatile boolean written;
   private volatile boolean diverged;
-  private volatile boolean lostEntries;
+  private final Set<Scope> tablesWithLostEntries = ConcurrentHashMap.newKeySet();
+  private final long connectedNanos = System.nanoTime();
+  private boolean withheldChanges;
+
+  /**
+   * Whether HAProxy has asked for a resync, which only a process without inherited entries does.
+   */
+  volatile boolean startedEmpty;
+
+  boolean keepsExpired;
 
   LocalTables(HaproxyConfig config, ChangePublisher publisher) {
     this.config = config;
@@ -76,19 +90,51 @@ public final class LocalTables {
     return written;
   }
 
-  /** Returns whether HAProxy has lost entries that no full write has restored yet. */
-  public boolean hasLostEntries() {
-    return lostEntries;
+  /** Returns the tables that have lost entries which no full write has restored yet. */
+  public Set<Scope> tablesWithLostEntries() {
+    return Collections.unmodifiableSet(tablesWithLostEntries);
+  }
+
+  /**
+   * Returns whether a local entry exists only because a tracking rule saw its client before the
+   * refill. Such an entry is newer than the replicated one, but must not erase its server and tags.
+   */
+  public boolean isPlaceholder(StickEntry local, StickEntry replicated) {
+    return !written
+        && local.server().length() == 0
+        && (startedEmpty || replicated.server().length() > 0);
+  }
+
+  /**
+   * Returns true if the entry may be a placeholder, so that the first write must decide about it.
+   */
+  private boolean withhold(StickEntry entry) {
+    if (entry.server().length() > 0 || !isAwaitingFirstWrite()) {
+      return false;
+    }
+    TableView state = publisher.state();
+    boolean replicated = state != null && state.get(entry.key()) != null;
+    withheldChanges |= replicated;
+    return replicated;
+  }
+
+  private boolean isAwaitingFirstWrite() {
+    return !written && System.nanoTime() - connectedNanos < MAX_WITHHOLDING_NANOS;
+  }
+
+  /** Returns whether a full read should now publish the changes that were withheld. */
+  boolean hasChangesToRelease() {
+    return withheldChanges && !isAwaitingFirstWrite();
   }
 
   public boolean needsFullWrite() {
-    return !written || diverged || lostEntries;
+    return !written || diverged;
   }
 
   /** Call while the {@link PeerWriter} is open, so that no full read can intervene. */
   public void onFullWriteCompleted() {
     diverged = false;
-    lostEntries = false;
+    tablesWithLostEntries.clear();
     written = true;
   }
 
@@ -149,17 +195,22 @@ public final class LocalTables {
     }
     LocalEntry before = mirror.get(entry.key());
     if (mayBeReplay && before != null && before.entry().hasSameDataAs(entry)) {
-      LocalEntry replayed = new LocalEntry(before.entry(), LocalEntry.Origin.REPLAYED);
+      LocalEntry replayed = new LocalEntry(before.entry(), LocalEntry.Origin.UNREPORTED);
       put(mirror, replayed);
-      publisher.onRead(replayed);
+      if (!withhold(entry)) {
+        publisher.onRead(replayed);
+      }
     } else {
       put(mirror, new LocalEntry(entry, LocalEntry.Origin.LIVE));
-      publisher.onUsed(entry, before == null ? null : before.entry());
+      if (!withhold(entry)) {
+        publisher.onUsed(entry, before == null ? null : before.entry());
+      }
     }
   }
 
   void onReadStarted() {
     readNumber++;
+    withheldChanges = false;
     overflowedSinceRead = false;
     mirrors.values().forEach(TableMirror::markAllUnseen);
     publisher.onReadStarted();
@@ -176,14 +227,22 @@ public final class LocalTables {
       boolean sent = before.origin() == LocalEntry.Origin.SENT;
       now = sent ? new LocalEntry(before.entry(), LocalEntry.Origin.VERIFIED) : before;
     } else {
-      now = new LocalEntry(entry, LocalEntry.Origin.READ);
+      boolean appeared = before == null && written && entry.usedMs() == StickEntry.UNKNOWN_TIME;
+      now = new LocalEntry(entry, appeared ? LocalEntry.Origin.UNREPORTED : LocalEntry.Origin.READ);
       if (!publisher.isIngesting()) {
         diverged = true;
       }
     }
     put(mirror, now);
-    if (publisher.onRead(now)) {
+    if (!withhold(entry) && publisher.onRead(now)) {
       diverged = true;
+    }
+  }
+
+  void onExpiredEntry(StickEntry entry) {
+    TableMirror mirror = mirrors.get(entry.key().scope());
+    if (keepsExpired && mirror != null) {
+      put(mirror, new LocalEntry(entry, LocalEntry.Origin.READ));
     }
   }
 
@@ -220,7 +279,7 @@ public final class LocalTables {
         local -> {
           OpaqueKey key = local.entry().key();
           if (!mayDelete || !publisher.mayDelete(local)) {
-            lostEntries = true;
+            tablesWithLostEntries.add(key.scope());
             remove(key);
           } else if (publisher.delete(key)) {
             remove(key);

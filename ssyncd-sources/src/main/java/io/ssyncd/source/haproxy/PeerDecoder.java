@@ -33,6 +33,9 @@ final class PeerDecoder {
      */
     void onEntry(TableDefinition table, StickEntry entry, boolean live);
 
+    /** Receives an entry that HAProxy still lists although its lifetime is over. */
+    void onExpiredEntry(StickEntry entry);
+
     /** Called in place of {@link #onEntry} if the key does not fit into a record. */
     void onOversizedKey(TableDefinition table);
   }
@@ -154,9 +157,6 @@ final class PeerDecoder {
       table.lastLiveUpdateId = table.lastUpdateId;
       unacknowledged.add(table);
     }
-    if (expireMs != 0 && remainingMs <= PeerProtocol.DELETED_LIFETIME_MS) {
-      return;
-    }
     if (key.length > OpaqueKey.MAX_KEY_BYTES) {
       listener.onOversizedKey(table.definition);
       return;
@@ -169,7 +169,11 @@ final class PeerDecoder {
             live ? nowMs : expireMs == 0 ? StickEntry.UNKNOWN_TIME : nowMs - expireMs + remainingMs,
             wasDeleted ? Bytes.EMPTY : server,
             values);
-    if (!wasDeleted || !entry.isBlank()) {
+    if (expireMs != 0 && remainingMs <= PeerProtocol.DELETED_LIFETIME_MS) {
+      if (!entry.isBlank()) {
+        listener.onExpiredEntry(entry);
+      }
+    } else if (!wasDeleted || !entry.isBlank()) {
       listener.onEntry(table.definition, entry, live);
     }
   }

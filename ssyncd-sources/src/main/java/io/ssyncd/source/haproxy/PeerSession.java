@@ -71,7 +71,9 @@ final class PeerSession implements PeerDecoder.Listener {
     long perEntry =
         READ_INTERVAL_NANOS_PER_ENTRY / (tables.isNearlyFull() ? EARLY_READ_DIVISOR : 1);
     long interval = MIN_READ_INTERVAL_NANOS + (mayBeReloading ? 0 : entriesInLastRead * perEntry);
-    return lastReadNanos + (ready ? interval : RELOAD_POLL_NANOS) - nowNanos;
+    return lastReadNanos
+        + (ready && !tables.hasChangesToRelease() ? interval : RELOAD_POLL_NANOS)
+        - nowNanos;
   }
 
   /**
@@ -110,6 +112,7 @@ final class PeerSession implements PeerDecoder.Listener {
     if (code == PeerProtocol.RESYNC_REQUEST) {
       // HAProxy reports nothing until it has a response. "Partial" lets it ask its other peers too.
       mayBeReloading = false;
+      tables.startedEmpty = true;
       sendBarrier();
     } else if (code == PeerProtocol.RESYNC_CONFIRM) {
       barriersPassed = Math.min(barriersPassed + 1, barriersSent);
@@ -168,6 +171,12 @@ final class PeerSession implements PeerDecoder.Listener {
       liveUpdatesSinceRead += completedReads > 0 ? 1 : 0;
       tables.onLiveEntry(entry, /* mayBeReplay= */ completedReads == 0);
     }
+  }
+
+  @Override
+  public void onExpiredEntry(StickEntry entry) {
+    entriesInPass++;
+    tables.onExpiredEntry(entry);
   }
 
   @Override

@@ -109,6 +109,22 @@ public final class PeerWriter implements AutoCloseable {
     awaitEndOfRead();
   }
 
+  /** Runs the periodic read now. On the leader, missing entries count as deleted. */
+  public void refresh() throws IOException, InterruptedException {
+    session.startRead(/* mayDelete= */ true);
+    awaitEndOfRead();
+  }
+
+  /** Like {@link #refresh}, but also lists expired entries, which HAProxy 2.6 and 3.0 still use. */
+  public void refreshIncludingExpired() throws IOException, InterruptedException {
+    tables().keepsExpired = true;
+    try {
+      refresh();
+    } finally {
+      tables().keepsExpired = false;
+    }
+  }
+
   private void awaitEndOfRead() throws IOException, InterruptedException {
     connection.await(() -> !session.isReading() && session.encoder.hasSpace());
   }

@@ -121,6 +121,11 @@ public final class TableLayout {
     if (keyType != replicated.keyType || keySize != replicated.keySize) {
       return Optional.of("has " + describeKey() + " instead of " + replicated.describeKey());
     }
+    return describeDataLoss(replicated);
+  }
+
+  /** Describes what an entry of the other layout would lose in this one, apart from its key. */
+  Optional<String> describeDataLoss(TableLayout replicated) {
     if (replicated.storesServer && !storesServer) {
       return Optional.of("is not used by any stick rule");
     }

@@ -84,6 +84,11 @@ final class DecodedStream implements PeerDecoder.Listener {
   }
 
   @Override
+  public void onExpiredEntry(StickEntry entry) {
+    otherMessages.add(entry.key());
+  }
+
+  @Override
   public void onOversizedKey(TableDefinition table) {
     otherMessages.add(table.scope());
   }
