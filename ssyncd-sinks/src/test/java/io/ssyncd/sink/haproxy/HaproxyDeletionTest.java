@@ -78,7 +78,8 @@ class HaproxyDeletionTest extends HaproxyFixture {
     leader.haproxy.visit(CLIENTS);
 
     await(() -> !replicatedData(CLIENTS.get(299)).isEmpty() && recordCount() <= 100);
-    assertThat(replicatedData(CLIENTS.get(0))).isEmpty();
+    String kept = leader.haproxy.command("show table shop");
+    await(() -> CLIENTS.stream().allMatch(each -> kept.contains(each) != replicatedData(each).isEmpty()));
   }
 
   @Test
