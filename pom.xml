@@ -430,6 +430,10 @@
                 <!-- The version, for who asks a program for it. -->
                 <addDefaultImplementationEntries>true</addDefaultImplementationEntries>
               </manifest>
+              <manifestEntries>
+                <!-- Each name equals the one that Java derives from the jar's name, as it did for 1.0.0. -->
+                <Automatic-Module-Name>${ssyncd.module}</Automatic-Module-Name>
+              </manifestEntries>
             </archive>
           </configuration>
         </plugin>
@@ -457,6 +461,35 @@
             <detectJavaApiLink>false</detectJavaApiLink>
             <detectOfflineLinks>false</detectOfflineLinks>
             <notimestamp>true</notimestamp>
+            <legacyMode>true</legacyMode>
+            <!-- Only the API that docs/library.md and docs/internals/new-kind.md promise. -->
+            <sourceFileIncludes>
+              <include>io/ssyncd/embed/*.java</include>
+              <include>io/ssyncd/node/*.java</include>
+              <include>io/ssyncd/node/diff/*.java</include>
+              <include>io/ssyncd/node/history/*.java</include>
+              <include>io/ssyncd/session/*.java</include>
+              <include>io/ssyncd/table/*.java</include>
+              <include>io/ssyncd/log/*.java</include>
+              <include>io/ssyncd/log/tls/*.java</include>
+              <include>io/ssyncd/log/atomix/*.java</include>
+              <include>io/ssyncd/source/*.java</include>
+              <include>io/ssyncd/source/nft/*.java</include>
+              <include>io/ssyncd/source/pair/*.java</include>
+              <include>io/ssyncd/source/polled/*.java</include>
+              <include>io/ssyncd/source/pound/*.java</include>
+              <include>io/ssyncd/source/program/*.java</include>
+              <include>io/ssyncd/source/recent/*.java</include>
+              <include>io/ssyncd/sink/*.java</include>
+              <include>io/ssyncd/sink/nft/*.java</include>
+              <include>io/ssyncd/sink/pair/*.java</include>
+              <include>io/ssyncd/sink/pound/*.java</include>
+              <include>io/ssyncd/sink/recent/*.java</include>
+              <include>io/ssyncd/daemon/Main.java</include>
+              <include>io/ssyncd/daemon/Services.java</include>
+              <include>io/ssyncd/daemon/settings/RecordKinds.java</include>
+              <include>io/ssyncd/daemon/settings/Settings.java</include>
+            </sourceFileIncludes>
             <quiet>true</quiet>
           </configuration>
           <executions>

@@ -11,6 +11,10 @@
   <artifactId>ssyncd-bench</artifactId>
   <description>Benchmarks: JMH for the parts, and the whole as three daemon processes.</description>
 
+  <properties>
+    <ssyncd.module>ssyncd.bench</ssyncd.module>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.ssyncd</groupId>

@@ -11,6 +11,10 @@
   <artifactId>ssyncd-cli</artifactId>
   <description>The daemon, its tool and the demo; leaves the distribution and Debian packages in target.</description>
 
+  <properties>
+    <ssyncd.module>ssyncd.cli</ssyncd.module>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.ssyncd</groupId>

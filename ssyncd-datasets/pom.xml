@@ -11,6 +11,10 @@
   <artifactId>ssyncd-datasets</artifactId>
   <description>ZFS and btrfs datasets: live on the leader, a copy on every other balancer.</description>
 
+  <properties>
+    <ssyncd.module>ssyncd.datasets</ssyncd.module>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.ssyncd</groupId>
@@ -42,10 +46,6 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-source-plugin</artifactId>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-javadoc-plugin</artifactId>
       </plugin>
     </plugins>
   </build>

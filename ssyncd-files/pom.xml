@@ -11,6 +11,10 @@
   <artifactId>ssyncd-files</artifactId>
   <description>Directories that are equal on all balancers: configuration and certificates.</description>
 
+  <properties>
+    <ssyncd.module>ssyncd.files</ssyncd.module>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.ssyncd</groupId>
@@ -37,10 +41,6 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-source-plugin</artifactId>
-      </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-javadoc-plugin</artifactId>
       </plugin>
     </plugins>
   </build>

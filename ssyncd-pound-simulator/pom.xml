@@ -10,4 +10,8 @@
   </parent>
   <artifactId>ssyncd-pound-simulator</artifactId>
   <description>A Pound simulator that speaks the session protocol and crashes on the same input as the real Pound.</description>
+
+  <properties>
+    <ssyncd.module>ssyncd.pound.simulator</ssyncd.module>
+  </properties>
 </project>

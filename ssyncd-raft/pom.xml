@@ -11,6 +11,10 @@
   <artifactId>ssyncd-raft</artifactId>
   <description>The library: records, the replicated table, the log, the node.</description>
 
+  <properties>
+    <ssyncd.module>ssyncd.raft</ssyncd.module>
+  </properties>
+
   <!--
     Whoever depends on this module gets the versions that it names itself, not those that our parent manages.
     So nothing comes by Atomix (the parent excludes it), and what the parts of it that we use need is here.

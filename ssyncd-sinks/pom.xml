@@ -11,6 +11,10 @@
   <artifactId>ssyncd-sinks</artifactId>
   <description>Where sessions are written to on promotion: Pound and xt_recent.</description>
 
+  <properties>
+    <ssyncd.module>ssyncd.sinks</ssyncd.module>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.ssyncd</groupId>

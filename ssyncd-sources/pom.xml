@@ -11,6 +11,10 @@
   <artifactId>ssyncd-sources</artifactId>
   <description>Where sessions come from: Pound and xt_recent, with the protocol and format that sinks share.</description>
 
+  <properties>
+    <ssyncd.module>ssyncd.sources</ssyncd.module>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.ssyncd</groupId>

@@ -11,6 +11,10 @@
   <artifactId>ssyncd-testkit</artifactId>
   <description>Test support: real processes, network namespaces, private mounts.</description>
 
+  <properties>
+    <ssyncd.module>ssyncd.testkit</ssyncd.module>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.ssyncd</groupId>

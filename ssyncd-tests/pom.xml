@@ -12,6 +12,7 @@
   <description>System tests: real daemons from the distribution. Holds no product code.</description>
 
   <properties>
+    <ssyncd.module>ssyncd.tests</ssyncd.module>
     <skipTests>false</skipTests>
     <!-- It has no jar. -->
     <maven.install.skip>true</maven.install.skip>

@@ -3,16 +3,11 @@ package example;
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.SessionSink;
-import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.session.Feed;
 import io.ssyncd.session.SessionRecord;
 import java.util.List;
 
-/**
- * Brings what the cluster knows to this server: on the leader before it collects, and on the others
- * whenever something changed, as {@link Server} asks for.
- */
+/** Writes replicated carts to the local store, on a new leader and continuously on followers. */
 final class CartSink implements SessionSink {
   private final Carts carts;
 
@@ -20,7 +15,7 @@ final class CartSink implements SessionSink {
     this.carts = carts;
   }
 
-  /** Writes what is missing or older here, and counts what it did. It may take its time. */
+  /** Writes the carts that are missing or outdated locally. This method may block. */
   @Override
   public List<ScopeReport> write(WriteOrder order) throws FencedException {
     if (!order.wants(CartRecord.CARTS)) {
@@ -28,7 +23,7 @@ final class CartSink implements SessionSink {
     }
     ScopeReport.Tally tally = new ScopeReport.Tally(CartRecord.CARTS);
     for (SessionRecord record : order.table().records(CartRecord.CARTS)) {
-      // What the order belonged to can be over at any time: another node may lead already.
+      // The node can cancel the write at any time, for example after a leader change.
       if (!order.fence().holds()) {
         throw new FencedException(order.fence().why());
       }
@@ -44,15 +39,5 @@ final class CartSink implements SessionSink {
       }
     }
     return List.of(tally.report());
-  }
-
-  @Override
-  public Feed feed() {
-    return CartRecord.FEED;
-  }
-
-  @Override
-  public List<Warning> warnings() {
-    return List.of();
   }
 }

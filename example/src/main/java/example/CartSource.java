@@ -2,20 +2,17 @@ package example;
 
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.SessionSource;
-import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.SessionRecord;
-import java.util.List;
 
 /**
- * Tells the cluster what customers do here. The node starts it on the leader alone, once the sink
- * has written what the cluster knows. Nothing here ever waits.
+ * Reports local cart changes to the cluster. The node starts it only on the leader, after the sink
+ * has written the replicated carts. No method blocks.
  */
 final class CartSource implements SessionSource {
   private final Carts carts;
   private Intake intake; // null while it is stopped
-  private long events;
 
   CartSource(Carts carts) {
     this.carts = carts;
@@ -24,8 +21,7 @@ final class CartSource implements SessionSource {
 
   private synchronized void report(String customer, Carts.Cart cart) {
     if (intake != null) {
-      events++;
-      // False if too many wait for the log: this one is dropped, and resync is called later.
+      // A full queue drops the change. The node then calls resync.
       intake.offer(new Mutation.Put(CartRecord.of(customer, cart)));
     }
   }
@@ -36,13 +32,13 @@ final class CartSource implements SessionSource {
     resync();
   }
 
-  /** From its return on nothing is reported: that is why all of this is synchronized. */
+  /** Synchronized, because no change may be reported after this method returns. */
   @Override
   public synchronized void stop() {
     intake = null;
   }
 
-  /** Reports what the cluster lacks or has older; what is missing here is not deleted there. */
+  /** Reports the carts that are missing or outdated in the cluster. */
   @Override
   public synchronized void resync() {
     carts
@@ -55,15 +51,5 @@ final class CartSource implements SessionSource {
                 report(customer, cart);
               }
             });
-  }
-
-  @Override
-  public synchronized SourceStatus status() {
-    return new SourceStatus(true, events, 0, List.of());
-  }
-
-  @Override
-  public Feed feed() {
-    return CartRecord.FEED;
   }
 }

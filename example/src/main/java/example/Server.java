@@ -3,12 +3,9 @@ package example;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.atomix.AtomixLog;
-import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
-import io.ssyncd.node.SessionSink;
-import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -23,18 +20,19 @@ final class Server implements AutoCloseable {
   private final SyncNode node;
 
   /**
-   * Starts it; does not wait for the others.
+   * Starts the member, without waiting for the others.
    *
-   * @param log who the members are, and which of them this is
-   * @throws LogRefusedException if the directory, the address or the certificate do not allow it
+   * @param log the member list and this member's name
+   * @throws LogRefusedException if the directory, the address or the certificate is unusable
    */
   Server(LogConfig log, Path directory) throws LogRefusedException {
     name = log.member();
     NodeConfig config =
-        new NodeConfig(directory, log, List.of(CartRecord.FEED))
+        new NodeConfig(directory, log, List.of(Feed.CUSTOM))
             // Without this line a sink is written only when its node is elected.
             .withMaterialise(NodeConfig.Materialise.continuous(Set.of(Kind.CUSTOM)));
-    node = new SyncNode(config, new AtomixLog(log), List.of(new CartEndpoints()));
+    EndpointFactory endpoints = EndpointFactory.of(new CartSource(carts), new CartSink(carts));
+    node = SyncNode.create(config, AtomixLog::new, endpoints);
     node.start();
   }
 
@@ -46,31 +44,14 @@ final class Server implements AutoCloseable {
     return carts;
   }
 
-  /** Whether it leads, and what its customers do reaches the others. */
+  /** Returns whether this member is the leader and replicates its changes. */
   boolean serves() {
     return node.status().state() == NodeState.INGESTING;
   }
 
-  /** Commits what its source has said, and hands leadership on. */
+  /** Commits pending changes and transfers leadership. */
   @Override
   public void close() {
     node.close();
-  }
-
-  private final class CartEndpoints implements EndpointFactory {
-    @Override
-    public Kind kind() {
-      return Kind.CUSTOM;
-    }
-
-    @Override
-    public Endpoint open(Feed feed) {
-      return new CartEndpoint(new CartSource(carts), new CartSink(carts));
-    }
-  }
-
-  private record CartEndpoint(SessionSource source, SessionSink sink) implements Endpoint {
-    @Override
-    public void close() {}
   }
 }

@@ -102,6 +102,12 @@ final class EtcdCluster implements MeasuredCluster {
     return JSON.readTree(client.send(request, HttpResponse.BodyHandlers.ofString()).body());
   }
 
+  /** Connects to the leader or to a follower. {@link #verify} does not expect these puts. */
+  EtcdPutClient connect(boolean toLeader) throws IOException {
+    Host host = hosts.get((hosts.indexOf(leader) + (toLeader ? 0 : 1)) % hosts.size());
+    return new EtcdPutClient(new InetSocketAddress(host.address(), CLIENT_PORT));
+  }
+
   @Override
   public List<Long> memberPids() {
     int first = hosts.indexOf(leader);
@@ -112,6 +118,10 @@ final class EtcdCluster implements MeasuredCluster {
 
   @Override
   public void createRecords(SessionKeyGenerator keys, int count) {
+    createRecords(keys, count, CONCURRENT_PUTS);
+  }
+
+  void createRecords(SessionKeyGenerator keys, int count, int inFlight) {
     List<CompletableFuture<Void>> senders = new ArrayList<>();
     for (int i = 0; i < CONNECTIONS; i++) {
       int sender = i;
@@ -122,7 +132,7 @@ final class EtcdCluster implements MeasuredCluster {
               () -> {
                 try (EtcdPutClient puts =
                     new EtcdPutClient(new InetSocketAddress(leader.address(), CLIENT_PORT))) {
-                  puts.putKeyRange(keys, sender, CONNECTIONS, count, CONCURRENT_PUTS / CONNECTIONS);
+                  puts.putKeyRange(keys, sender, CONNECTIONS, count, inFlight / CONNECTIONS);
                   done.complete(null);
                 } catch (IOException e) {
                   done.completeExceptionally(e);

@@ -112,6 +112,8 @@ public final class SystemBench {
                 .run(configuredRoundCount(5), section.putObject(Integer.toString(entries)));
           }
         }
+        case "embed" ->
+            MapBenchmark.run(directory, configuredRoundCount(5), addResultSection("embed"));
         case "parser" -> ParserBenchmarkRunner.run(addResultSection("parser"));
         case "recent-sink" -> XtRecentWriteBenchmark.run(addResultSection("recentSink"));
         case "new-clients" ->

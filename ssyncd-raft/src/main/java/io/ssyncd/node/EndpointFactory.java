@@ -15,6 +15,28 @@ import java.util.Map;
  * how the records are displayed. The default methods suit text keys and values.
  */
 public interface EndpointFactory {
+  /**
+   * Returns a factory for one source and one sink that need no closing. The source determines the
+   * kind.
+   */
+  static EndpointFactory of(SessionSource source, SessionSink sink) {
+    record Pair(SessionSource source, SessionSink sink) implements Endpoint, EndpointFactory {
+      @Override
+      public Kind kind() {
+        return source.feed().kind();
+      }
+
+      @Override
+      public Endpoint open(Feed feed) {
+        if (!feed.equals(source.feed())) {
+          throw new IllegalArgumentException("the source reads " + source.feed() + ", not " + feed);
+        }
+        return this;
+      }
+    }
+    return new Pair(source, sink);
+  }
+
   /** Returns the record kind for which this factory opens endpoints. */
   Kind kind();
 

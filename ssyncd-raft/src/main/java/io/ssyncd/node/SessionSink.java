@@ -16,8 +16,13 @@ import java.util.Set;
  * {@link InterruptedException} when that thread is interrupted.
  */
 public interface SessionSink {
-  /** Returns the farm, or group of tables or maps, that this sink writes. */
-  Feed feed();
+  /**
+   * Returns the farm, or group of tables or maps, that this sink writes; by default, {@link
+   * Feed#CUSTOM}.
+   */
+  default Feed feed() {
+    return Feed.CUSTOM;
+  }
 
   /**
    * Brings Pound or the kernel up to date: reads the current records, writes the missing or
@@ -105,5 +110,7 @@ public interface SessionSink {
   }
 
   /** Returns the sink's current warnings. Never blocks. */
-  List<Warning> warnings();
+  default List<Warning> warnings() {
+    return List.of();
+  }
 }

@@ -16,9 +16,11 @@ import java.util.List;
 public interface SessionSource {
   /**
    * Returns this source's feed, meaning the farm, or the group of kernel tables or maps, that it
-   * reads.
+   * reads. The default is {@link Feed#CUSTOM}.
    */
-  Feed feed();
+  default Feed feed() {
+    return Feed.CUSTOM;
+  }
 
   /**
    * Starts reporting local record changes to {@code intake}. The source first reports each local
@@ -109,8 +111,12 @@ public interface SessionSource {
     return 0;
   }
 
-  /** Returns the source's state for {@code status} and metrics. Never blocks. */
-  SourceStatus status();
+  /**
+   * Returns the source's state for {@code status} and metrics; by default, connected. Never blocks.
+   */
+  default SourceStatus status() {
+    return new SourceStatus(/* connected= */ true, 0, 0, List.of());
+  }
 
   /**
    * The connection state and counters of a source.

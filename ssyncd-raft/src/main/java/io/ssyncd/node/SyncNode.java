@@ -38,12 +38,14 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One cluster member, and the library's main entry point. Combines the replicated state, the Raft
- * log, and the sources and sinks for the local proxies and kernel.
+ * One cluster member. For a replicated map, use {@code io.ssyncd.embed.ClusterMember} instead.
+ * Combines the replicated state, the Raft log, and the sources and sinks for the local proxies and
+ * kernel.
  *
  * <p>Thread-safe.
  */
@@ -102,6 +104,18 @@ public final class SyncNode implements AutoCloseable {
     this.tuning = tuning;
     this.host = host;
     this.lifecycle = new NodeLifecycle(config);
+  }
+
+  /**
+   * Creates a member whose Raft log takes its settings from {@link NodeConfig#log}.
+   *
+   * @param logFactory normally {@code AtomixLog::new}
+   */
+  public static SyncNode create(
+      NodeConfig config,
+      Function<LogConfig, ReplicatedLog> logFactory,
+      EndpointFactory... endpoints) {
+    return new SyncNode(config, logFactory.apply(config.log()), List.of(endpoints));
   }
 
   /**

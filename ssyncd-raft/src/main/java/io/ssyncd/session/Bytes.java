@@ -80,6 +80,11 @@ public final class Bytes implements Comparable<Bytes> {
     to.put(bytes);
   }
 
+  /** Decodes the bytes as UTF-8, which reverses {@link #utf8}. */
+  public String text() {
+    return new String(bytes, StandardCharsets.UTF_8);
+  }
+
   /** Decodes the bytes as ISO-8859-1, which losslessly maps each byte to one character. */
   public String latin1() {
     return new String(bytes, StandardCharsets.ISO_8859_1);

@@ -14,6 +14,9 @@ public record Feed(Kind kind, String name) implements Comparable<Feed> {
   /** All xt_recent tables, whose replication is started and stopped together. */
   public static final Feed RECENT = new Feed(Kind.RECENT, ALL_TABLES);
 
+  /** All records of a program that embeds this library. */
+  public static final Feed CUSTOM = new Feed(Kind.CUSTOM, ALL_TABLES);
+
   public Feed {
     if (kind.isProxy()) {
       Scope unused = new Scope(kind, name);

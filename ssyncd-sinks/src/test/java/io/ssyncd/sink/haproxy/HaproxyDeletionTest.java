@@ -79,7 +79,10 @@ class HaproxyDeletionTest extends HaproxyFixture {
 
     await(() -> !replicatedData(CLIENTS.get(299)).isEmpty() && recordCount() <= 100);
     String kept = leader.haproxy.command("show table shop");
-    await(() -> CLIENTS.stream().allMatch(each -> kept.contains(each) != replicatedData(each).isEmpty()));
+    await(
+        () ->
+            CLIENTS.stream()
+                .allMatch(each -> kept.contains(each) != replicatedData(each).isEmpty()));
   }
 
   @Test

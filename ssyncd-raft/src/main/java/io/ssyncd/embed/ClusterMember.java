@@ -1,0 +1,373 @@
+package io.ssyncd.embed;
+
+import io.ssyncd.embed.internal.ListenerQueue;
+import io.ssyncd.embed.internal.MapCommand;
+import io.ssyncd.embed.internal.MapLimits;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.atomix.AtomixLog;
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.tls.TlsFiles;
+import io.ssyncd.node.EndpointFactory;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.SessionSink;
+import io.ssyncd.node.SessionSource;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A cluster member inside your program, with its replicated maps. Thread-safe. Close it, or the JVM
+ * will not exit. All members of its cluster must also be {@code ClusterMember}s.
+ *
+ * <pre>{@code
+ * try (ClusterMember member = ClusterMember.builder("flags", "n1")
+ *     .members("n1=10.0.0.1:7777", "n2=10.0.0.2:7777", "n3=10.0.0.3:7777")
+ *     .directory(Path.of("/var/lib/flags"))
+ *     .tls(Path.of("/etc/flags"))
+ *     .start()) {
+ *   member.awaitLeader(Duration.ofSeconds(10));
+ *   ReplicatedMap<String, String> flags = member.map("flags", Codec.UTF8, Codec.UTF8);
+ *   flags.put("dark-mode", "on").join();
+ * }
+ * }</pre>
+ */
+public final class ClusterMember implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(ClusterMember.class);
+
+  /** The resolution of timeouts, expiry and leadership notifications. */
+  private static final long TICK_MS = 50;
+
+  private static final int MAX_MAP_NAME_BYTES = 255;
+
+  final AtomixLog raft;
+  private final String name;
+  private final MapClient client;
+  private final SyncNode node;
+  private final ScheduledExecutorService timer =
+      Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("ssyncd-map-timer"));
+
+  /** Also guards {@link #announced}. */
+  private final List<ListenerQueue<Leadership>> leadershipListeners = new ArrayList<>();
+
+  private Leadership announced = new Leadership(Optional.empty(), /* isLocal= */ false, 0);
+
+  private ClusterMember(Builder builder, NodeConfig config, AtomixLog raft) {
+    this.name = config.name();
+    this.raft = raft;
+    this.client =
+        new MapClient(raft, new MapLimits(builder.maxEntries, builder.maxBytes), builder.timeout);
+    this.node = new SyncNode(config, raft, builder.endpoints, List.of(client.service));
+  }
+
+  /**
+   * Begins the configuration of a member.
+   *
+   * @param cluster the cluster's name, which is the same on all members
+   * @param member this member's name in {@link Builder#members}
+   */
+  public static Builder builder(String cluster, String member) {
+    return new Builder(MemberAddresses.requireName(cluster), MemberAddresses.requireName(member));
+  }
+
+  private ClusterMember start() throws LogRefusedException {
+    node.show(client);
+    node.start();
+    var unusedHalt =
+        node.halted().thenAccept(why -> client.pipeline.close("the member has halted: " + why));
+    var unusedTimer =
+        timer.scheduleWithFixedDelay(this::tick, TICK_MS, TICK_MS, TimeUnit.MILLISECONDS);
+    return this;
+  }
+
+  private void tick() {
+    try {
+      boolean finished = client.pipeline.closeReason().isPresent() && client.pipeline.isIdle();
+      client.pipeline.tick(client.service.state().hasExpiredEntries());
+      announceLeadership();
+      if (finished) {
+        timer.shutdown();
+      }
+    } catch (RuntimeException e) {
+      log.error("The periodic check of pending map requests failed and will be repeated.", e);
+    }
+  }
+
+  /** Returns this member's name. */
+  public String name() {
+    return name;
+  }
+
+  /**
+   * Returns the named map, which exists on all members without being created.
+   *
+   * @param mapName 1 to 255 bytes in UTF-8
+   */
+  public <K, V> ReplicatedMap<K, V> map(String mapName, Codec<K> keys, Codec<V> values) {
+    Bytes encoded = Bytes.of(Codec.UTF8.encode(mapName));
+    if (encoded.length() == 0 || encoded.length() > MAX_MAP_NAME_BYTES) {
+      throw new IllegalArgumentException(
+          "A map's name must have 1 to "
+              + MAX_MAP_NAME_BYTES
+              + " bytes, but has "
+              + encoded.length()
+              + ".");
+    }
+    return new ReplicatedMap<>(client, encoded, keys, values);
+  }
+
+  /**
+   * Waits until the cluster has a leader, and the local maps contain all earlier writes.
+   *
+   * @return the leader's name
+   * @throws ClusterUnavailableException after the timeout, or if the member is closed or has halted
+   */
+  public String awaitLeader(Duration timeout) throws InterruptedException {
+    long deadline = System.nanoTime() + TimeUnit.NANOSECONDS.convert(timeout);
+    do {
+      Optional<String> leader = leadership().leader();
+      if (leader.isPresent()
+          && catchUp(deadline - System.nanoTime())
+          && leader.equals(leadership().leader())) {
+        return leader.get();
+      }
+      TimeUnit.MILLISECONDS.sleep(TICK_MS);
+    } while (System.nanoTime() - deadline < 0 && client.pipeline.closeReason().isEmpty());
+    String cause =
+        raft.status().quorum()
+            ? "it is still catching up"
+            : client.pipeline.describeMissingQuorum();
+    throw new ClusterUnavailableException(
+        "Member "
+            + name
+            + " is not ready, because "
+            + client.pipeline.closeReason().orElse(cause)
+            + ".");
+  }
+
+  private boolean catchUp(long timeoutNanos) throws InterruptedException {
+    try {
+      var unused = client.read(MapCommand.BARRIER).get(timeoutNanos, TimeUnit.NANOSECONDS);
+      return true;
+    } catch (ExecutionException | TimeoutException e) {
+      log.debug("Member {} has not caught up with the leader yet.", name, e);
+      return false;
+    }
+  }
+
+  /** Returns who leads now, as far as this member knows. Never blocks. */
+  public Leadership leadership() {
+    LogStatus status = raft.status();
+    String leader =
+        status.quorum() && client.pipeline.closeReason().isEmpty() ? status.leader() : null;
+    return new Leadership(Optional.ofNullable(leader), name.equals(leader), status.term());
+  }
+
+  /**
+   * Calls the listener with the current leadership, and then after each change. States that last
+   * less than 50 ms may be skipped. When the member closes or halts, a last call reports no leader.
+   * The listener may block.
+   */
+  public Subscription onLeadershipChange(Consumer<Leadership> listener) {
+    Objects.requireNonNull(listener);
+    ListenerQueue<Leadership> queue =
+        new ListenerQueue<>(
+            client.callbackThreads,
+            change -> listener.accept(Objects.requireNonNull(change.after())));
+    synchronized (leadershipListeners) {
+      announceLeadership();
+      queue.add(Bytes.EMPTY, null, announced);
+      leadershipListeners.add(queue);
+    }
+    return () -> {
+      synchronized (leadershipListeners) {
+        leadershipListeners.remove(queue);
+      }
+      queue.close();
+    };
+  }
+
+  private void announceLeadership() {
+    synchronized (leadershipListeners) {
+      Leadership now = leadership();
+      leadershipListeners.forEach(queue -> queue.add(Bytes.EMPTY, announced, now));
+      announced = now;
+    }
+  }
+
+  /** Returns the underlying node, for its status, membership changes and leadership transfers. */
+  public SyncNode node() {
+    return node;
+  }
+
+  /**
+   * Waits up to the request timeout for pending writes, transfers leadership and stops the member.
+   * Requests that are still pending then fail. Idempotent.
+   */
+  @Override
+  public void close() {
+    client.pipeline.awaitEarlierRequests();
+    client.pipeline.close("the member is closed");
+    client.service.allListeners().forEach(ListenerQueue::close);
+    node.close();
+  }
+
+  /** Stops without notifying the other members. */
+  void crash() {
+    raft.abort();
+    client.pipeline.close("the member has crashed");
+    close();
+  }
+
+  /** The settings of a member. Members, a directory, and TLS or plain text are required. */
+  public static final class Builder {
+    /** Leaves room for other state in a snapshot, which is limited to 1 GiB. */
+    private static final long MAX_TOTAL_BYTES = 768L * 1024 * 1024;
+
+    private final String cluster;
+    private final String member;
+    private SortedMap<String, LogConfig.MemberAddress> members = new TreeMap<>();
+    private @Nullable Path directory;
+    private @Nullable UnaryOperator<LogConfig> security;
+    private List<EndpointFactory> endpoints = List.of();
+    private Duration timeout = Duration.ofSeconds(5);
+    private int maxEntries = 1_000_000;
+    private long maxBytes = 256L * 1024 * 1024;
+
+    private Builder(String cluster, String member) {
+      this.cluster = cluster;
+      this.member = member;
+    }
+
+    /** Lists all members, including this one, each as {@code NAME=HOST:PORT}. */
+    public Builder members(String... namesAndAddresses) {
+      members = MemberAddresses.parse(List.of(namesAndAddresses));
+      return this;
+    }
+
+    /** Sets this member's own data directory, which is created if necessary. */
+    public Builder directory(Path dataDirectory) {
+      directory = dataDirectory.toAbsolutePath();
+      return this;
+    }
+
+    /**
+     * Uses mutual TLS with the files {@code ca.crt}, {@code MEMBER.crt} and {@code MEMBER.key} in a
+     * directory. {@link io.ssyncd.log.tls.Authority} and {@code ssyncd tls init} create them.
+     */
+    public Builder tls(Path certificateDirectory) {
+      TlsFiles files = TlsFiles.in(certificateDirectory, member);
+      security = config -> config.withTls(files);
+      return this;
+    }
+
+    /** Uses neither encryption nor authentication. Only do this on a network that you trust. */
+    public Builder plainText() {
+      security = UnaryOperator.identity();
+      return this;
+    }
+
+    /** Sets when a write or {@code getLatest} fails, accurate to 50 ms. The default is 5 s. */
+    public Builder requestTimeout(Duration requestTimeout) {
+      requireRange(
+          "requestTimeout in milliseconds",
+          TimeUnit.MILLISECONDS.convert(requestTimeout),
+          TimeUnit.DAYS.toMillis(1));
+      timeout = requestTimeout;
+      return this;
+    }
+
+    /**
+     * Sets the size of a map at which this member's writes of new keys fail. The default is
+     * 1,000,000.
+     */
+    public Builder maxEntriesPerMap(int entries) {
+      requireRange("maxEntriesPerMap", entries, Integer.MAX_VALUE);
+      maxEntries = entries;
+      return this;
+    }
+
+    /**
+     * Sets the size of all maps that this member's writes may not exceed. An entry counts as its
+     * key, its value, its map's name and 160 bytes. The default is 256 MiB, and the maximum is 768
+     * MiB.
+     */
+    public Builder maxTotalBytes(long bytes) {
+      requireRange("maxTotalBytes", bytes, MAX_TOTAL_BYTES);
+      maxBytes = bytes;
+      return this;
+    }
+
+    private static void requireRange(String setting, long value, long max) {
+      if (value < 1 || value > max) {
+        throw new IllegalArgumentException(
+            setting + " must be from 1 to " + max + ", but is " + value + ".");
+      }
+    }
+
+    /**
+     * Also replicates records from a store of your own. The source runs on the leader, and the sink
+     * is kept current on the other members.
+     */
+    public Builder replicate(SessionSource source, SessionSink sink) {
+      endpoints = List.of(EndpointFactory.of(source, sink));
+      return this;
+    }
+
+    /**
+     * Starts the member, without waiting for the others.
+     *
+     * @throws IllegalStateException if a required setting is missing
+     * @throws LogRefusedException if the directory, the address or a certificate is unusable
+     */
+    public ClusterMember start() throws LogRefusedException {
+      return start(AtomixLog::new);
+    }
+
+    ClusterMember start(Function<LogConfig, AtomixLog> logFactory) throws LogRefusedException {
+      if (!members.containsKey(member)) {
+        throw new IllegalStateException(
+            "Call members(...) with a list that includes " + member + ".");
+      }
+      if (directory == null) {
+        throw new IllegalStateException(
+            "Call directory(...) to say where the member stores its data.");
+      }
+      if (security == null) {
+        throw new IllegalStateException(
+            "Call tls(...), or plainText() on a network that you trust.");
+      }
+      LogConfig logConfig =
+          security.apply(new LogConfig(member, directory.resolve("log"), cluster, members));
+      Set<Kind> kinds = endpoints.stream().map(EndpointFactory::kind).collect(Collectors.toSet());
+      List<Feed> feeds = kinds.stream().map(kind -> new Feed(kind, Feed.ALL_TABLES)).toList();
+      NodeConfig config =
+          new NodeConfig(directory, logConfig, feeds)
+              .withMaterialise(NodeConfig.Materialise.continuous(kinds));
+      return new ClusterMember(this, config, logFactory.apply(logConfig)).start();
+    }
+  }
+}

@@ -1,0 +1,177 @@
+package io.ssyncd.embed;
+
+import io.ssyncd.embed.internal.ListenerQueue;
+import io.ssyncd.embed.internal.MapCommand;
+import io.ssyncd.embed.internal.MapLimits;
+import io.ssyncd.embed.internal.MapService;
+import io.ssyncd.embed.internal.MapState;
+import io.ssyncd.embed.internal.RequestPipeline;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.StatusPart;
+import io.ssyncd.node.Warning;
+import io.ssyncd.session.Bytes;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+
+/** Turns commands into futures and their failures into exceptions, for all maps of one member. */
+final class MapClient implements StatusPart {
+  final RequestPipeline pipeline;
+  final MapService service;
+
+  /**
+   * Runs users' code. Its idle threads end by themselves, so it also works while the member closes.
+   */
+  final Executor callbackThreads =
+      new ThreadPoolExecutor(
+          0,
+          Integer.MAX_VALUE,
+          1,
+          TimeUnit.SECONDS,
+          new SynchronousQueue<>(),
+          Threads.numberedDaemonFactory("ssyncd-callback-"));
+
+  private final MapLimits limits;
+  private final AtomicLong entryRefusals = new AtomicLong();
+  private final AtomicLong byteRefusals = new AtomicLong();
+
+  MapClient(ReplicatedLog raft, MapLimits limits, Duration timeout) {
+    this.limits = limits;
+    this.pipeline = new RequestPipeline(raft, limits, timeout, callbackThreads);
+    this.service = new MapService(pipeline::onApplied);
+  }
+
+  /** Returns whether the command's condition held. */
+  CompletableFuture<Boolean> write(MapCommand command) {
+    return submit(command, (result, value) -> result == MapCommand.Result.DONE);
+  }
+
+  /** Returns the encoded value. */
+  CompletableFuture<Optional<Bytes>> read(MapCommand command) {
+    return submit(command, (result, value) -> Optional.ofNullable(value));
+  }
+
+  private interface ResultMapper<T> {
+    T map(MapCommand.Result result, @Nullable Bytes value);
+  }
+
+  private <T> CompletableFuture<T> submit(MapCommand command, ResultMapper<T> mapper) {
+    String refusal = findRefusal(command);
+    if (refusal != null) {
+      return CompletableFuture.failedFuture(failure(command, /* sent= */ false, refusal));
+    }
+    CompletableFuture<T> future = new CompletableFuture<>();
+    pipeline.submit(
+        command,
+        new RequestPipeline.Callback() {
+          @Override
+          public void onResult(MapCommand.Result result, @Nullable Bytes value) {
+            String full = countAndDescribeIfFull(command, result);
+            if (full == null) {
+              future.complete(mapper.map(result, value));
+            } else {
+              onFailure(/* sent= */ false, full);
+            }
+          }
+
+          @Override
+          public void onFailure(boolean sent, String reason) {
+            future.completeExceptionally(failure(command, sent, reason));
+          }
+        });
+    return future;
+  }
+
+  private @Nullable String findRefusal(MapCommand command) {
+    if (command.key().length() > ReplicatedMap.MAX_KEY_BYTES) {
+      return "the key has "
+          + command.key().length()
+          + " bytes, but the limit is "
+          + ReplicatedMap.MAX_KEY_BYTES;
+    }
+    int valueBytes = Math.max(command.value().length(), command.expected().length());
+    if (valueBytes > ReplicatedMap.MAX_VALUE_BYTES) {
+      return "the value has "
+          + valueBytes
+          + " bytes, but the limit is "
+          + ReplicatedMap.MAX_VALUE_BYTES;
+    }
+    // Pending requests and expiries may free space first. The state machine decides in that case.
+    MapState state = service.state();
+    return pipeline.isIdle() && !state.hasExpiredEntries()
+        ? countAndDescribeIfFull(command, state.evaluate(command, limits))
+        : null;
+  }
+
+  private @Nullable String countAndDescribeIfFull(MapCommand command, MapCommand.Result result) {
+    if (result == MapCommand.Result.TOO_MANY_ENTRIES) {
+      entryRefusals.incrementAndGet();
+      return "map "
+          + command.map().text()
+          + " has reached its limit of "
+          + limits.maxEntries()
+          + " entries (maxEntriesPerMap)";
+    }
+    if (result == MapCommand.Result.TOO_MANY_BYTES) {
+      byteRefusals.incrementAndGet();
+      return "the maps would exceed their limit of " + limits.maxBytes() + " bytes (maxTotalBytes)";
+    }
+    return null;
+  }
+
+  private static RuntimeException failure(MapCommand command, boolean sent, String reason) {
+    if (command.type() == MapCommand.Type.READ) {
+      return new ClusterUnavailableException("The read failed, because " + reason + ".");
+    }
+    return sent
+        ? new OutcomeUnknownException(
+            "The write may or may not take effect, because " + reason + ".")
+        : new NotAppliedException("The write was not applied, because " + reason + ".");
+  }
+
+  /** Returns the local replica, unless it has stopped following the cluster for good. */
+  MapState requireState() {
+    pipeline
+        .closeReason()
+        .ifPresent(
+            reason -> {
+              throw new IllegalStateException("The map cannot be read, because " + reason + ".");
+            });
+    return service.state();
+  }
+
+  @Override
+  public List<Warning> warnings() {
+    return List.of();
+  }
+
+  @Override
+  public List<NodeStatus.QueueStatus> queues() {
+    MapState state = service.state();
+    List<ListenerQueue<Bytes>> listeners = service.allListeners();
+    List<NodeStatus.QueueStatus> all = new ArrayList<>(pipeline.queues());
+    all.add(
+        new NodeStatus.QueueStatus(
+            "map entries", state.sizeOfLargestMap(), limits.maxEntries(), entryRefusals.get()));
+    all.add(
+        new NodeStatus.QueueStatus(
+            "map bytes", (int) state.bytes(), (int) limits.maxBytes(), byteRefusals.get()));
+    all.add(
+        new NodeStatus.QueueStatus(
+            "map listener bytes",
+            listeners.stream().mapToInt(ListenerQueue::backlogBytes).max().orElse(0),
+            ListenerQueue.MAX_ORDERED_BYTES,
+            listeners.stream().mapToLong(ListenerQueue::overflows).sum()));
+    return all;
+  }
+}

@@ -1,0 +1,14 @@
+package io.ssyncd.embed;
+
+/**
+ * The failure of a write to a {@link ReplicatedMap}. The subclass says whether it may have taken
+ * effect.
+ */
+public abstract sealed class WriteFailedException extends RuntimeException
+    permits NotAppliedException, OutcomeUnknownException {
+  private static final long serialVersionUID = 1;
+
+  WriteFailedException(String message) {
+    super(message);
+  }
+}

@@ -1,0 +1,120 @@
+package io.ssyncd.embed.internal;
+
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.StateMachine;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.node.ClusterService;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.session.Bytes;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Connects the maps to the Raft log and to their listeners. It never runs a user's code. */
+public final class MapService implements ClusterService {
+  static final int CODE = 130;
+
+  private static final Logger log = LoggerFactory.getLogger(MapService.class);
+
+  private final Map<Bytes, List<ListenerQueue<Bytes>>> listeners = new ConcurrentHashMap<>();
+  private final Consumer<MapState> onApplied;
+  private volatile MapState state = new MapState();
+
+  /**
+   * @param onApplied called on the log's thread after each batch and each installed snapshot
+   */
+  public MapService(Consumer<MapState> onApplied) {
+    this.onApplied = onApplied;
+  }
+
+  public MapState state() {
+    return state;
+  }
+
+  /** Returns the modifiable, thread-safe list of a map's listeners. */
+  public List<ListenerQueue<Bytes>> listenersOf(Bytes map) {
+    return listeners.computeIfAbsent(map, unused -> new CopyOnWriteArrayList<>());
+  }
+
+  public List<ListenerQueue<Bytes>> allListeners() {
+    return listeners.values().stream().flatMap(List::stream).toList();
+  }
+
+  private void notifyListeners(
+      Bytes map, Bytes key, @Nullable Bytes before, @Nullable Bytes after) {
+    if (!listeners.isEmpty()) {
+      listeners.getOrDefault(map, List.of()).forEach(listener -> listener.add(key, before, after));
+    }
+  }
+
+  @Override
+  public Outcome apply(long index, byte[] entry) {
+    Optional<MapBatch> batch = MapBatch.decode(entry);
+    if (batch.isEmpty()) {
+      log.error("Skipping log entry {}, because it is not a valid batch of map operations.", index);
+      return Outcome.MALFORMED;
+    }
+    Outcome outcome = state.apply(batch.get(), this::notifyListeners);
+    onApplied.accept(state);
+    return outcome;
+  }
+
+  @Override
+  public long stateDigest() {
+    return state.digest();
+  }
+
+  @Override
+  public StateMachine.Snapshot takeSnapshot() {
+    return new MapSnapshot(state.copyReceipts(), state.copyEntries());
+  }
+
+  @Override
+  public void writeSnapshot(OutputStream to) throws IOException {
+    takeSnapshot().writeTo(to);
+  }
+
+  @Override
+  public void readSnapshot(InputStream from) throws IOException {
+    MapState earlier = state;
+    state = MapSnapshot.read(from);
+    if (!listeners.isEmpty()) {
+      state.reportChangesSince(earlier, this::notifyListeners);
+    }
+    onApplied.accept(state);
+  }
+
+  @Override
+  public int code() {
+    return CODE;
+  }
+
+  /**
+   * Announces the newest readable format, so that a later release knows when it may use its own.
+   */
+  @Override
+  public void start(ClusterLink link) {
+    link.publish(Bytes.of((byte) MapBatch.VERSION));
+  }
+
+  @Override
+  public CompletableFuture<Void> promoted(long epoch, WriteOrder.Fence fence) {
+    return CompletableFuture.completedFuture(null);
+  }
+
+  @Override
+  public CompletableFuture<byte[]> answer(String from, byte[] request) {
+    return CompletableFuture.failedFuture(
+        new UnsupportedOperationException("the maps accept no direct requests"));
+  }
+}

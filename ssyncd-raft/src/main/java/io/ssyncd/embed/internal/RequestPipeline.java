@@ -1,0 +1,296 @@
+package io.ssyncd.embed.internal;
+
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.Role;
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.session.Bytes;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.StringJoiner;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Batches one member's commands and proposes them in call order. At most one batch is in flight,
+ * and it ends when this member applies it. Thread-safe.
+ *
+ * <p>Batches go to the log directly. {@code ClusterLink.propose} would refuse the first one until
+ * every member had been started, and cannot tell whether a failed entry was ever sent.
+ */
+public final class RequestPipeline {
+  public static final int MAX_PENDING = 16_384;
+  public static final int MAX_PENDING_BYTES = 64 * 1024 * 1024;
+
+  /** Receives exactly one call for each command. It may block. */
+  public interface Callback {
+    /**
+     * Reports that the command is committed and applied on this member.
+     *
+     * @param value for a read, the key's value or null
+     */
+    void onResult(MapCommand.Result result, @Nullable Bytes value);
+
+    /**
+     * Reports a failure.
+     *
+     * @param sent whether the command was proposed, so that it may still take effect
+     */
+    void onFailure(boolean sent, String reason);
+  }
+
+  private record Request(MapCommand command, Callback callback, long deadlineNanos) {}
+
+  /** A proposed batch. Requests that time out leave it from the front. */
+  private static final class InFlight {
+    final Deque<Request> requests;
+    final byte[] entry;
+    final long deadlineNanos;
+    volatile boolean needsRetry;
+    volatile String lastError = "the leader has not confirmed it";
+
+    InFlight(Deque<Request> requests, byte[] entry, long deadlineNanos) {
+      this.requests = requests;
+      this.entry = entry;
+      this.deadlineNanos = deadlineNanos;
+    }
+  }
+
+  private final long writer = new SecureRandom().nextLong();
+  private final ReplicatedLog raft;
+  private final MapLimits limits;
+  private final Duration timeout;
+  private final CompletionQueue completions;
+  private final Deque<Request> queued = new ArrayDeque<>();
+
+  // A request counts as pending until its callback starts, so blocked callbacks cause back
+  // pressure.
+  private final AtomicInteger pending = new AtomicInteger();
+  private final AtomicInteger pendingBytes = new AtomicInteger();
+
+  private @Nullable InFlight inFlight;
+  private long sequence;
+  private long finished;
+  private long countRefusals;
+  private long sizeRefusals;
+  private volatile @Nullable String closeReason;
+
+  public RequestPipeline(ReplicatedLog raft, MapLimits limits, Duration timeout, Executor threads) {
+    this.raft = raft;
+    this.limits = limits;
+    this.timeout = timeout;
+    this.completions = new CompletionQueue(threads);
+  }
+
+  /** Queues a command. A refusal is reported on the calling thread. */
+  public void submit(MapCommand command, Callback callback) {
+    String refusal = enqueue(command, callback);
+    if (refusal != null) {
+      callback.onFailure(/* sent= */ false, refusal);
+    }
+  }
+
+  private synchronized @Nullable String enqueue(MapCommand command, Callback callback) {
+    if (closeReason != null) {
+      return closeReason;
+    }
+    if (pending.get() >= MAX_PENDING) {
+      countRefusals++;
+      return "this member has reached its limit of " + MAX_PENDING + " pending requests";
+    }
+    if (pendingBytes.get() + command.encodedSize() > MAX_PENDING_BYTES) {
+      sizeRefusals++;
+      return "this member's pending requests have reached their limit of "
+          + MAX_PENDING_BYTES
+          + " bytes";
+    }
+    pending.incrementAndGet();
+    pendingBytes.addAndGet(command.encodedSize());
+    queued.add(new Request(command, callback, System.nanoTime() + timeout.toNanos()));
+    sendNextBatch(/* sweepNeeded= */ false);
+    return null;
+  }
+
+  public boolean isIdle() {
+    return pending.get() == 0;
+  }
+
+  /** Holds the requests back without a quorum, so that they can fail with a certain outcome. */
+  private void sendNextBatch(boolean sweepNeeded) {
+    if (inFlight != null || closeReason != null || (queued.isEmpty() && !sweepNeeded)) {
+      return;
+    }
+    LogStatus status = raft.status();
+    boolean leads = status.role() == Role.LEADER;
+    if (!status.quorum() || (queued.isEmpty() && !leads)) {
+      return;
+    }
+    Deque<Request> requests = new ArrayDeque<>();
+    int space = EntryCodec.MAX_SERVICE_BYTES - MapBatch.HEADER_BYTES;
+    while (!queued.isEmpty() && queued.element().command().encodedSize() <= space) {
+      space -= queued.element().command().encodedSize();
+      requests.add(queued.remove());
+    }
+    List<MapCommand> commands = requests.stream().map(Request::command).toList();
+    long nowMs = HostClock.system().clusterTimeMillis();
+    Bytes batch = new MapBatch(writer, ++sequence, nowMs, leads, limits, commands).encode();
+    inFlight =
+        new InFlight(
+            requests,
+            EntryCodec.encode(new Entry.Service(MapService.CODE, batch)),
+            requests.isEmpty()
+                ? System.nanoTime() + timeout.toNanos()
+                : requests.getLast().deadlineNanos());
+    propose(inFlight);
+  }
+
+  private void propose(InFlight batch) {
+    batch.needsRetry = false;
+    var unused =
+        raft.propose(batch.entry)
+            .whenComplete(
+                (committed, error) -> {
+                  if (error == null) {
+                    batch.lastError = "this member lags behind the leader";
+                  } else {
+                    batch.lastError =
+                        String.valueOf(
+                            Objects.requireNonNullElse(error.getCause(), error).getMessage());
+                    batch.needsRetry = true;
+                  }
+                });
+  }
+
+  /** Completes the batch in flight if the state contains it. Runs on the log's thread. */
+  public synchronized void onApplied(MapState state) {
+    InFlight batch = inFlight;
+    MapState.Receipt receipt = state.receipt(writer);
+    if (batch == null || receipt == null || receipt.sequence() != sequence) {
+      return;
+    }
+    int index = receipt.results().length() - batch.requests.size();
+    for (Request request : batch.requests) {
+      MapCommand command = request.command();
+      MapCommand.Result result = MapCommand.Result.BY_CODE.get(receipt.results().at(index++));
+      Bytes value =
+          command.type() == MapCommand.Type.READ
+              ? MapState.valueOf(state.entries(command.map()).get(command.key()))
+              : null;
+      finish(request, callback -> callback.onResult(result, value));
+    }
+    inFlight = null;
+    sendNextBatch(state.hasExpiredEntries());
+    completions.dispatch();
+  }
+
+  /** Handles timeouts and retries, and lets a leader remove expired entries. */
+  public synchronized void tick(boolean sweepNeeded) {
+    long now = System.nanoTime();
+    InFlight batch = inFlight;
+    if (batch != null) {
+      failOverdue(batch.requests, now, /* sent= */ true, () -> batch.lastError);
+      if (now - batch.deadlineNanos >= 0) {
+        // Once the next batch is applied, its higher sequence number fences this one off.
+        inFlight = null;
+      } else if (batch.needsRetry) {
+        propose(batch);
+      }
+    }
+    failOverdue(
+        queued,
+        now,
+        /* sent= */ false,
+        () ->
+            raft.status().quorum()
+                ? "earlier requests are still pending"
+                : describeMissingQuorum());
+    sendNextBatch(sweepNeeded);
+    completions.dispatch();
+  }
+
+  private void failOverdue(
+      Deque<Request> requests, long now, boolean sent, Supplier<String> cause) {
+    BooleanSupplier overdue =
+        () -> !requests.isEmpty() && now - requests.element().deadlineNanos() >= 0;
+    if (overdue.getAsBoolean()) {
+      String reason = "it timed out after " + timeout.toMillis() + " ms (" + cause.get() + ")";
+      while (overdue.getAsBoolean()) {
+        finish(requests.remove(), callback -> callback.onFailure(sent, reason));
+      }
+    }
+  }
+
+  /** Explains the lack of a quorum, with the connection error of each unreachable member. */
+  public String describeMissingQuorum() {
+    StringJoiner text =
+        new StringJoiner("; ")
+            .add(Objects.requireNonNullElse(raft.outside(), "there is no quorum"));
+    for (LogMember member : raft.members()) {
+      String failure = raft.failure(member.name());
+      if (failure != null) {
+        text.add(member.name() + ": " + failure);
+      }
+    }
+    return text.toString();
+  }
+
+  private void finish(Request request, Consumer<Callback> outcome) {
+    finished++;
+    notifyAll();
+    completions.add(
+        () -> {
+          pending.decrementAndGet();
+          pendingBytes.addAndGet(-request.command().encodedSize());
+          outcome.accept(request.callback());
+        });
+  }
+
+  /** Blocks until the requests submitted so far have an outcome, or the thread is interrupted. */
+  public synchronized void awaitEarlierRequests() {
+    long submitted = finished + queued.size() + (inFlight == null ? 0 : inFlight.requests.size());
+    try {
+      while (finished < submitted) {
+        wait();
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** Fails all pending and later requests. Keep calling {@link #tick} until {@link #isIdle}. */
+  public synchronized void close(String reason) {
+    closeReason = Objects.requireNonNullElse(closeReason, reason);
+    if (inFlight != null) {
+      inFlight.requests.forEach(
+          each -> finish(each, callback -> callback.onFailure(/* sent= */ true, reason)));
+      inFlight = null;
+    }
+    queued.forEach(each -> finish(each, callback -> callback.onFailure(/* sent= */ false, reason)));
+    queued.clear();
+    completions.dispatch();
+  }
+
+  public Optional<String> closeReason() {
+    return Optional.ofNullable(closeReason);
+  }
+
+  public synchronized List<NodeStatus.QueueStatus> queues() {
+    return List.of(
+        new NodeStatus.QueueStatus("map requests", pending.get(), MAX_PENDING, countRefusals),
+        new NodeStatus.QueueStatus(
+            "map request bytes", pendingBytes.get(), MAX_PENDING_BYTES, sizeRefusals));
+  }
+}

@@ -1,0 +1,7 @@
+/**
+ * The state machine and the request pipeline behind the replicated maps. This package is internal.
+ */
+@NullMarked
+package io.ssyncd.embed.internal;
+
+import org.jspecify.annotations.NullMarked;

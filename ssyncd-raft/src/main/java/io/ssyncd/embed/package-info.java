@@ -1,0 +1,8 @@
+/**
+ * Replicated maps inside your own program. Start with {@link io.ssyncd.embed.ClusterMember}, and
+ * use {@link io.ssyncd.embed.TestCluster} in your tests.
+ */
+@NullMarked
+package io.ssyncd.embed;
+
+import org.jspecify.annotations.NullMarked;
