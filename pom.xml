@@ -490,6 +490,8 @@
               <include>io/ssyncd/daemon/settings/RecordKinds.java</include>
               <include>io/ssyncd/daemon/settings/Settings.java</include>
             </sourceFileIncludes>
+            <!-- The listed files refer to internal classes. -->
+            <additionalOptions>-sourcepath '${project.build.sourceDirectory}'</additionalOptions>
             <quiet>true</quiet>
           </configuration>
           <executions>
