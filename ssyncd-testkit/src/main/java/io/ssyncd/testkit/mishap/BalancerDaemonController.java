@@ -22,17 +22,23 @@ final class BalancerDaemonController {
   private final Host host;
   private final String name;
   private final Path directory;
+  private final String haproxySection;
   private final KeepalivedMarkerProcess alias;
   private @Nullable DaemonProcess process;
 
   /** Writes the configuration, but does not start the daemon. */
   BalancerDaemonController(
-      MishapTestbed.TestbedSettings setup, Host host, String name, Path directory)
+      MishapTestbed.TestbedSettings setup,
+      Host host,
+      String name,
+      Path directory,
+      String haproxySection)
       throws IOException {
     this.setup = setup;
     this.host = host;
     this.name = name;
     this.directory = directory;
+    this.haproxySection = haproxySection;
     this.alias = new KeepalivedMarkerProcess(directory);
     writeConfigFile("");
   }
@@ -66,6 +72,7 @@ final class BalancerDaemonController {
             maps = ["inet shop clients*"]
             backends { "inet shop clients*" = "inet shop backends" }
           }
+          HAPROXY
           promotion {
             vip = ["VIP"]
             track-file = "HOME/run/ready"
@@ -82,7 +89,8 @@ final class BalancerDaemonController {
             .replace("GATE", setup.promotionGateMode().toString())
             .replace("OVERRIDES", configOverrides)
             .replace("KEYS", setup.certificateDirectory().toString())
-            .replace("HOME", directory.toString()));
+            .replace("HOME", directory.toString())
+            .replace("HAPROXY", haproxySection));
   }
 
   private Path configFile() {
@@ -162,6 +170,17 @@ final class BalancerDaemonController {
     if (!argument.isEmpty()) {
       request.put("to", argument);
     }
+    return trySend(commandName, request);
+  }
+
+  /** Runs {@code start KIND} or {@code stop KIND}, and returns the reason if that fails. */
+  Optional<String> trySetReplicating(FarmKind kind, boolean replicating) {
+    String commandName = replicating ? "start" : "stop";
+    return trySend(
+        commandName, ControlSocketClient.newRequest(commandName).put("kind", kind.toString()));
+  }
+
+  private Optional<String> trySend(String commandName, ObjectNode request) {
     try {
       ControlSocketClient.Reply reply = ControlSocketClient.send(controlSocket(), request);
       return reply.exitCode() == 0

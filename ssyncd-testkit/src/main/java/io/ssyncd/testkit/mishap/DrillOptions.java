@@ -1,5 +1,7 @@
 package io.ssyncd.testkit.mishap;
 
+import io.ssyncd.testkit.ExampleHaproxy;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -128,6 +130,19 @@ record DrillOptions(
     return type.getEnumConstants()[words.indexOf(word)];
   }
 
+  /** Returns the farms to run. A release without the example haproxy.cfg has no HAProxy farm. */
+  List<FarmKind> farms() {
+    boolean haproxy =
+        distribution == null || Files.exists(distribution.resolve(ExampleHaproxy.EXAMPLE));
+    return Stream.of(FarmKind.values())
+        .filter(kind -> haproxy || kind != FarmKind.HAPROXY)
+        .toList();
+  }
+
+  List<Mishap> mishaps() {
+    return MishapCatalog.applicableTo(farms());
+  }
+
   /**
    * Returns the faults to inject in each round. The result is deterministic for the same options
    * and seed.
@@ -135,9 +150,10 @@ record DrillOptions(
   List<Scenario> createScenarioForEachRound() {
     Random random = new Random(seed);
     return selectedTests.isEmpty()
-        ? Scenario.generateRandomScenarios(random, rounds)
+        ? Scenario.generateRandomScenarios(mishaps(), random, rounds)
         : IntStream.range(0, rounds)
-            .mapToObj(i -> Scenario.parse(selectedTests.get(i % selectedTests.size()), random))
+            .mapToObj(
+                i -> Scenario.parse(selectedTests.get(i % selectedTests.size()), mishaps(), random))
             .toList();
   }
 

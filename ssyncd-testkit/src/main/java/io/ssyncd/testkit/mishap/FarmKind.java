@@ -12,7 +12,9 @@ enum FarmKind {
   /** An nftables map, which identifies a client by its address. */
   NFT(81),
   /** One xt_recent table per backend holds the IP addresses of that backend's clients. */
-  RECENT(82);
+  RECENT(82),
+  /** A stick table of HAProxy, which identifies a client by a cookie. */
+  HAPROXY(83);
 
   private final int port;
 

@@ -171,7 +171,7 @@ final class HandoverUnderTrafficCheck {
   }
 
   /** Returns a report with the totals of all rounds. */
-  String summary() {
+  String summary(int farmCount) {
     return """
     %s, %d rounds:
       established clients moved: %d of %d
@@ -184,9 +184,7 @@ final class HandoverUnderTrafficCheck {
             handover,
             vipPaths.size(),
             establishedMoved,
-            vipPaths.size()
-                * MishapClientTraffic.REGULAR_CLIENTS_PER_KIND
-                * FarmKind.values().length,
+            vipPaths.size() * MishapClientTraffic.REGULAR_CLIENTS_PER_KIND * farmCount,
             newMovedNearVipMove,
             newMovedOtherwise,
             newClients,

@@ -1,5 +1,6 @@
 package io.ssyncd.testkit.mishap;
 
+import io.ssyncd.testkit.ExampleHaproxy;
 import java.io.IOException;
 import java.util.function.Consumer;
 
@@ -36,6 +37,10 @@ record Mishap(String name, boolean lastsUntilUndone, FaultAction apply, FaultAct
 
     Proxy pound() {
       return balancer.pound();
+    }
+
+    ExampleHaproxy haproxy() {
+      return balancer.haproxy();
     }
 
     void runShell(String script) throws IOException, InterruptedException {

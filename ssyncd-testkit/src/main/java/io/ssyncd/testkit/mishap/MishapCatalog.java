@@ -14,7 +14,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -22,10 +24,13 @@ import java.util.stream.Stream;
  * in this class.
  */
 final class MishapCatalog {
+  private static final List<Mishap> HAPROXY_FAULTS = createHaproxyFaults();
+
   static final List<Mishap> ALL =
       Stream.of(
               createFirewallRuleFaults(),
               createPoundFaults(),
+              HAPROXY_FAULTS,
               createDaemonFaults(),
               createKeepalivedFaults(),
               createNetworkFaults(),
@@ -37,8 +42,16 @@ final class MishapCatalog {
   private static final int BURST_PER_SECOND = 5000;
   private static final int BURST_SESSIONS = 15_000;
   private static final Duration BURST_LIMIT = Duration.ofSeconds(15);
+  private static final int CLIENTS_WHILE_STOPPED = 40;
+  private static final Duration STOPPED_LIMIT = Duration.ofSeconds(10);
 
   private MishapCatalog() {}
+
+  static List<Mishap> applicableTo(List<FarmKind> farms) {
+    return ALL.stream()
+        .filter(mishap -> farms.contains(FarmKind.HAPROXY) || !HAPROXY_FAULTS.contains(mishap))
+        .toList();
+  }
 
   static Mishap findByName(String name) {
     return ALL.stream()
@@ -176,6 +189,80 @@ final class MishapCatalog {
         channel.write(ByteBuffer.wrap(PoundSyncFrame.encodeDumpRequest(MishapFarms.NAME)));
       }
     }
+  }
+
+  private static List<Mishap> createHaproxyFaults() {
+    Mishap.FaultAction restoreConfig = target -> target.haproxy().writeExampleConfig().reload();
+    return List.of(
+        persistentFault(
+            "haproxy-killed",
+            target -> target.haproxy().close(),
+            target -> target.haproxy().start()),
+        persistentFault(
+            "haproxy-hung",
+            target -> target.haproxy().suspend(),
+            target -> target.haproxy().resume()),
+        selfHealingFault(
+            "haproxy-restarted",
+            target -> {
+              target.haproxy().close();
+              target.haproxy().start();
+            }),
+        selfHealingFault("haproxy-reloaded", target -> target.haproxy().reload()),
+        persistentFault(
+            "haproxy-table-missing",
+            target -> target.haproxy().writeConfigWithoutSharedTable().reload(),
+            restoreConfig),
+        selfHealingFault("haproxy-standby-table-cleared", MishapCatalog::clearStickTableOfStandby),
+        new Mishap(
+            "haproxy-servers-reordered",
+            false,
+            target -> target.haproxy().writeConfigWithRotatedServers(1).reload(),
+            restoreConfig),
+        new Mishap(
+            "haproxy-replication-stopped",
+            false,
+            MishapCatalog::interruptHaproxyReplication,
+            MishapCatalog::startHaproxyReplication),
+        createReplicationDisabledFault(FarmKind.HAPROXY));
+  }
+
+  /**
+   * Clears the target's table, or its peer's if the target is the leader. On the leader, the
+   * command would delete the entries everywhere by design.
+   */
+  private static void clearStickTableOfStandby(Mishap.Target target) throws IOException {
+    boolean isLeader =
+        StatusCommandResult.fetchFrom(target.balancer())
+            .leader()
+            .equals(target.balancer().toString());
+    SimulatedBalancerHost standby = isLeader ? target.peer() : target.balancer();
+    standby.haproxy().clearTable();
+  }
+
+  /**
+   * Stops replication while new clients arrive, and starts it again. It must not stay stopped,
+   * because {@code status} treats that as deliberate and exits with 0.
+   */
+  private static void interruptHaproxyReplication(Mishap.Target target)
+      throws IOException, InterruptedException {
+    Optional<String> failure = target.daemon().trySetReplicating(FarmKind.HAPROXY, false);
+    if (failure.isPresent()) {
+      target.reportNoteConsumer().accept(failure.get());
+      return;
+    }
+    MishapClientTraffic traffic = target.testbed().traffic();
+    long goal = traffic.countServedTemporaryClients() + CLIENTS_WHILE_STOPPED;
+    if (!ConditionPoller.until(
+        STOPPED_LIMIT, () -> traffic.countServedTemporaryClients() >= goal)) {
+      target.reportNoteConsumer().accept("few clients were served while replication was stopped");
+    }
+    startHaproxyReplication(target);
+  }
+
+  private static void startHaproxyReplication(Mishap.Target target)
+      throws IOException, InterruptedException {
+    retryCommand(target, () -> target.daemon().trySetReplicating(FarmKind.HAPROXY, true));
   }
 
   private static List<Mishap> createDaemonFaults() {
@@ -323,23 +410,23 @@ final class MishapCatalog {
         persistentFault(
             "maintenance-left-on",
             target -> target.runControlCommand("maintenance", "on"),
-            MishapCatalog::endMaintenance),
+            target ->
+                retryCommand(
+                    target, () -> target.daemon().tryRunControlCommand("maintenance", "off"))),
         selfHealingFault("switch-master", target -> target.runControlCommand("switch", "master")),
         selfHealingFault("switch-backup", target -> target.runControlCommand("switch", "backup")),
         selfHealingFault("config-reloaded", target -> target.runControlCommand("reload", "")));
   }
 
   /**
-   * Turns maintenance mode off. Retries for up to 60 s, because the daemon may still be starting
-   * after a reboot.
+   * Retries a control command for up to 60 s, because the daemon may still be starting after a
+   * reboot.
    */
-  private static void endMaintenance(Mishap.Target target)
+  private static void retryCommand(Mishap.Target target, Supplier<Optional<String>> command)
       throws IOException, InterruptedException {
     target.daemon().start();
-    if (!ConditionPoller.until(
-        Duration.ofSeconds(60),
-        () -> target.daemon().tryRunControlCommand("maintenance", "off").isEmpty())) {
-      target.runControlCommand("maintenance", "off");
+    if (!ConditionPoller.until(Duration.ofSeconds(60), () -> command.get().isEmpty())) {
+      command.get().ifPresent(target.reportNoteConsumer());
     }
   }
 }

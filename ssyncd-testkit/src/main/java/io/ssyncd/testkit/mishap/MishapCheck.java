@@ -237,7 +237,7 @@ final class MishapCheck {
   }
 
   /** Returns a report with the totals of all rounds. */
-  String summary() {
+  String summary(int farmCount) {
     return ("The leader was killed in %d rounds, with a longest interruption of %s. The longest"
             + " recovery took %s. Over whole rounds, including the mishaps themselves, %d"
             + " established clients moved (%d in each round were established).")
@@ -246,6 +246,6 @@ final class MishapCheck {
             ConditionPoller.formatSeconds(longestInterruption),
             ConditionPoller.formatSeconds(longestRecovery),
             movedClients,
-            MishapClientTraffic.REGULAR_CLIENTS_PER_KIND * FarmKind.values().length);
+            MishapClientTraffic.REGULAR_CLIENTS_PER_KIND * farmCount);
   }
 }

@@ -30,9 +30,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Simulates clients that reach the Pound, nftables and xt_recent farms through the VIP, with one
- * connection for each request. Times are readings of {@link System#nanoTime}. There are two kinds
- * of clients:
+ * Simulates clients that reach the farms through the VIP, with one connection for each request.
+ * Times are readings of {@link System#nanoTime}. There are two kinds of clients:
  *
  * <ul>
  *   <li>A long-lived client ({@link #regularClients}) sends requests continuously.
@@ -100,6 +99,7 @@ final class MishapClientTraffic implements AutoCloseable {
   }
 
   private final NetworkNamespace host;
+  private final List<FarmKind> farms;
   private final ExecutorService requests = Executors.newCachedThreadPool();
   private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
   private final AtomicInteger addresses = new AtomicInteger();
@@ -107,11 +107,13 @@ final class MishapClientTraffic implements AutoCloseable {
   private final Queue<SimulatedClient> newClients = new ConcurrentLinkedQueue<>();
   private final Queue<BackendChange> moves = new ConcurrentLinkedQueue<>();
   private final List<ScheduledFuture<?>> arrivals = new ArrayList<>();
-  private final ServiceInterruptionTracker interruptions = new ServiceInterruptionTracker();
+  private final ServiceInterruptionTracker interruptions;
 
-  MishapClientTraffic(NetworkNamespace host) {
+  MishapClientTraffic(NetworkNamespace host, List<FarmKind> farms) {
     this.host = host;
-    for (FarmKind kind : FarmKind.values()) {
+    this.farms = farms;
+    this.interruptions = new ServiceInterruptionTracker(farms);
+    for (FarmKind kind : farms) {
       for (int i = 0; i < REGULAR_CLIENTS_PER_KIND; i++) {
         regularClients.add(new SimulatedClient(kind, allocateClientAddress(), true));
       }
@@ -124,7 +126,7 @@ final class MishapClientTraffic implements AutoCloseable {
 
   /** Starts the continuous requests of the long-lived clients. */
   void start() throws IOException, InterruptedException {
-    for (FarmKind kind : FarmKind.values()) {
+    for (FarmKind kind : farms) {
       List<SimulatedClient> clients =
           regularClients.stream().filter(each -> each.kind == kind).toList();
       Deque<SimulatedClient> turns = new ArrayDeque<>();
@@ -165,7 +167,7 @@ final class MishapClientTraffic implements AutoCloseable {
    */
   void startCreatingTemporaryClients(int clientsPerSecond)
       throws IOException, InterruptedException {
-    for (FarmKind kind : FarmKind.values()) {
+    for (FarmKind kind : farms) {
       boolean limited = kind == FarmKind.RECENT;
       int rate =
           limited ? Math.min(clientsPerSecond, NEW_RECENT_CLIENTS_PER_SECOND) : clientsPerSecond;

@@ -1,6 +1,7 @@
 package io.ssyncd.testkit.mishap;
 
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.PoundProcess;
 import io.ssyncd.testkit.RealPound;
@@ -53,7 +54,7 @@ public final class MishapDrill {
 
   private static int run(DrillOptions options) throws IOException, InterruptedException {
     if (options.mode() == DrillOptions.TestMode.LIST) {
-      MishapCatalog.ALL.forEach(mishap -> System.out.println(mishap.name()));
+      options.mishaps().forEach(mishap -> System.out.println(mishap.name()));
       return 0;
     }
     TestRoundPlan plan =
@@ -63,7 +64,7 @@ public final class MishapDrill {
           default -> planFaultInjectionRounds(options);
         };
     boolean realPound = !System.getenv().getOrDefault(PoundProcess.REAL_POUND, "").isBlank();
-    Optional<String> obstacle = findMissingPrerequisite(realPound);
+    Optional<String> obstacle = findMissingPrerequisite(realPound, options.farms());
     if (obstacle.isPresent()) {
       System.err.println("mishap-drill: NOT RUN: " + obstacle.get());
       return UNAVAILABLE;
@@ -74,14 +75,16 @@ public final class MishapDrill {
             home == null
                 ? UnpackedDistribution.currentBuild()
                 : UnpackedDistribution.fromDirectory(home),
+            options.farms(),
             options.promotionGateMode(),
             realPound,
             options.writeCost(),
             Files.createTempDirectory("ssyncd-drill"));
     System.out.printf(
-        "mishap-drill: seed %d, gate %s, %s Pound, distribution %s, logs in %s%n",
+        "mishap-drill: seed %d, gate %s, farms %s, %s Pound, distribution %s, logs in %s%n",
         options.seed(),
         setup.promotionGateMode(),
+        setup.farms(),
         realPound ? "real" : "simulated",
         setup.distribution().home(),
         setup.directory());
@@ -101,9 +104,12 @@ public final class MishapDrill {
     return passed ? 0 : FAILED;
   }
 
-  private static Optional<String> findMissingPrerequisite(boolean realPound) {
+  private static Optional<String> findMissingPrerequisite(boolean realPound, List<FarmKind> farms) {
     if (!NetworkNamespace.isRunningAsRoot()) {
       return Optional.of("Network namespaces need root.");
+    }
+    if (farms.contains(FarmKind.HAPROXY) && !HaproxyProcess.isInstalled()) {
+      return Optional.of("The program " + HaproxyProcess.PROGRAM + " is not installed.");
     }
     return PROGRAMS.stream()
         .filter(program -> ExternalCommand.findExecutable(program).isEmpty())
@@ -140,7 +146,7 @@ public final class MishapDrill {
             "%s--seed %d --only %s".formatted(ciMode ? "ci " : "", options.seed(), scenario),
             (testbed, round) -> check.injectFaultsAndCheckOutcome(scenario, testbed, round));
       }
-      System.out.println(check.summary());
+      System.out.println(check.summary(options.farms().size()));
     };
   }
 
@@ -157,7 +163,7 @@ public final class MishapDrill {
               "handovers --seed %d --only %s".formatted(options.seed(), handover),
               (testbed, round) -> check.performHandoverAndCheckOutcome(random, testbed, round));
         }
-        summaries.add(check.summary());
+        summaries.add(check.summary(options.farms().size()));
       }
       summaries.forEach(System.out::println);
     };

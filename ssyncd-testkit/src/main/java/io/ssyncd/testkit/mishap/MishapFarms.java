@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * The addresses and configuration of the three farms (Pound, nftables and xt_recent) in the fault
- * injection test. They are the same on all balancers.
+ * The addresses and configuration of the Pound, nftables and xt_recent farms in the fault injection
+ * test. They are the same on all balancers.
  */
 final class MishapFarms {
   static final String VIP = KeepalivedExample.VIP;

@@ -39,6 +39,7 @@ final class MishapTestbed implements AutoCloseable {
    */
   record TestbedSettings(
       UnpackedDistribution distribution,
+      List<FarmKind> farms,
       PromotionGateMode promotionGateMode,
       boolean useRealPound,
       DrillOptions.SessionWriteCpuCost writeCost,
@@ -84,7 +85,7 @@ final class MishapTestbed implements AutoCloseable {
     }
     vip = new VipMonitor(balancers);
     resources.push(vip);
-    traffic = new MishapClientTraffic(clientHost);
+    traffic = new MishapClientTraffic(clientHost, setup.farms());
     resources.push(traffic);
   }
 

@@ -36,19 +36,18 @@ record Scenario(List<FaultInjection> steps) {
    * a shuffled copy of the fault catalogue. Every fault is therefore used as a first fault before
    * any is used twice.
    */
-  static List<Scenario> generateRandomScenarios(Random random, int rounds) {
+  static List<Scenario> generateRandomScenarios(List<Mishap> mishaps, Random random, int rounds) {
     List<Scenario> scenarios = new ArrayList<>();
     List<Mishap> deck = new ArrayList<>();
     while (scenarios.size() < rounds) {
       if (deck.isEmpty()) {
-        deck.addAll(MishapCatalog.ALL);
+        deck.addAll(mishaps);
         Collections.shuffle(deck, random);
       }
       FaultInjection first = new FaultInjection(deck.remove(0), pickRandomBalancerIndex(random));
       FaultInjection second =
           new FaultInjection(
-              MishapCatalog.ALL.get(random.nextInt(MishapCatalog.ALL.size())),
-              pickRandomBalancerIndex(random));
+              mishaps.get(random.nextInt(mishaps.size())), pickRandomBalancerIndex(random));
       // Never inject the same fault twice in a round. For example, erasing the data directories of
       // two of the three members could lose committed log entries.
       boolean pair =
@@ -62,7 +61,7 @@ record Scenario(List<FaultInjection> steps) {
    * Parses a scenario such as {@code pound-killed@standby1+reboot@leader}. A step without a role
    * gets a random role.
    */
-  static Scenario parse(String text, Random random) {
+  static Scenario parse(String text, List<Mishap> mishaps, Random random) {
     List<FaultInjection> steps = new ArrayList<>();
     for (String step : text.split("\\+", -1)) {
       String[] parts = step.split("@", 2);
@@ -71,7 +70,12 @@ record Scenario(List<FaultInjection> steps) {
         throw new IllegalArgumentException(
             "The role in " + step + " must be one of " + ROLES + ".");
       }
-      steps.add(new FaultInjection(MishapCatalog.findByName(parts[0]), role));
+      Mishap mishap = MishapCatalog.findByName(parts[0]);
+      if (!mishaps.contains(mishap)) {
+        throw new IllegalArgumentException(
+            "The mishap " + mishap.name() + " needs a farm that this release does not support.");
+      }
+      steps.add(new FaultInjection(mishap, role));
     }
     return new Scenario(steps);
   }

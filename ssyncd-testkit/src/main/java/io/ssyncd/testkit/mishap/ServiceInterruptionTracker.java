@@ -2,6 +2,7 @@ package io.ssyncd.testkit.mishap;
 
 import java.time.Duration;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Map;
 
 /**
@@ -10,11 +11,16 @@ import java.util.Map;
  */
 final class ServiceInterruptionTracker {
   private final Map<FarmKind, Long> lastServed = new EnumMap<>(FarmKind.class);
+  private final List<FarmKind> farms;
   private long longestNanos;
+
+  ServiceInterruptionTracker(List<FarmKind> farms) {
+    this.farms = farms;
+  }
 
   /** Starts a new measurement. */
   synchronized void reset() {
-    for (FarmKind kind : FarmKind.values()) {
+    for (FarmKind kind : farms) {
       lastServed.put(kind, System.nanoTime());
     }
     longestNanos = 0;

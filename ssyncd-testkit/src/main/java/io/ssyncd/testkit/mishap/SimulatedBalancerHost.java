@@ -1,6 +1,7 @@
 package io.ssyncd.testkit.mishap;
 
 import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.ExampleHaproxy;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.NetworkNamespace;
@@ -9,10 +10,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * A simulated load balancer host in the fault injection test: a network namespace with firewall
- * rules, Pound, keepalived and ssyncd. Not thread-safe.
+ * rules, Pound, HAProxy, keepalived and ssyncd. Not thread-safe.
  */
 final class SimulatedBalancerHost implements AutoCloseable {
   private static final long RUN_BYTES = 1L << 20;
@@ -28,11 +30,12 @@ final class SimulatedBalancerHost implements AutoCloseable {
   private final BalancerDaemonController daemon;
   private final KeepalivedProcess keepalived;
   private final Proxy pound;
+  private final Optional<ExampleHaproxy> haproxy;
   private boolean keepalivedRuns;
 
   /**
    * Prepares the balancer and starts its Pound. {@link #setUpNetworkAndStartServices} loads the
-   * firewall rules and starts keepalived and ssyncd.
+   * firewall rules and starts HAProxy, keepalived and ssyncd.
    *
    * @param number the balancer's number, starting at 1
    */
@@ -51,7 +54,18 @@ final class SimulatedBalancerHost implements AutoCloseable {
     Files.writeString(
         directory.resolve("farm.nft"), MishapFarms.nftRulesForTestbed(setup.distribution()));
     Files.writeString(directory.resolve("farm.iptables"), MishapFarms.iptablesRules());
-    this.daemon = new BalancerDaemonController(setup, host, name, directory);
+    this.haproxy =
+        setup.farms().contains(FarmKind.HAPROXY)
+            ? Optional.of(
+                new ExampleHaproxy(
+                    setup.distribution(),
+                    namespace,
+                    directory.resolve("haproxy"),
+                    FarmKind.HAPROXY.port(),
+                    HttpMessages.COOKIE))
+            : Optional.empty();
+    String haproxySection = haproxy.map(each -> each.process().ssyncdSection()).orElse("");
+    this.daemon = new BalancerDaemonController(setup, host, name, directory, haproxySection);
     this.keepalived =
         new KeepalivedProcess(namespace, directory.resolve("keepalived"))
             .writeConfigFile(
@@ -84,6 +98,11 @@ final class SimulatedBalancerHost implements AutoCloseable {
 
   Proxy pound() {
     return pound;
+  }
+
+  /** Returns the HAProxy, or throws if the release under test has no HAProxy farm. */
+  ExampleHaproxy haproxy() {
+    return haproxy.orElseThrow();
   }
 
   Path poundSocket() {
@@ -204,8 +223,8 @@ final class SimulatedBalancerHost implements AutoCloseable {
   }
 
   /**
-   * Loads the firewall rules and starts each of Pound, keepalived and ssyncd that is not running.
-   * Does not wait for ssyncd to become ready.
+   * Loads the firewall rules and starts each of Pound, HAProxy, keepalived and ssyncd that is not
+   * running. Does not wait for ssyncd to become ready.
    */
   void setUpNetworkAndStartServices() throws IOException, InterruptedException {
     setLinkUp(true);
@@ -213,6 +232,9 @@ final class SimulatedBalancerHost implements AutoCloseable {
     loadNftRules();
     loadIptablesRules();
     startPound();
+    if (haproxy.isPresent()) {
+      haproxy.get().start();
+    }
     startKeepalived();
     daemon.start();
   }
@@ -221,6 +243,7 @@ final class SimulatedBalancerHost implements AutoCloseable {
     killKeepalived();
     daemon.kill();
     pound.close();
+    haproxy.ifPresent(ExampleHaproxy::close);
   }
 
   @Override

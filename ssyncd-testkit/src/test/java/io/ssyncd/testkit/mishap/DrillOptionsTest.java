@@ -3,9 +3,11 @@ package io.ssyncd.testkit.mishap;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class DrillOptionsTest {
   private static List<Scenario> rounds(int seed) {
@@ -46,6 +48,16 @@ class DrillOptionsTest {
     assertRejected("--seed", "--seed");
     assertRejected("loose", "--gate", "loose");
     assertRejected("loud", "loud");
+  }
+
+  @Test
+  void releaseWithoutHaproxyGetsNeitherItsFarmNorItsMishaps(@TempDir Path release) {
+    DrillOptions options =
+        DrillOptions.parse("--distribution", release.toString(), "--seed", "7", "--rounds", "200");
+
+    assertThat(options.farms()).containsExactly(FarmKind.HTTP, FarmKind.NFT, FarmKind.RECENT);
+    assertThat(options.createScenarioForEachRound().toString()).doesNotContain("haproxy");
+    assertRejected("haproxy-hung", "--distribution", release.toString(), "--only", "haproxy-hung");
   }
 
   private static void assertRejected(String named, String... args) {
