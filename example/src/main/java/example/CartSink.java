@@ -2,13 +2,13 @@ package example;
 
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.ScopeReport;
-import io.ssyncd.node.SessionSink;
+import io.ssyncd.node.SimpleSink;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.session.SessionRecord;
 import java.util.List;
 
 /** Writes replicated carts to the local store, on a new leader and continuously on followers. */
-final class CartSink implements SessionSink {
+final class CartSink implements SimpleSink {
   private final Carts carts;
 
   CartSink(Carts carts) {

@@ -1,7 +1,7 @@
 package example;
 
 import io.ssyncd.node.Intake;
-import io.ssyncd.node.SessionSource;
+import io.ssyncd.node.SimpleSource;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.SessionRecord;
@@ -10,7 +10,7 @@ import io.ssyncd.session.SessionRecord;
  * Reports local cart changes to the cluster. The node starts it only on the leader, after the sink
  * has written the replicated carts. No method blocks.
  */
-final class CartSource implements SessionSource {
+final class CartSource implements SimpleSource {
   private final Carts carts;
   private Intake intake; // null while it is stopped
 

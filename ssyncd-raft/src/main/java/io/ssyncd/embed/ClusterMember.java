@@ -11,8 +11,8 @@ import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.tls.TlsFiles;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.NodeConfig;
-import io.ssyncd.node.SessionSink;
-import io.ssyncd.node.SessionSource;
+import io.ssyncd.node.SimpleSink;
+import io.ssyncd.node.SimpleSource;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
@@ -218,7 +218,10 @@ public final class ClusterMember implements AutoCloseable {
     }
   }
 
-  /** Returns the underlying node, for its status, membership changes and leadership transfers. */
+  /**
+   * Returns the underlying node, for its status, membership changes and leadership transfers. Close
+   * this member, not the node.
+   */
   public SyncNode node() {
     return node;
   }
@@ -233,6 +236,7 @@ public final class ClusterMember implements AutoCloseable {
     client.pipeline.close("the member is closed");
     client.service.allListeners().forEach(ListenerQueue::close);
     node.close();
+    client.pipeline.awaitCallbacks();
   }
 
   /** Stops without notifying the other members. */
@@ -332,7 +336,14 @@ public final class ClusterMember implements AutoCloseable {
      * Also replicates records from a store of your own. The source runs on the leader, and the sink
      * is kept current on the other members.
      */
-    public Builder replicate(SessionSource source, SessionSink sink) {
+    public Builder replicate(SimpleSource source, SimpleSink sink) {
+      if (!endpoints.isEmpty()
+          || !source.feed().equals(Feed.CUSTOM)
+          || !sink.feed().equals(Feed.CUSTOM)) {
+        throw new IllegalArgumentException(
+            "A member takes one source and one sink, both for Feed.CUSTOM. They can handle several"
+                + " tables.");
+      }
       endpoints = List.of(EndpointFactory.of(source, sink));
       return this;
     }

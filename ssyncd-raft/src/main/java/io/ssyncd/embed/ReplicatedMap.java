@@ -70,7 +70,9 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
   public CompletableFuture<Optional<V>> getLatest(K key) {
     MapCommand command = command(MapCommand.Type.READ, key, Bytes.EMPTY, Bytes.EMPTY, 0);
     return command.key().length() > MAX_KEY_BYTES
-        ? CompletableFuture.completedFuture(Optional.empty())
+        ? CompletableFuture.failedFuture(
+            new IllegalArgumentException(
+                "The key exceeds the limit of " + MAX_KEY_BYTES + " bytes."))
         : client.read(command).thenApply(value -> decodeValue(value.orElse(null)));
   }
 
@@ -90,25 +92,23 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
         .thenAccept(done -> {});
   }
 
-  /** Sets a value that never expires if the key has none, and returns whether it did. */
+  /** If the key is absent, sets a value without expiry. Returns whether it did. */
   public CompletableFuture<Boolean> putIfAbsent(K key, V value) {
     return write(MapCommand.Type.PUT_IF_ABSENT, key, Bytes.EMPTY, encodeValue(value), 0);
   }
 
-  /** Sets a value that expires if the key has none, and returns whether it did. */
+  /** If the key is absent, sets a value that expires. Returns whether it did. */
   public CompletableFuture<Boolean> putIfAbsent(K key, V value, Duration timeToLive) {
     return write(
         MapCommand.Type.PUT_IF_ABSENT, key, Bytes.EMPTY, encodeValue(value), toMillis(timeToLive));
   }
 
-  /**
-   * Sets a value that never expires if the key has the expected one, and returns whether it did.
-   */
+  /** If the key has the expected value, sets a value without expiry. Returns whether it did. */
   public CompletableFuture<Boolean> replace(K key, V expected, V value) {
     return write(MapCommand.Type.REPLACE, key, encodeValue(expected), encodeValue(value), 0);
   }
 
-  /** Sets a value that expires if the key has the expected one, and returns whether it did. */
+  /** If the key has the expected value, sets a value that expires. Returns whether it did. */
   public CompletableFuture<Boolean> replace(K key, V expected, V value, Duration timeToLive) {
     return write(
         MapCommand.Type.REPLACE,

@@ -188,5 +188,5 @@ public interface Endpoint extends HostRecords, AutoCloseable {
 
   /** Disconnects cleanly from the local proxy or kernel, without disturbing its operation. */
   @Override
-  default void close() {}
+  void close();
 }

@@ -33,6 +33,9 @@ public interface EndpointFactory {
         }
         return this;
       }
+
+      @Override
+      public void close() {}
     }
     return new Pair(source, sink);
   }

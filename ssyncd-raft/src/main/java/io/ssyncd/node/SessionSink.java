@@ -16,13 +16,8 @@ import java.util.Set;
  * {@link InterruptedException} when that thread is interrupted.
  */
 public interface SessionSink {
-  /**
-   * Returns the farm, or group of tables or maps, that this sink writes; by default, {@link
-   * Feed#CUSTOM}.
-   */
-  default Feed feed() {
-    return Feed.CUSTOM;
-  }
+  /** Returns the farm, or group of tables or maps, that this sink writes. */
+  Feed feed();
 
   /**
    * Brings Pound or the kernel up to date: reads the current records, writes the missing or
@@ -110,7 +105,5 @@ public interface SessionSink {
   }
 
   /** Returns the sink's current warnings. Never blocks. */
-  default List<Warning> warnings() {
-    return List.of();
-  }
+  List<Warning> warnings();
 }

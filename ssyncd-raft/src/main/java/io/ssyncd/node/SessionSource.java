@@ -16,11 +16,9 @@ import java.util.List;
 public interface SessionSource {
   /**
    * Returns this source's feed, meaning the farm, or the group of kernel tables or maps, that it
-   * reads. The default is {@link Feed#CUSTOM}.
+   * reads.
    */
-  default Feed feed() {
-    return Feed.CUSTOM;
-  }
+  Feed feed();
 
   /**
    * Starts reporting local record changes to {@code intake}. The source first reports each local
@@ -111,12 +109,8 @@ public interface SessionSource {
     return 0;
   }
 
-  /**
-   * Returns the source's state for {@code status} and metrics; by default, connected. Never blocks.
-   */
-  default SourceStatus status() {
-    return new SourceStatus(/* connected= */ true, 0, 0, List.of());
-  }
+  /** Returns the source's state for {@code status} and metrics. Never blocks. */
+  SourceStatus status();
 
   /**
    * The connection state and counters of a source.

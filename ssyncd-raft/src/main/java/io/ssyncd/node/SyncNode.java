@@ -43,9 +43,9 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One cluster member. For a replicated map, use {@code io.ssyncd.embed.ClusterMember} instead.
- * Combines the replicated state, the Raft log, and the sources and sinks for the local proxies and
- * kernel.
+ * One cluster member. It combines the replicated state, the Raft log, and the sources and sinks for
+ * the local proxies and kernel. For a replicated map, use {@code io.ssyncd.embed.ClusterMember}
+ * instead.
  *
  * <p>Thread-safe.
  */

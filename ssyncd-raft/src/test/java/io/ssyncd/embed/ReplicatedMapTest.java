@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.SessionSource;
+import io.ssyncd.node.SimpleSource;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -233,13 +233,32 @@ class ReplicatedMapTest {
   }
 
   @Test
+  void thousandsOfContinuationsCanWaitForTheMap() {
+    try (TestCluster cluster = TestCluster.start(1, (name, builder) -> {})) {
+      ReplicatedMap<String, String> flags = flags(cluster.member("n1"));
+      List<CompletableFuture<Optional<String>>> reads =
+          IntStream.range(0, 3000)
+              .mapToObj(
+                  i -> flags.put("k" + i, "v").thenApply(done -> flags.getLatest("k" + i).join()))
+              .toList();
+
+      await(() -> reads.stream().allMatch(CompletableFuture::isDone));
+      assertThat(reads).allMatch(read -> read.join().isPresent());
+    }
+  }
+
+  @Test
   void closeCommitsPendingWritesInCallOrder() {
     try (TestCluster cluster = TestCluster.start(1, (name, builder) -> {})) {
       ReplicatedMap<String, String> flags = flags(cluster.member("n1"));
       List<CompletableFuture<Void>> writes =
           IntStream.rangeClosed(1, 10_000).mapToObj(i -> flags.put("k", "v" + i)).toList();
+      CompletableFuture<Optional<String>> earlierRead = flags.getLatest("other");
+      CompletableFuture<Void> laterWrite = flags.put("other", "v");
       cluster.restart("n1");
 
+      laterWrite.join();
+      assertThat(earlierRead.join()).isEmpty();
       writes.forEach(CompletableFuture::join);
       assertRefusedAtOnce(flags.remove("k"), "closed");
       assertThat(flags(cluster.awaitLeader()).get("k")).contains("v10000");
@@ -251,8 +270,8 @@ class ReplicatedMapTest {
     OpaqueKey key = new OpaqueKey(new Scope(Kind.CUSTOM, "t"), Bytes.utf8("k"));
     AtomicReference<Intake> intake = new AtomicReference<>();
     Set<String> written = ConcurrentHashMap.newKeySet();
-    SessionSource source =
-        new SessionSource() {
+    SimpleSource source =
+        new SimpleSource() {
           @Override
           public void start(Intake to) {
             intake.set(to);

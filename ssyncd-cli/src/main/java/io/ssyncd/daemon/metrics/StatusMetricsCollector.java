@@ -178,11 +178,11 @@ final class StatusMetricsCollector implements MultiCollector {
   private static void addIngestMetrics(NodeStatus status, MetricsBuilder builder) {
     builder.gauge(
         "ssyncd_feed_connected",
-        "1 if this member can reach the local Pound process, xt_recent tables or nftables maps.",
+        "1 if this member can reach the local proxy, xt_recent tables or nftables maps.",
         status.feeds().stream().map(f -> new Point(f.connected() ? 1 : 0, f.feed())));
     builder.gauge(
         "ssyncd_feed_ingesting",
-        "1 if this member reads changes from this local source (a Pound farm, xt_recent or"
+        "1 if this member reads changes from this local source (a proxy, xt_recent or"
             + " nftables) and replicates them to the cluster.",
         status.feeds().stream().map(f -> new Point(f.ingesting() ? 1 : 0, f.feed())));
     builder.counter(
@@ -191,7 +191,7 @@ final class StatusMetricsCollector implements MultiCollector {
         status.feeds().stream().map(f -> new Point(f.events(), f.feed())));
     builder.counter(
         "ssyncd_feed_malformed",
-        "Messages from Pound, or rows from the kernel, that could not be parsed.",
+        "Messages from a proxy, or rows from the kernel, that could not be parsed.",
         status.feeds().stream().map(f -> new Point(f.malformed(), f.feed())));
   }
 

@@ -13,9 +13,11 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.StringJoiner;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -52,7 +54,8 @@ public final class RequestPipeline {
     void onFailure(boolean sent, String reason);
   }
 
-  private record Request(MapCommand command, Callback callback, long deadlineNanos) {}
+  private record Request(
+      MapCommand command, Callback callback, long deadlineNanos, boolean nested) {}
 
   /** A proposed batch. Requests that time out leave it from the front. */
   private static final class InFlight {
@@ -119,7 +122,12 @@ public final class RequestPipeline {
     }
     pending.incrementAndGet();
     pendingBytes.addAndGet(command.encodedSize());
-    queued.add(new Request(command, callback, System.nanoTime() + timeout.toNanos()));
+    queued.add(
+        new Request(
+            command,
+            callback,
+            System.nanoTime() + timeout.toNanos(),
+            CompletionQueue.isInContinuation()));
     sendNextBatch(/* sweepNeeded= */ false);
     return null;
   }
@@ -138,12 +146,7 @@ public final class RequestPipeline {
     if (!status.quorum() || (queued.isEmpty() && !leads)) {
       return;
     }
-    Deque<Request> requests = new ArrayDeque<>();
-    int space = EntryCodec.MAX_SERVICE_BYTES - MapBatch.HEADER_BYTES;
-    while (!queued.isEmpty() && queued.element().command().encodedSize() <= space) {
-      space -= queued.element().command().encodedSize();
-      requests.add(queued.remove());
-    }
+    Deque<Request> requests = takeBatch();
     List<MapCommand> commands = requests.stream().map(Request::command).toList();
     long nowMs = HostClock.system().clusterTimeMillis();
     Bytes batch = new MapBatch(writer, ++sequence, nowMs, leads, limits, commands).encode();
@@ -155,6 +158,24 @@ public final class RequestPipeline {
                 ? System.nanoTime() + timeout.toNanos()
                 : requests.getLast().deadlineNanos());
     propose(inFlight);
+  }
+
+  private Deque<Request> takeBatch() {
+    Deque<Request> requests = new ArrayDeque<>();
+    Set<Bytes> keysRead = new HashSet<>();
+    int space = EntryCodec.MAX_SERVICE_BYTES - MapBatch.HEADER_BYTES;
+    while (!queued.isEmpty() && queued.element().command().encodedSize() <= space) {
+      MapCommand command = queued.element().command();
+      if (command.type() == MapCommand.Type.READ) {
+        keysRead.add(command.key());
+      } else if (keysRead.contains(command.key())) {
+        // A read takes its value after the whole batch, so it would see this later write.
+        break;
+      }
+      space -= command.encodedSize();
+      requests.add(queued.remove());
+    }
+    return requests;
   }
 
   private void propose(InFlight batch) {
@@ -218,7 +239,7 @@ public final class RequestPipeline {
                 ? "earlier requests are still pending"
                 : describeMissingQuorum());
     sendNextBatch(sweepNeeded);
-    completions.dispatch();
+    completions.tick();
   }
 
   private void failOverdue(
@@ -255,7 +276,8 @@ public final class RequestPipeline {
           pending.decrementAndGet();
           pendingBytes.addAndGet(-request.command().encodedSize());
           outcome.accept(request.callback());
-        });
+        },
+        request.nested());
   }
 
   /** Blocks until the requests submitted so far have an outcome, or the thread is interrupted. */
@@ -281,6 +303,15 @@ public final class RequestPipeline {
     queued.forEach(each -> finish(each, callback -> callback.onFailure(/* sent= */ false, reason)));
     queued.clear();
     completions.dispatch();
+  }
+
+  /** Waits up to a second for running callbacks, which the JVM's exit would otherwise cut off. */
+  public void awaitCallbacks() {
+    try {
+      completions.awaitIdle(Duration.ofSeconds(1));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
   }
 
   public Optional<String> closeReason() {

@@ -517,7 +517,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       WarningPrivacy.PRIVATE,
       "Records could not be restored on this host",
-      "Check that Pound runs or the rules are loaded. The write is retried.",
+      "Check that the proxy runs or the rules are loaded. The write is retried.",
       "A write to Pound, an xt_recent table or an nftables map failed. The daemon retries the"
           + " write.",
       "Fix the cause that the message names. Check that Pound is running, or that the farm's"
@@ -740,7 +740,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       WarningPrivacy.PRIVATE,
       "HAProxy is not reachable",
-      "Start HAProxy, and check haproxy.peer and haproxy.name.",
+      "Check that HAProxy runs, and matches haproxy.peer and haproxy.name.",
       "ssyncd has had no peer connection to the local HAProxy for a second, or HAProxy refused the"
           + " handshake. The member counts as unable to serve clients.",
       "Start HAProxy, or correct the setting that the message names. HAProxy opens the socket only"
@@ -760,7 +760,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "A stick table is missing",
-      "Add peers to the stick-table line, and check haproxy.tables.",
+      "Check haproxy.tables, and the peers option of the stick-table line.",
       "The cluster has entries for a stick table that the local HAProxy does not share or that"
           + " `haproxy.tables` excludes. The warning also appears if a name in `haproxy.tables`"
           + " matches no table.",

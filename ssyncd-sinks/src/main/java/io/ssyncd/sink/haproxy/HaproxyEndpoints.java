@@ -17,8 +17,10 @@ import io.ssyncd.source.haproxy.StickEntry;
 import io.ssyncd.source.haproxy.StickEntryCodec;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.UnixDomainSocketAddress;
 import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
@@ -51,6 +53,18 @@ public final class HaproxyEndpoints implements EndpointFactory {
             WarningCatalogue.HAPROXY_PEER_OPEN.createWarning(
                 "haproxy.peer is a TCP address. Anyone who can connect to it can read and change"
                     + " the stick tables, and can crash HAProxy. Use a Unix socket."))
+        : List.of();
+  }
+
+  @Override
+  public List<Warning> findMissingHostPrerequisites() {
+    return config.peer() instanceof UnixDomainSocketAddress socket
+            && Files.notExists(socket.getPath())
+        ? List.of(
+            WarningCatalogue.HAPROXY_UNREACHABLE.createWarning(
+                "The socket "
+                    + socket
+                    + " does not exist. Start HAProxy, or correct haproxy.peer."))
         : List.of();
   }
 

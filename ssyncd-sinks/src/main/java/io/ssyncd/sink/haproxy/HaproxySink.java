@@ -107,7 +107,11 @@ final class HaproxySink implements SessionSink {
         return writeTables(createContext(haproxy, order), Set.of(), /* full= */ true);
       }
       Set<OpaqueKey> keys = changed.drain();
-      boolean full = keys == null || byOperator || needsFullWrite(tables);
+      boolean full =
+          keys == null
+              || byOperator
+              || needsFullWrite(tables)
+              || (order.promotion() && !tables.tablesWithLostEntries().isEmpty());
       try {
         List<ScopeReport> reports =
             writeTables(

@@ -44,7 +44,8 @@ final class StickTableCheck {
           WarningCatalogue.HAPROXY_TABLE_MISSING,
           "These stick tables are not replicated on this host: %s. HAProxy shares these tables: %s. haproxy.tables selects: %s."
               .formatted(list(missing), list(shared), config.tables()),
-          Readiness.notReady("stick tables are missing: " + list(missing)));
+          Readiness.notReady(
+              "stick tables are missing or not in haproxy.tables: " + list(missing)));
     }
     for (Scope scope : tables.scopes()) {
       if (tables.hasOversizedKeys(scope)) {

@@ -99,12 +99,13 @@ final class ChangePublisher {
   }
 
   /** Handles an entry of a full read, and returns whether the leader must overwrite it. */
-  synchronized boolean onRead(LocalEntry local) {
+  synchronized boolean onRead(LocalEntry local, boolean mayHaveBeenWithheld) {
     TableView state = state();
     StickEntry entry = local.entry();
     boolean ingesting = isIngesting();
     boolean newOnStandby =
-        local.origin() == LocalEntry.Origin.READ && entry.usedMs() >= standbySinceMs;
+        (local.origin() == LocalEntry.Origin.READ || (mayHaveBeenWithheld && local.isLive()))
+            && entry.usedMs() >= standbySinceMs;
     if (state == null || !(ingesting || newOnStandby) || deferred.containsKey(entry.key())) {
       return false;
     }

@@ -44,6 +44,7 @@ public final class LocalTables {
   private final Set<Scope> tablesWithLostEntries = ConcurrentHashMap.newKeySet();
   private final long connectedNanos = System.nanoTime();
   private boolean withheldChanges;
+  private boolean releasingChanges;
 
   /**
    * Whether HAProxy has asked for a resync, which only a process without inherited entries does.
@@ -198,7 +199,7 @@ public final class LocalTables {
       LocalEntry replayed = new LocalEntry(before.entry(), LocalEntry.Origin.UNREPORTED);
       put(mirror, replayed);
       if (!withhold(entry)) {
-        publisher.onRead(replayed);
+        publisher.onRead(replayed, /* mayHaveBeenWithheld= */ false);
       }
     } else {
       put(mirror, new LocalEntry(entry, LocalEntry.Origin.LIVE));
@@ -210,6 +211,7 @@ public final class LocalTables {
 
   void onReadStarted() {
     readNumber++;
+    releasingChanges = withheldChanges;
     withheldChanges = false;
     overflowedSinceRead = false;
     mirrors.values().forEach(TableMirror::markAllUnseen);
@@ -234,7 +236,7 @@ public final class LocalTables {
       }
     }
     put(mirror, now);
-    if (!withhold(entry) && publisher.onRead(now)) {
+    if (!withhold(entry) && publisher.onRead(now, releasingChanges)) {
       diverged = true;
     }
   }

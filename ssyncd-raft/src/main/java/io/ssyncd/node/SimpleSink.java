@@ -1,0 +1,18 @@
+package io.ssyncd.node;
+
+import io.ssyncd.session.Feed;
+import java.util.List;
+
+/** A sink for a program's own records, which needs only {@code write}. */
+@FunctionalInterface
+public interface SimpleSink extends SessionSink {
+  @Override
+  default Feed feed() {
+    return Feed.CUSTOM;
+  }
+
+  @Override
+  default List<Warning> warnings() {
+    return List.of();
+  }
+}
