@@ -16,7 +16,10 @@ import java.util.List;
 final class MapBenchmark implements AutoCloseable {
   private static final int PUTS = 50_000;
   private static final int SINGLE_PUTS = 2000;
+  
+  /** The JIT compiler optimises code that runs once per commit only after about 15,000 commits. */
   private static final int WARM_UP_SINGLE_PUTS = 30_000;
+
   private static final List<Integer> IN_FLIGHT = List.of(64, 1024);
 
   private final List<Process> members = new ArrayList<>();
@@ -36,6 +39,8 @@ final class MapBenchmark implements AutoCloseable {
       bench.startMembers(directory);
       bench.runRound(etcd, warmUp);
       bench.write(bench.leader(), WARM_UP_SINGLE_PUTS, 1);
+      bench.write((bench.leader() + 1) % bench.members.size(), WARM_UP_SINGLE_PUTS, 1);
+      bench.runRound(etcd, new BenchmarkResults());
       for (int round = 0; round < rounds; round++) {
         bench.runRound(etcd, results);
       }

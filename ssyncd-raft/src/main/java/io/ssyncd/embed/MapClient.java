@@ -1,5 +1,6 @@
 package io.ssyncd.embed;
 
+import java.util.concurrent.ScheduledExecutorService;
 import io.ssyncd.embed.internal.ListenerQueue;
 import io.ssyncd.embed.internal.MapCommand;
 import io.ssyncd.embed.internal.MapLimits;
@@ -45,9 +46,9 @@ final class MapClient implements StatusPart {
   private final AtomicLong entryRefusals = new AtomicLong();
   private final AtomicLong byteRefusals = new AtomicLong();
 
-  MapClient(ReplicatedLog raft, MapLimits limits, Duration timeout) {
+  MapClient(ReplicatedLog raft, MapLimits limits, Duration timeout, ScheduledExecutorService timer) {
     this.limits = limits;
-    this.pipeline = new RequestPipeline(raft, limits, timeout, callbackThreads);
+    this.pipeline = new RequestPipeline(raft, limits, timeout, callbackThreads, timer);
     this.service = new MapService(pipeline::onApplied);
   }
 

@@ -44,7 +44,7 @@ final class StatusHeadline {
       return "Replication works. This daemon's release does not report readiness for a failover.";
     }
     if (!ReadinessSummary.expectedFailoverImpacts(status).isEmpty()) {
-      return "Replication works, but a failover would have known costs. They are listed"
+      return "There is no fault, but a failover would have known costs. They are listed"
           + " below.";
     }
     return status.datasets().isEmpty()

@@ -1,5 +1,8 @@
 package io.ssyncd.embed.internal;
 
+import io.ssyncd.log.concurrent.DeadlineTimer;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.ScheduledExecutorService;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogMember;
@@ -36,6 +39,12 @@ import org.jspecify.annotations.Nullable;
 public final class RequestPipeline {
   public static final int MAX_PENDING = 16_384;
   public static final int MAX_PENDING_BYTES = 64 * 1024 * 1024;
+
+  /**
+   * How long the next batch waits for the callers of the previous one. Without this wait, callers that
+   * write in a loop split into two alternating batches, and each write takes two commits.
+   */
+  private static final long LINGER_NANOS = TimeUnit.MICROSECONDS.toNanos(500);
 
   /** Receives exactly one call for each command. It may block. */
   public interface Callback {
@@ -77,6 +86,7 @@ public final class RequestPipeline {
   private final MapLimits limits;
   private final Duration timeout;
   private final CompletionQueue completions;
+  private final DeadlineTimer lingerTimer;
   private final Deque<Request> queued = new ArrayDeque<>();
 
   // A request counts as pending until its callback starts, so blocked callbacks cause back
@@ -87,11 +97,14 @@ public final class RequestPipeline {
   private @Nullable InFlight inFlight;
   private long sequence;
   private long finished;
+  private int expectedRequests;
+  private long lingerUntilNanos;
   private long countRefusals;
   private long sizeRefusals;
   private volatile @Nullable String closeReason;
 
-  public RequestPipeline(ReplicatedLog raft, MapLimits limits, Duration timeout, Executor threads) {
+  public RequestPipeline(ReplicatedLog raft, MapLimits limits, Duration timeout, Executor threads, ScheduledExecutorService timer) {
+ this.lingerTimer = DeadlineTimer.on(timer, () -> sendNextBatch(/* sweepNeeded= */ false));
     this.raft = raft;
     this.limits = limits;
     this.timeout = timeout;
@@ -137,8 +150,12 @@ public final class RequestPipeline {
   }
 
   /** Holds the requests back without a quorum, so that they can fail with a certain outcome. */
-  private void sendNextBatch(boolean sweepNeeded) {
+  private synchronized void sendNextBatch(boolean sweepNeeded) {
     if (inFlight != null || closeReason != null || (queued.isEmpty() && !sweepNeeded)) {
+      return;
+    }
+    if (!sweepNeeded && queued.size() < expectedRequests && System.nanoTime() - lingerUntilNanos < 0) {
+      lingerTimer.runBy(lingerUntilNanos);
       return;
     }
     LogStatus status = raft.status();
@@ -213,6 +230,8 @@ public final class RequestPipeline {
       finish(request, callback -> callback.onResult(result, value));
     }
     inFlight = null;
+    expectedRequests = queued.size() > batch.requests.size() ? 0 : queued.size() + batch.requests.size();
+    lingerUntilNanos = System.nanoTime() + LINGER_NANOS;
     sendNextBatch(state.hasExpiredEntries());
     completions.dispatch();
   }

@@ -1,5 +1,6 @@
 package io.ssyncd.log.atomix.storage;
 
+import java.util.concurrent.TimeUnit;
 import io.ssyncd.log.atomix.disk.SegmentFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -88,12 +89,19 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
   }
 
   private static final class FileChannelFsyncOperations implements FsyncOperations {
+    private static final long PROBE_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private long nextProbeNanos = System.nanoTime();
+
     @Override
     public void syncFile(Path file) throws IOException {
       // The fsync of an unchanged file succeeds on a frozen file system, so an idle member would
       // report a healthy disk. Deleting a nonexistent file blocks there, and writes nothing.
       // Files.deleteIfExists would return without the system call.
-      boolean unused = file.resolveSibling(".write-probe").toFile().delete();
+      if (System.nanoTime() - nextProbeNanos >= 0) {
+        boolean unused = file.resolveSibling(".write-probe").toFile().delete();
+        nextProbeNanos = System.nanoTime() + PROBE_INTERVAL_NANOS;
+      }
       try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
         channel.force(false);
       } catch (NoSuchFileException e) {
