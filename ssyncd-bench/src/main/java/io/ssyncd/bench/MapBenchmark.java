@@ -16,7 +16,7 @@ import java.util.List;
 final class MapBenchmark implements AutoCloseable {
   private static final int PUTS = 50_000;
   private static final int SINGLE_PUTS = 2000;
-  
+
   /** The JIT compiler optimises code that runs once per commit only after about 15,000 commits. */
   private static final int WARM_UP_SINGLE_PUTS = 30_000;
 

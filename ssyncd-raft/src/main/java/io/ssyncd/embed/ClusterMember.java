@@ -79,7 +79,8 @@ public final class ClusterMember implements AutoCloseable {
     this.name = config.name();
     this.raft = raft;
     this.client =
-        new MapClient(raft, new MapLimits(builder.maxEntries, builder.maxBytes), builder.timeout, timer);
+        new MapClient(
+            raft, new MapLimits(builder.maxEntries, builder.maxBytes), builder.timeout, timer);
     this.node = new SyncNode(config, raft, builder.endpoints, List.of(client.service));
   }
 

@@ -1,6 +1,5 @@
 package io.ssyncd.embed;
 
-import java.util.concurrent.ScheduledExecutorService;
 import io.ssyncd.embed.internal.ListenerQueue;
 import io.ssyncd.embed.internal.MapCommand;
 import io.ssyncd.embed.internal.MapLimits;
@@ -19,6 +18,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -46,7 +46,8 @@ final class MapClient implements StatusPart {
   private final AtomicLong entryRefusals = new AtomicLong();
   private final AtomicLong byteRefusals = new AtomicLong();
 
-  MapClient(ReplicatedLog raft, MapLimits limits, Duration timeout, ScheduledExecutorService timer) {
+  MapClient(
+      ReplicatedLog raft, MapLimits limits, Duration timeout, ScheduledExecutorService timer) {
     this.limits = limits;
     this.pipeline = new RequestPipeline(raft, limits, timeout, callbackThreads, timer);
     this.service = new MapService(pipeline::onApplied);

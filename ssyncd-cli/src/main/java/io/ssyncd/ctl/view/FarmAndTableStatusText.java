@@ -104,7 +104,10 @@ public final class FarmAndTableStatusText {
     if (!row.source().isPoundOrKernelReachable()) {
       return "NOT CONNECTED";
     }
-    return row.localWriteStatus().hasLastWriteError() ? "WRITE FAILED; see --verbose" : "OK";
+    if (row.localWriteStatus().hasLastWriteError()) {
+      return "WRITE FAILED; see --verbose";
+    }
+    return row.localWriteStatus().writeState().equalsIgnoreCase("PARTIAL") ? "INCOMPLETE" : "OK";
   }
 
   private TextGrid buildDetailTable(List<StatusRow> rows) {

@@ -1,14 +1,12 @@
 package io.ssyncd.embed.internal;
 
-import io.ssyncd.log.concurrent.DeadlineTimer;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.ScheduledExecutorService;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.session.Bytes;
@@ -23,6 +21,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -41,8 +41,8 @@ public final class RequestPipeline {
   public static final int MAX_PENDING_BYTES = 64 * 1024 * 1024;
 
   /**
-   * How long the next batch waits for the callers of the previous one. Without this wait, callers that
-   * write in a loop split into two alternating batches, and each write takes two commits.
+   * How long the next batch waits for the callers of the previous one. Without this wait, callers
+   * that write in a loop split into two alternating batches, and each write takes two commits.
    */
   private static final long LINGER_NANOS = TimeUnit.MICROSECONDS.toNanos(500);
 
@@ -103,8 +103,13 @@ public final class RequestPipeline {
   private long sizeRefusals;
   private volatile @Nullable String closeReason;
 
-  public RequestPipeline(ReplicatedLog raft, MapLimits limits, Duration timeout, Executor threads, ScheduledExecutorService timer) {
- this.lingerTimer = DeadlineTimer.on(timer, () -> sendNextBatch(/* sweepNeeded= */ false));
+  public RequestPipeline(
+      ReplicatedLog raft,
+      MapLimits limits,
+      Duration timeout,
+      Executor threads,
+      ScheduledExecutorService timer) {
+    this.lingerTimer = DeadlineTimer.on(timer, () -> sendNextBatch(/* sweepNeeded= */ false));
     this.raft = raft;
     this.limits = limits;
     this.timeout = timeout;
@@ -154,7 +159,9 @@ public final class RequestPipeline {
     if (inFlight != null || closeReason != null || (queued.isEmpty() && !sweepNeeded)) {
       return;
     }
-    if (!sweepNeeded && queued.size() < expectedRequests && System.nanoTime() - lingerUntilNanos < 0) {
+    if (!sweepNeeded
+        && queued.size() < expectedRequests
+        && System.nanoTime() - lingerUntilNanos < 0) {
       lingerTimer.runBy(lingerUntilNanos);
       return;
     }
@@ -230,7 +237,8 @@ public final class RequestPipeline {
       finish(request, callback -> callback.onResult(result, value));
     }
     inFlight = null;
-    expectedRequests = queued.size() > batch.requests.size() ? 0 : queued.size() + batch.requests.size();
+    expectedRequests =
+        queued.size() > batch.requests.size() ? 0 : queued.size() + batch.requests.size();
     lingerUntilNanos = System.nanoTime() + LINGER_NANOS;
     sendNextBatch(state.hasExpiredEntries());
     completions.dispatch();

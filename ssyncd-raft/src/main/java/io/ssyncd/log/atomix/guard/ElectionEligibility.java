@@ -79,6 +79,10 @@ public final class ElectionEligibility {
     return prefixGuard;
   }
 
+  RaftContext raftContext() {
+    return context;
+  }
+
   StaleResponseFilter staleResponseFilter() {
     return staleResponses;
   }

@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix.guard;
 
 import io.atomix.cluster.MemberId;
 import io.atomix.protocols.raft.RaftError;
+import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.protocol.AppendRequest;
 import io.atomix.protocols.raft.protocol.AppendResponse;
 import io.atomix.protocols.raft.protocol.CloseSessionRequest;
@@ -30,6 +31,7 @@ import io.atomix.protocols.raft.protocol.TransferRequest;
 import io.atomix.protocols.raft.protocol.TransferResponse;
 import io.atomix.protocols.raft.protocol.VoteRequest;
 import io.atomix.protocols.raft.protocol.VoteResponse;
+import io.atomix.protocols.raft.session.RaftSession;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
@@ -71,6 +73,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
   private final LocalRaftRequestHandlers local;
   private final LastContactTracker lastContact;
   private final LogSyncer syncer;
+  private final SpareFollowerPacer pacer = new SpareFollowerPacer(System.nanoTime());
   private volatile @Nullable ElectionEligibility eligibility;
 
   public SafetyEnforcingRaftProtocol(
@@ -119,7 +122,25 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
             .thenCompose(
                 raftResponse -> requireElectionEligibility().onAppendResponse(member, raftResponse))
             .thenCombine(syncCompleted, (raftResponse, synced) -> raftResponse);
-    return requireElectionEligibility().staleResponseFilter().dropIfStale(member, responseFuture);
+    RaftContext context = requireElectionEligibility().raftContext();
+    CompletableFuture<AppendResponse> paced =
+        responseFuture.thenComposeAsync(
+            response -> pacer.pace(context, member, request, response), context.getThreadContext());
+    return requireElectionEligibility().staleResponseFilter().dropIfStale(member, paced);
+  }
+
+  private CompletableFuture<Boolean> awaitSuccessor(MemberId successor) {
+    pacer.exempt(successor, System.nanoTime());
+    return requireElectionEligibility().successorCatchUpWaiter().awaitCatchUp(successor);
+  }
+
+  private void onFollowerProposalCompleted(CommandRequest request) {
+    RaftSession session =
+        requireElectionEligibility().raftContext().getSessions().getSession(request.session());
+    if (session != null) {
+      pacer.exempt(session.memberId(), System.nanoTime());
+    }
+    requireElectionEligibility().commitIndexNotifier().onFollowerProposalCompleted();
   }
 
   /**
@@ -286,9 +307,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     super.registerTransferHandler(
         rejectRequestsUntilClusterJoined(
             request ->
-                requireElectionEligibility()
-                    .successorCatchUpWaiter()
-                    .awaitCatchUp(request.member())
+                awaitSuccessor(request.member())
                     .thenCompose(
                         allowed ->
                             allowed
@@ -410,11 +429,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
             request ->
                 guarded
                     .apply(request)
-                    .whenComplete(
-                        (response, error) ->
-                            requireElectionEligibility()
-                                .commitIndexNotifier()
-                                .onFollowerProposalCompleted())));
+                    .whenComplete((response, error) -> onFollowerProposalCompleted(request))));
   }
 
   /**

@@ -1,6 +1,5 @@
 package io.ssyncd.log.atomix.storage;
 
-import java.util.concurrent.TimeUnit;
 import io.ssyncd.log.atomix.disk.SegmentFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -10,6 +9,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Map;
 import java.util.SortedMap;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Calls fsync on the log segments that may have changed since the previous sync. It starts with the
