@@ -31,6 +31,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
@@ -65,8 +66,13 @@ public final class ClusterMember implements AutoCloseable {
 
   final AtomixLog raft;
   private final String name;
+  private final Path logDirectory;
   private final MapClient client;
   private final SyncNode node;
+
+  /** A stopped log reports term 0. */
+  private final AtomicLong highestTerm = new AtomicLong();
+
   private final ScheduledExecutorService timer =
       Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("ssyncd-map-timer"));
 
@@ -77,6 +83,7 @@ public final class ClusterMember implements AutoCloseable {
 
   private ClusterMember(Builder builder, NodeConfig config, AtomixLog raft) {
     this.name = config.name();
+    this.logDirectory = config.log().directory();
     this.raft = raft;
     this.client =
         new MapClient(
@@ -159,7 +166,7 @@ public final class ClusterMember implements AutoCloseable {
     } while (System.nanoTime() - deadline < 0 && client.pipeline.closeReason().isEmpty());
     String cause =
         raft.status().quorum()
-            ? "it is still catching up"
+            ? "it did not catch up with the leader within " + timeout.toMillis() + " ms"
             : client.pipeline.describeMissingQuorum();
     throw new ClusterUnavailableException(
         "Member "
@@ -172,7 +179,8 @@ public final class ClusterMember implements AutoCloseable {
   private boolean catchUp(long timeoutNanos) throws InterruptedException {
     try {
       var unused = client.read(MapCommand.BARRIER).get(timeoutNanos, TimeUnit.NANOSECONDS);
-      return true;
+      // A new cluster commits its member list shortly after the election. The next start checks it.
+      return !AtomixLog.knownMembers(logDirectory).isEmpty();
     } catch (ExecutionException | TimeoutException e) {
       log.debug("Member {} has not caught up with the leader yet.", name, e);
       return false;
@@ -184,7 +192,10 @@ public final class ClusterMember implements AutoCloseable {
     LogStatus status = raft.status();
     String leader =
         status.quorum() && client.pipeline.closeReason().isEmpty() ? status.leader() : null;
-    return new Leadership(Optional.ofNullable(leader), name.equals(leader), status.term());
+    return new Leadership(
+        Optional.ofNullable(leader),
+        name.equals(leader),
+        highestTerm.accumulateAndGet(status.term(), Math::max));
   }
 
   /**
@@ -267,7 +278,11 @@ public final class ClusterMember implements AutoCloseable {
       this.member = member;
     }
 
-    /** Lists all members, including this one, each as {@code NAME=HOST:PORT}. */
+    /**
+     * Lists all members, including this one, each as {@code NAME=HOST:PORT}. Once the cluster
+     * exists, only {@link SyncNode#addMember} and {@link SyncNode#removeMember} change its
+     * membership.
+     */
     public Builder members(String... namesAndAddresses) {
       members = MemberAddresses.parse(List.of(namesAndAddresses));
       return this;
@@ -374,6 +389,7 @@ public final class ClusterMember implements AutoCloseable {
       }
       LogConfig logConfig =
           security.apply(new LogConfig(member, directory.resolve("log"), cluster, members));
+      MemberAddresses.requireCompatibleWithStoredMembers(logConfig);
       Set<Kind> kinds = endpoints.stream().map(EndpointFactory::kind).collect(Collectors.toSet());
       List<Feed> feeds = kinds.stream().map(kind -> new Feed(kind, Feed.ALL_TABLES)).toList();
       NodeConfig config =

@@ -40,7 +40,7 @@ final class MapClient implements StatusPart {
           1,
           TimeUnit.SECONDS,
           new SynchronousQueue<>(),
-          Threads.numberedDaemonFactory("ssyncd-callback-"));
+          Threads.numberedDaemonFactory("ssyncd-callback"));
 
   private final MapLimits limits;
   private final AtomicLong entryRefusals = new AtomicLong();

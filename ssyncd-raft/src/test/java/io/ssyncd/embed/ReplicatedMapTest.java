@@ -3,6 +3,7 @@ package io.ssyncd.embed;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.NodeStatus;
@@ -25,6 +26,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
@@ -237,13 +239,54 @@ class ReplicatedMapTest {
     try (TestCluster cluster = TestCluster.start(1, (name, builder) -> {})) {
       ReplicatedMap<String, String> flags = flags(cluster.member("n1"));
       List<CompletableFuture<Optional<String>>> reads =
-          IntStream.range(0, 3000)
+          IntStream.range(0, 2000)
               .mapToObj(
-                  i -> flags.put("k" + i, "v").thenApply(done -> flags.getLatest("k" + i).join()))
+                  i ->
+                      flags
+                          .put("k" + i, "v")
+                          .thenApply(done -> readThroughTwoThreads(flags, "k" + i)))
               .toList();
 
       await(() -> reads.stream().allMatch(CompletableFuture::isDone));
       assertThat(reads).allMatch(read -> read.join().isPresent());
+    }
+  }
+
+  private static Optional<String> readThroughTwoThreads(
+      ReplicatedMap<String, String> map, String key) {
+    return map.getLatest(key)
+        .thenApply(
+            first -> CompletableFuture.completedFuture(key).thenComposeAsync(map::getLatest).join())
+        .join();
+  }
+
+  @Test
+  void editingTheMemberListFormsNoSecondClusterButAddMemberWorks(@TempDir Path directory)
+      throws Exception {
+    String host = "127.38.251." + (1 + ProcessHandle.current().pid() % 250);
+    String[] all = {"n1=" + host + ":7701", "n2=" + host + ":7702", "n3=" + host + ":7703"};
+    Function<String, ClusterMember.Builder> builder =
+        name ->
+            ClusterMember.builder("c", name)
+                .members(all)
+                .directory(directory.resolve(name))
+                .plainText();
+    Duration timeout = Duration.ofSeconds(60);
+    try (ClusterMember alone = builder.apply("n1").members(all[0]).start()) {
+      alone.awaitLeader(timeout);
+      flags(alone).put("old", "1").join();
+    }
+    assertThatThrownBy(() -> builder.apply("n1").start().close()).hasMessageContaining("addMember");
+
+    try (ClusterMember first = builder.apply("n1").members(all[0]).start();
+        ClusterMember second = builder.apply("n2").start();
+        ClusterMember third = builder.apply("n3").start()) {
+      assertThatThrownBy(() -> third.awaitLeader(Duration.ofSeconds(3)))
+          .hasMessageContaining("refused");
+      first.awaitLeader(timeout);
+      first.node().addMember("n2", new LogConfig.MemberAddress(host, 7702)).join();
+      second.awaitLeader(timeout);
+      assertThat(flags(second).get("old")).contains("1");
     }
   }
 

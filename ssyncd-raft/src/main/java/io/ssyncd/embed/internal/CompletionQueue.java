@@ -4,90 +4,84 @@ import java.time.Duration;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Completes users' futures away from the node's threads. One thread normally handles a whole batch,
- * and more are added while continuations block. Thread-safe.
+ * Completes users' futures away from the node's threads. Each group of completions gets its own
+ * thread, so it never waits behind a continuation of an earlier group. A group gets more threads
+ * while its own continuations block. Thread-safe.
  */
 final class CompletionQueue {
-  private static final int MAX_THREADS = 1024;
-  private static final ThreadLocal<Boolean> IN_CONTINUATION = ThreadLocal.withInitial(() -> false);
+  private static final int MAX_NEW_THREADS_PER_TICK = 128;
+
+  private static final class Group {
+    final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
+
+    /** Confined to the thread that calls {@link #tick}. */
+    int threadsAtNextTick;
+  }
 
   private final Executor threads;
-  private final Queue<Runnable> ordinary = new ConcurrentLinkedQueue<>();
-
-  /**
-   * Completions that a continuation may be waiting for. They go first, and ignore the thread limit.
-   */
-  private final Queue<Runnable> nested = new ConcurrentLinkedQueue<>();
-
-  private final Semaphore freeThreads = new Semaphore(MAX_THREADS);
-  private final AtomicLong added = new AtomicLong();
-  private final AtomicLong started = new AtomicLong();
-  private long addedAtLastTick;
+  private final Queue<Group> dispatched = new ConcurrentLinkedQueue<>();
+  private Group collecting = new Group();
+  private int busyThreads;
 
   CompletionQueue(Executor threads) {
     this.threads = threads;
   }
 
-  static boolean isInContinuation() {
-    return IN_CONTINUATION.get();
+  synchronized void add(Runnable task) {
+    collecting.tasks.add(task);
   }
 
-  void add(Runnable task, boolean requestedByContinuation) {
-    added.incrementAndGet();
-    (requestedByContinuation ? nested : ordinary).add(task);
-  }
-
-  /** Call after adding tasks. */
-  void dispatch() {
-    if (started.get() < added.get()) {
-      boolean belowLimit = freeThreads.tryAcquire();
-      if (belowLimit || !nested.isEmpty()) {
-        threads.execute(() -> drain(belowLimit));
-      }
+  /** Starts the tasks that were added since the previous call. */
+  synchronized void dispatch() {
+    if (!collecting.tasks.isEmpty()) {
+      dispatched.add(collecting);
+      addThread(collecting);
+      collecting = new Group();
     }
   }
 
-  /** Doubles the number of threads if tasks have been waiting since the previous call. */
-  synchronized void tick() {
-    long overdue = addedAtLastTick - started.get();
-    addedAtLastTick = added.get();
-    int free = freeThreads.availablePermits();
-    for (long i = Math.max(1, Math.min(overdue, Math.min(free, MAX_THREADS - free))); i > 0; i--) {
-      dispatch();
+  /** Adds threads to the groups that have had waiting tasks since the previous call. */
+  void tick() {
+    dispatched.removeIf(group -> group.tasks.isEmpty());
+    for (Group group : dispatched) {
+      for (int i = 0; i < group.threadsAtNextTick && !group.tasks.isEmpty(); i++) {
+        addThread(group);
+      }
+      group.threadsAtNextTick = Math.min(2 * group.threadsAtNextTick + 1, MAX_NEW_THREADS_PER_TICK);
     }
   }
 
-  private void drain(boolean belowLimit) {
-    IN_CONTINUATION.set(true);
-    try {
-      for (Runnable task = next(belowLimit); task != null; task = next(belowLimit)) {
-        started.incrementAndGet();
-        task.run();
-      }
-    } finally {
-      IN_CONTINUATION.set(false);
-      if (belowLimit) {
-        freeThreads.release();
-      }
-    }
+  private void addThread(Group group) {
+    countBusyThreads(1);
+    threads.execute(
+        () -> {
+          try {
+            for (Runnable task = group.tasks.poll(); task != null; task = group.tasks.poll()) {
+              task.run();
+            }
+          } finally {
+            countBusyThreads(-1);
+          }
+        });
   }
 
-  private @Nullable Runnable next(boolean belowLimit) {
-    Runnable task = nested.poll();
-    return task == null && belowLimit ? ordinary.poll() : task;
+  private synchronized void countBusyThreads(int change) {
+    busyThreads += change;
+    notifyAll();
+  }
+
+  synchronized int busyThreads() {
+    return busyThreads;
   }
 
   /** Waits until no task is running, or until the timeout if a continuation blocks. */
-  void awaitIdle(Duration timeout) throws InterruptedException {
-    if (!isInContinuation()
-        && freeThreads.tryAcquire(MAX_THREADS, timeout.toNanos(), TimeUnit.NANOSECONDS)) {
-      freeThreads.release(MAX_THREADS);
+  synchronized void awaitIdle(Duration timeout) throws InterruptedException {
+    long deadline = System.nanoTime() + timeout.toNanos();
+    while (busyThreads > 0 && deadline - System.nanoTime() > 0) {
+      TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
     }
   }
 }

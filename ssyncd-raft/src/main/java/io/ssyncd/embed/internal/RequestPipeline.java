@@ -46,6 +46,9 @@ public final class RequestPipeline {
    */
   private static final long LINGER_NANOS = TimeUnit.MICROSECONDS.toNanos(500);
 
+  /** Further busy threads count as pending requests, which bounds the blocked continuations. */
+  private static final int UNCOUNTED_THREADS = 16;
+
   /** Receives exactly one call for each command. It may block. */
   public interface Callback {
     /**
@@ -63,8 +66,7 @@ public final class RequestPipeline {
     void onFailure(boolean sent, String reason);
   }
 
-  private record Request(
-      MapCommand command, Callback callback, long deadlineNanos, boolean nested) {}
+  private record Request(MapCommand command, Callback callback, long deadlineNanos) {}
 
   /** A proposed batch. Requests that time out leave it from the front. */
   private static final class InFlight {
@@ -128,7 +130,7 @@ public final class RequestPipeline {
     if (closeReason != null) {
       return closeReason;
     }
-    if (pending.get() >= MAX_PENDING) {
+    if (pending.get() + Math.max(0, completions.busyThreads() - UNCOUNTED_THREADS) >= MAX_PENDING) {
       countRefusals++;
       return "this member has reached its limit of " + MAX_PENDING + " pending requests";
     }
@@ -140,12 +142,7 @@ public final class RequestPipeline {
     }
     pending.incrementAndGet();
     pendingBytes.addAndGet(command.encodedSize());
-    queued.add(
-        new Request(
-            command,
-            callback,
-            System.nanoTime() + timeout.toNanos(),
-            CompletionQueue.isInContinuation()));
+    queued.add(new Request(command, callback, System.nanoTime() + timeout.toNanos()));
     sendNextBatch(/* sweepNeeded= */ false);
     return null;
   }
@@ -245,7 +242,12 @@ public final class RequestPipeline {
   }
 
   /** Handles timeouts and retries, and lets a leader remove expired entries. */
-  public synchronized void tick(boolean sweepNeeded) {
+  public void tick(boolean sweepNeeded) {
+    checkRequests(sweepNeeded);
+    completions.tick();
+  }
+
+  private synchronized void checkRequests(boolean sweepNeeded) {
     long now = System.nanoTime();
     InFlight batch = inFlight;
     if (batch != null) {
@@ -266,7 +268,7 @@ public final class RequestPipeline {
                 ? "earlier requests are still pending"
                 : describeMissingQuorum());
     sendNextBatch(sweepNeeded);
-    completions.tick();
+    completions.dispatch();
   }
 
   private void failOverdue(
@@ -303,8 +305,7 @@ public final class RequestPipeline {
           pending.decrementAndGet();
           pendingBytes.addAndGet(-request.command().encodedSize());
           outcome.accept(request.callback());
-        },
-        request.nested());
+        });
   }
 
   /** Blocks until the requests submitted so far have an outcome, or the thread is interrupted. */

@@ -11,8 +11,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -51,6 +53,10 @@ final class ClusterBootstrap {
   private final EmbeddedRaftServer raftServer;
   private final ScheduledExecutorService thread;
   private final Map<String, ClusterStateResponse> responses = new HashMap<>();
+
+  /** The members for which at least one request has succeeded or failed. */
+  private final Set<String> polled = new HashSet<>();
+
   private volatile boolean joined;
   private volatile @Nullable String waitReason;
 
@@ -134,6 +140,7 @@ final class ClusterBootstrap {
     if (joined) {
       return;
     }
+    polled.add(respondingMember);
     try {
       if (bytes == null) {
         responses.remove(respondingMember);
@@ -156,10 +163,20 @@ final class ClusterBootstrap {
             .orElse(null);
     if (newestInfo != null) {
       joinExistingCluster(newestInfo);
-    } else if (responses.size() + 1 > config.members().size() / 2) {
+    } else if (responses.size() + 1 > config.members().size() / 2
+        && !mayBelongToExistingCluster()) {
       log.info("{} is forming a new cluster with {}.", config.member(), responses.keySet());
       completeJoin(null, LastLogPosition.EMPTY, 0);
     }
+  }
+
+  /**
+   * Returns whether a configured member may already run this cluster without this member. Two hosts
+   * that await their addition to a cluster of one would otherwise form a second cluster.
+   */
+  private boolean mayBelongToExistingCluster() {
+    return transport.membershipRejectionReason() != null
+        || !polled.containsAll(otherMembers(membership.memberList().members().keySet()));
   }
 
   private void joinExistingCluster(ClusterStateResponse newestInfo) {
