@@ -62,7 +62,7 @@ class WarningsTextTest {
               + lag: lb3
               -> Check that host's disk and load.
             ! sink-failed: x
-              -> Check that Pound runs or the rules are loaded. The write is retried.
+              -> Check that the proxy runs or the rules are loaded. The write is retried.
             """);
   }
 

@@ -61,6 +61,7 @@ class ExamplesTest {
     List<Feed> feeds =
         switch (example.getFileName().toString()) {
           case "nftables-farm.conf" -> List.of(new Feed(Kind.NFT, Feed.ALL_TABLES));
+          case "haproxy-tables.conf" -> List.of(new Feed(Kind.HAPROXY, Feed.ALL_TABLES));
           case "haproxy-files.conf", "datasets.conf" -> List.of();
           default -> List.of(Feed.farm("shop"), Feed.RECENT);
         };

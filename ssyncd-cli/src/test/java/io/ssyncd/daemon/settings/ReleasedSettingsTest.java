@@ -105,10 +105,16 @@ class ReleasedSettingsTest {
     List<Path> files = ReleasedConfigs.listConfigFiles(baseline(release));
     assertThat(files).isNotEmpty();
     for (Path config : files) {
+      List<String> values = new ArrayList<>(configs.values(config));
+      // The default of promotion.write is all kinds. A file of 1.0.0 cannot use haproxy, because it
+      // selects no stick table, so the longer list has the same effect there.
+      if (values.contains("promotion.write = [http, recent, nft, haproxy]")) {
+        values.add("promotion.write = [http, recent, nft]");
+      }
       assertThat(Files.readAllLines(ReleasedConfigs.valuesFile(config)))
           .as("values that the release read from %s", config)
           .isNotEmpty()
-          .isSubsetOf(configs.values(config));
+          .isSubsetOf(values);
     }
   }
 

@@ -34,7 +34,7 @@ class SettingsDocumentationTest {
     assertThat(setting("recent.enabled").describeTypeAndDefault())
         .isEqualTo("True or false; default false.");
     assertThat(setting("promotion.write").describeTypeAndDefault())
-        .isEqualTo("List; default http, recent, nft.");
+        .isEqualTo("List; default http, recent, nft, haproxy.");
     assertThat(setting("control.socket").describeTypeAndDefault())
         .isEqualTo("Path; default /run/ssyncd/ssyncd.sock.");
     assertThat(setting("cluster.members.NAME.address").required()).isTrue();

@@ -59,7 +59,7 @@ class SettingsFileTest {
     assertThat(settings.node().log().heartbeat()).isEqualTo(Duration.ofMillis(100));
     assertThat(settings.node().log().durability()).isEqualTo(Durability.FSYNC);
     assertThat(settings.node().promotion().write())
-        .containsExactly(Kind.HTTP, Kind.RECENT, Kind.NFT);
+        .containsExactly(Kind.HTTP, Kind.RECENT, Kind.NFT, Kind.HAPROXY);
     assertThat(settings.node().promotion().deadline()).isEqualTo(Duration.ofSeconds(10));
     assertThat(settings.node().clockLimit()).isEqualTo(Duration.ofSeconds(1));
     assertThat(recent(settings).conntrack()).isEqualTo(Conntrack.AUTO);
