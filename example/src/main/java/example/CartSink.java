@@ -2,7 +2,7 @@ package example;
 
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.ScopeReport;
-import io.ssyncd.node.SimpleSink;
+import io.ssyncd.embed.SimpleSink;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.session.SessionRecord;
 import java.util.List;

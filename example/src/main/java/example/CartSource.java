@@ -1,7 +1,7 @@
 package example;
 
 import io.ssyncd.node.Intake;
-import io.ssyncd.node.SimpleSource;
+import io.ssyncd.embed.SimpleSource;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.SessionRecord;

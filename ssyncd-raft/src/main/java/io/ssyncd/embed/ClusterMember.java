@@ -11,8 +11,6 @@ import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.tls.TlsFiles;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.NodeConfig;
-import io.ssyncd.node.SimpleSink;
-import io.ssyncd.node.SimpleSource;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;

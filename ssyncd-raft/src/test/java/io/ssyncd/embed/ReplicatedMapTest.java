@@ -7,7 +7,6 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.SimpleSource;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;

@@ -1,5 +1,7 @@
-package io.ssyncd.node;
+package io.ssyncd.embed;
 
+import io.ssyncd.node.SessionSink;
+import io.ssyncd.node.Warning;
 import io.ssyncd.session.Feed;
 import java.util.List;
 

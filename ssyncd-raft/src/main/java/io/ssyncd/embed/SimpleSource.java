@@ -1,5 +1,6 @@
-package io.ssyncd.node;
+package io.ssyncd.embed;
 
+import io.ssyncd.node.SessionSource;
 import io.ssyncd.session.Feed;
 import java.util.List;
 
