@@ -1,5 +1,6 @@
 package io.ssyncd.log;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
@@ -120,6 +121,16 @@ public interface ReplicatedLog extends AutoCloseable {
    * @return a cursor that the caller must close
    */
   LogCursor read();
+
+  /**
+   * Applies this member's stored snapshot and log to a separate, empty state machine, on the
+   * calling thread. It needs no quorum, so it includes entries that may never be committed. The
+   * result must therefore not be used as replicated state. The default implementation applies
+   * nothing.
+   *
+   * @throws IOException if the log is closed, is unreadable, or is compacted during the call
+   */
+  default void replayStoredEntries(StateMachine target) throws IOException, InterruptedException {}
 
   /**
    * Returns a message for operators that explains why this member is outside its cluster, for

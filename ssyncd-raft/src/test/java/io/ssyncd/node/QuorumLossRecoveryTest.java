@@ -11,6 +11,7 @@ import java.net.InetAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -213,6 +214,44 @@ class QuorumLossRecoveryTest {
     cluster.farmEndpoint("a").restart();
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
     assertThat(cluster.node("a").status().quorum()).isFalse();
+  }
+
+  @Test
+  void strictGateOpensAfterTheRestoreAndDoesNotClaimTheVip() throws Exception {
+    cluster.gate = NodeConfig.Gate.STRICT;
+    cluster.deadline = Duration.ofSeconds(3);
+    cluster.startAll();
+    cluster.addresses.get("a").add(vip);
+    cluster.electAndAwaitIngest("a");
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
+    ScriptedEndpoint proxy = cluster.farmEndpoint("b");
+    assertThat(proxy.localRecords).isEmpty();
+
+    cluster.log.isolate("b");
+    awaitTrack("b", "0");
+    assertThat(proxy.localRecords).hasSize(1);
+
+    proxy.restart();
+    await().atMost(AWAIT_TIMEOUT).until(() -> proxy.count("wrote") == 2);
+    assertThat(proxy.localRecords).hasSize(1);
+    assertThat(cluster.readTrackValue("b")).isEqualTo("0");
+
+    cluster.addresses.get("b").add(vip);
+    awaitTrack("b", "50");
+  }
+
+  @Test
+  void strictGateOpensAlthoughTheRestoreHangs() throws Exception {
+    cluster.gate = NodeConfig.Gate.STRICT;
+    cluster.feeds = List.of(F1, F2);
+    startLeaderWithSessions();
+    cluster.farmEndpoint("b").gate = new CountDownLatch(1);
+
+    cluster.log.isolate("b");
+
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").writing.get() == 1);
+    awaitTrack("b", "0");
   }
 
   @Test

@@ -24,6 +24,7 @@ import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
+import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -247,7 +248,18 @@ public final class AtomixLog implements ReplicatedLog {
   public LogCursor read() {
     LocalRaftMember member = localMember;
     return new AtomixLogCursor(
-        member == null || member.isStopped() ? null : member.raftServer, tuning.proposalTimeout());
+        member == null || member.isStopped() ? null : member.raftServer,
+        tuning.proposalTimeout(),
+        EmbeddedRaftServer::commitIndex);
+  }
+
+  @Override
+  public void replayStoredEntries(StateMachine target) throws IOException, InterruptedException {
+    LocalRaftMember member = localMember;
+    if (member == null || member.isStopped()) {
+      throw new IOException("the Raft log is not running");
+    }
+    new StoredLogReplay(member.raftServer, tuning.proposalTimeout()).applyTo(target);
   }
 
   @Override

@@ -17,11 +17,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads committed entries from Atomix's log, a few at a time. All reads run on the Raft thread. A
- * read on another thread could crash the process, because a memory-mapped segment may be unmapped
+ * Reads entries from Atomix's log, a few at a time. All reads run on the Raft thread. A read on
+ * another thread could crash the process, because a memory-mapped segment may be unmapped
  * meanwhile.
  *
  * <p>After each read, the cursor calls {@code hasNext()}, which moves Atomix's log reader out of a
@@ -39,15 +40,21 @@ final class AtomixLogCursor implements LogCursor {
 
   private final @Nullable EmbeddedRaftServer raftServer;
   private final Duration timeout;
+  private final ToLongFunction<EmbeddedRaftServer> lastIndex;
   private @Nullable RaftLogReader reader;
 
   /**
-   * Creates a cursor over the committed log entries.
+   * Creates a cursor at the first log entry.
    *
    * @param raftServer the server whose log is read, or null if it is not running
    * @param timeout how long a read may wait for the Raft thread
+   * @param lastIndex supplies the highest index that a read may return
    */
-  AtomixLogCursor(@Nullable EmbeddedRaftServer raftServer, Duration timeout) {
+  AtomixLogCursor(
+      @Nullable EmbeddedRaftServer raftServer,
+      Duration timeout,
+      ToLongFunction<EmbeddedRaftServer> lastIndex) {
+    this.lastIndex = lastIndex;
     this.raftServer = raftServer;
     this.timeout = timeout;
   }
@@ -59,11 +66,11 @@ final class AtomixLogCursor implements LogCursor {
       return CompletableFuture.failedFuture(
           new LogUnavailableException("the Raft log is not running"));
     }
-    return open.readLogOnRaftThread(from -> readNextCommittedEntries(from, open.commitIndex()))
+    return open.readLogOnRaftThread(from -> readNextEntries(from, lastIndex.applyAsLong(open)))
         .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  private LogSlice readNextCommittedEntries(RaftLog raftLog, long commitIndex) {
+  private LogSlice readNextEntries(RaftLog raftLog, long maxIndex) {
     RaftLogReader currentReader = reader;
     if (currentReader == null) {
       currentReader = raftLog.openReader(1, JournalReader.Mode.ALL);
@@ -75,7 +82,7 @@ final class AtomixLogCursor implements LogCursor {
     int entriesRead = 0;
     while (bytes < MAX_SLICE_BYTES
         && entriesRead < MAX_SLICE_ENTRIES
-        && currentReader.getNextIndex() <= commitIndex
+        && currentReader.getNextIndex() <= maxIndex
         && currentReader.hasNext()) {
       Indexed<RaftLogEntry> next = currentReader.next();
       entriesRead++;
@@ -86,7 +93,7 @@ final class AtomixLogCursor implements LogCursor {
             new LoggedEntry(next.index(), command.timestamp(), command.operation().value()));
       }
     }
-    boolean more = currentReader.hasNext() && currentReader.getNextIndex() <= commitIndex;
+    boolean more = currentReader.hasNext() && currentReader.getNextIndex() <= maxIndex;
     return new LogSlice(begin, currentReader.getNextIndex(), !more, entries);
   }
 

@@ -5,6 +5,8 @@ import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.cluster.RaftMember;
 import io.atomix.protocols.raft.partition.impl.RaftServerCommunicator;
 import io.atomix.protocols.raft.storage.log.RaftLog;
+import io.atomix.protocols.raft.storage.snapshot.Snapshot;
+import io.atomix.protocols.raft.storage.snapshot.SnapshotReader;
 import io.atomix.utils.concurrent.ThreadModel;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogUnavailableException;
@@ -327,6 +329,14 @@ final class EmbeddedRaftServer {
                         () ->
                             CompletableFuture.failedFuture(
                                 new LogUnavailableException("the Raft log is closed"))));
+  }
+
+  /** Opens the current snapshot, if any. The caller must close the reader. */
+  CompletableFuture<Optional<SnapshotReader>> openSnapshot() {
+    return readLogOnRaftThread(
+        unused ->
+            Optional.ofNullable(context.getSnapshotStore().getCurrentSnapshot())
+                .map(Snapshot::openReader));
   }
 
   /** Runs a task on the Raft thread. A null result becomes an empty optional. */

@@ -2,6 +2,8 @@ package io.ssyncd.node.admin;
 
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.UnsupportedEntryException;
+import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
@@ -10,21 +12,25 @@ import io.ssyncd.node.WriteReport.Result;
 import io.ssyncd.node.WriteRequest;
 import io.ssyncd.node.base.CancellableTask;
 import io.ssyncd.node.base.FailureCause;
+import io.ssyncd.node.base.LastKnownReplica;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.base.ReplicaFreshness;
 import io.ssyncd.node.base.TaskQueue;
+import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.feed.FeedWriter;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
+import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -47,7 +53,9 @@ public final class WriteCommandExecutor {
   private final NodeConfig config;
   private final Proposer proposer;
   private final ReplicatedLog raft;
-  private final TableView table;
+  private final TableView replicatedView;
+  private final TableView lastKnownView;
+  private final LastKnownReplica lastKnown;
   private final LocalFeedRegistry feeds;
   private final ReplicaFreshness freshness;
   private final Supplier<@Nullable LeaderTerm> leaderTerms;
@@ -66,6 +74,8 @@ public final class WriteCommandExecutor {
       Proposer proposer,
       ReplicatedLog raft,
       TableView table,
+      LastKnownReplica lastKnown,
+      LongSupplier leaderClockAheadMs,
       LocalFeedRegistry feeds,
       ReplicaFreshness freshness,
       Supplier<@Nullable LeaderTerm> leaderTerms,
@@ -73,7 +83,11 @@ public final class WriteCommandExecutor {
     this.config = config;
     this.proposer = proposer;
     this.raft = raft;
-    this.table = table;
+    this.replicatedView = new ClockAdjustedTableView(table, leaderClockAheadMs);
+    // Sinks keep the view after a write, so it must follow the switch to the replicated state.
+    this.lastKnownView =
+        new ClockAdjustedTableView(lastKnown::current, leaderClockAheadMs, HostClock.system());
+    this.lastKnown = lastKnown;
     this.feeds = feeds;
     this.freshness = freshness;
     this.leaderTerms = leaderTerms;
@@ -81,10 +95,23 @@ public final class WriteCommandExecutor {
   }
 
   public CompletableFuture<WriteReport> write(WriteRequest request) {
+    return submit(request, onLastKnownWritten);
+  }
+
+  /** Like {@link #write}, but never raises the track file value, so it cannot attract the VIP. */
+  public CompletableFuture<WriteReport> writeWithoutClaimingVip(WriteRequest request) {
+    return submit(request, () -> {});
+  }
+
+  private TableView viewFor(WriteRequest request) {
+    return request.lastKnown() ? lastKnownView : replicatedView;
+  }
+
+  private CompletableFuture<WriteReport> submit(WriteRequest request, Runnable onFullRestore) {
     WriteCommandReportBuilder reportBuilder =
-        new WriteCommandReportBuilder(request, config.name(), raft, table, freshness);
+        new WriteCommandReportBuilder(request, config.name(), raft, viewFor(request), freshness);
     return tasks
-        .submit(CancellableTask.of(() -> executeWriteRequest(reportBuilder)))
+        .submit(CancellableTask.of(() -> executeWriteRequest(reportBuilder, onFullRestore)))
         .result()
         .exceptionallyCompose(
             error -> {
@@ -105,8 +132,13 @@ public final class WriteCommandExecutor {
     tasks.close(() -> {});
   }
 
-  private WriteReport executeWriteRequest(WriteCommandReportBuilder reportBuilder)
-      throws InterruptedException {
+  private WriteReport executeWriteRequest(
+      WriteCommandReportBuilder reportBuilder, Runnable onFullRestore) throws InterruptedException {
+    if (reportBuilder.request().lastKnown()
+        && !config.witness()
+        && !tryLoadLastKnownReplica(reportBuilder)) {
+      return reportBuilder.build(Result.UNAVAILABLE);
+    }
     List<LocalFeed> targets = selectFarmsAndTablesToWrite(reportBuilder);
     if (targets.isEmpty()) {
       return reportBuilder.build(Result.REFUSED);
@@ -119,7 +151,9 @@ public final class WriteCommandExecutor {
       return reportBuilder.build(Result.UNAVAILABLE);
     }
     Scope scope = reportBuilder.request().scope();
-    if (scope != null && !scope.kind().isProxy() && !hasReplicatedRecordsFor(scope, targets)) {
+    if (scope != null
+        && !scope.kind().isProxy()
+        && !hasReplicatedRecordsFor(viewFor(reportBuilder.request()), scope, targets)) {
       reportBuilder.addError("the replicated state has no records of " + scope);
       return reportBuilder.build(Result.REFUSED);
     }
@@ -136,7 +170,7 @@ public final class WriteCommandExecutor {
     if (wrote
         && reportBuilder.request().lastKnown()
         && isFullRestoreRequest(reportBuilder.request(), targets)) {
-      onLastKnownWritten.run();
+      onFullRestore.run();
     }
     return reportBuilder.buildFinalReport(wrote);
   }
@@ -148,7 +182,8 @@ public final class WriteCommandExecutor {
    *
    * @param targets the destinations that the operator's request writes to
    */
-  private boolean hasReplicatedRecordsFor(Scope scope, List<LocalFeed> targets) {
+  private static boolean hasReplicatedRecordsFor(
+      TableView table, Scope scope, List<LocalFeed> targets) {
     return table.counts().keySet().stream()
         .anyMatch(
             held ->
@@ -227,6 +262,21 @@ public final class WriteCommandExecutor {
         : promotionOrder.size() + kind.ordinal();
   }
 
+  private boolean tryLoadLastKnownReplica(WriteCommandReportBuilder reportBuilder)
+      throws InterruptedException {
+    try {
+      if (lastKnown.loadIfNeeded()) {
+        // The log also says which farms an operator has started or stopped.
+        feeds.reconcileEndpointsAsync().get();
+      }
+      return true;
+    } catch (IOException | ExecutionException | UnsupportedEntryException e) {
+      reportBuilder.addError(
+          "the local replica could not be loaded from the Raft log: " + FailureCause.messageOf(e));
+      return false;
+    }
+  }
+
   private boolean awaitReadBarrier(WriteCommandReportBuilder reportBuilder)
       throws InterruptedException {
     try {
@@ -248,7 +298,9 @@ public final class WriteCommandExecutor {
   private boolean tryWriteToProxyOrKernel(
       LocalFeed local, WriteOrder.Fence abortCondition, WriteCommandReportBuilder reportBuilder)
       throws InterruptedException {
-    WriteOrder order = WriteOrder.ofOperatorRequest(table, reportBuilder.request(), abortCondition);
+    WriteOrder order =
+        WriteOrder.ofOperatorRequest(
+            viewFor(reportBuilder.request()), reportBuilder.request(), abortCondition);
     CancellableTask<List<ScopeReport>> write =
         local.writer().enqueueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.OPERATOR);
     try {

@@ -72,15 +72,12 @@ final class WriteCommandReportBuilder {
    *   <li>If the replica lacks log entries that it had applied before the daemon restarted, adds an
    *       error but returns true.
    * </ul>
-   *
-   * <p>Both can happen after a start without a quorum, because the member can then load only its
-   * snapshot.
    */
   boolean validateLocalReplica() {
     if (table.appliedIndex() == 0) {
       addError(
           "no records were written, because the local replica is empty: this member has no snapshot"
-              + " and has had no quorum since it started");
+              + " and no log entries");
       return false;
     }
     if (isReplicaCatchingUpAfterRestart()) {

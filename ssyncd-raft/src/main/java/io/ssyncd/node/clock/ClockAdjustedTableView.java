@@ -16,6 +16,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -24,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * clock. Digests still describe the unconverted records. Thread-safe.
  */
 public final class ClockAdjustedTableView implements TableView {
-  private final TableView table;
+  private final Supplier<TableView> table;
   private final LongSupplier aheadMs;
   private final HostClock clock;
 
@@ -37,6 +38,11 @@ public final class ClockAdjustedTableView implements TableView {
   }
 
   ClockAdjustedTableView(TableView table, LongSupplier aheadMs, HostClock clock) {
+    this(() -> table, aheadMs, clock);
+  }
+
+  /** Creates a view of whichever state the supplier returns at the time of each access. */
+  public ClockAdjustedTableView(Supplier<TableView> table, LongSupplier aheadMs, HostClock clock) {
     this.clock = clock;
     this.table = table;
     this.aheadMs = aheadMs;
@@ -44,19 +50,19 @@ public final class ClockAdjustedTableView implements TableView {
 
   @Override
   public @Nullable SessionRecord get(SessionKey key) {
-    SessionRecord held = table.get(key);
+    SessionRecord held = table.get().get(key);
     return held == null ? null : held.later(-aheadMs.getAsLong());
   }
 
   @Override
   public OptionalLong droppedAtMs(SessionKey key) {
-    OptionalLong at = table.droppedAtMs(key);
+    OptionalLong at = table.get().droppedAtMs(key);
     return at.isEmpty() ? at : OptionalLong.of(at.getAsLong() - aheadMs.getAsLong());
   }
 
   @Override
   public OptionalLong clearedOrPurgedAtMs(Scope scope) {
-    OptionalLong at = table.clearedOrPurgedAtMs(scope);
+    OptionalLong at = table.get().clearedOrPurgedAtMs(scope);
     return at.isEmpty() || scope.kind().isProxy()
         ? at
         : OptionalLong.of(at.getAsLong() + offsetFromClusterTimeMs(scope.kind()));
@@ -81,7 +87,7 @@ public final class ClockAdjustedTableView implements TableView {
 
   @Override
   public Map<SessionRecord, Integer> groups(Scope scope) {
-    return aheadMs.getAsLong() == 0 ? table.groups(scope) : TableView.super.groups(scope);
+    return aheadMs.getAsLong() == 0 ? table.get().groups(scope) : TableView.super.groups(scope);
   }
 
   /**
@@ -95,7 +101,7 @@ public final class ClockAdjustedTableView implements TableView {
 
   @Override
   public List<SessionRecord> records(Scope scope) {
-    List<SessionRecord> held = table.records(scope);
+    List<SessionRecord> held = table.get().records(scope);
     long ahead = aheadMs.getAsLong();
     return scope.kind().isProxy() || ahead == 0 ? held : new ShiftedRecords(held, -ahead);
   }
@@ -130,7 +136,7 @@ public final class ClockAdjustedTableView implements TableView {
 
   @Override
   public Map<SessionRecord, Integer> countsByTarget(Scope scope) {
-    return table.countsByTarget(scope);
+    return table.get().countsByTarget(scope);
   }
 
   @Override
@@ -140,52 +146,54 @@ public final class ClockAdjustedTableView implements TableView {
       ToLongFunction<SessionRecord> lifetimeMs,
       Predicate<SessionRecord> visitor) {
     long ahead = scope.kind().isProxy() ? 0 : aheadMs.getAsLong();
-    table.visitExpiryCandidates(
-        scope, nowMs + ahead, lifetimeMs, record -> visitor.test(record.later(-ahead)));
+    table
+        .get()
+        .visitExpiryCandidates(
+            scope, nowMs + ahead, lifetimeMs, record -> visitor.test(record.later(-ahead)));
   }
 
   @Override
   public SortedMap<Scope, Integer> counts() {
-    return table.counts();
+    return table.get().counts();
   }
 
   @Override
   public int count(Kind kind) {
-    return table.count(kind);
+    return table.get().count(kind);
   }
 
   @Override
   public SortedSet<Feed> startedFeeds() {
-    return table.startedFeeds();
+    return table.get().startedFeeds();
   }
 
   @Override
   public SortedSet<Feed> stoppedFeeds() {
-    return table.stoppedFeeds();
+    return table.get().stoppedFeeds();
   }
 
   @Override
   public long epoch() {
-    return table.epoch();
+    return table.get().epoch();
   }
 
   @Override
   public @Nullable String ingester() {
-    return table.ingester();
+    return table.get().ingester();
   }
 
   @Override
   public long appliedIndex() {
-    return table.appliedIndex();
+    return table.get().appliedIndex();
   }
 
   @Override
   public String digest() {
-    return table.digest();
+    return table.get().digest();
   }
 
   @Override
   public String digest(Scope scope) {
-    return table.digest(scope);
+    return table.get().digest(scope);
   }
 }

@@ -99,7 +99,7 @@ public final class FeedSink {
    * Returns whether the proxy has restarted and ssyncd has not yet written any sessions to the new
    * process.
    */
-  boolean isProxyEmptyAfterRestart() {
+  public boolean isProxyEmptyAfterRestart() {
     return endpoint.endpointSatisfies(end -> end.sink().isUnwritten());
   }
 

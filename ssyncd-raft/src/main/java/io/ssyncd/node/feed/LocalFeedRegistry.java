@@ -31,6 +31,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -61,7 +62,7 @@ public final class LocalFeedRegistry implements HostRecords {
   private static final Logger log = LoggerFactory.getLogger(LocalFeedRegistry.class);
 
   private volatile List<Feed> configured;
-  private final TableView table;
+  private final Supplier<TableView> table;
   private final NodeLoop loop;
   private final Duration writeTimeout;
   private final Set<Kind> promotionKinds;
@@ -110,7 +111,7 @@ public final class LocalFeedRegistry implements HostRecords {
    */
   public LocalFeedRegistry(
       List<Feed> configured,
-      TableView table,
+      Supplier<TableView> table,
       NodeLoop loop,
       Duration writeTimeout,
       Collection<Kind> promotionKinds,
@@ -242,7 +243,7 @@ public final class LocalFeedRegistry implements HostRecords {
   public @Nullable String describeUnfinishedWrites() {
     List<String> all =
         publishedFeeds.stream()
-            .map(local -> local.sink().describeMissingRecords(table))
+            .map(local -> local.sink().describeMissingRecords(table.get()))
             .filter(Objects::nonNull)
             .toList();
     int more = all.size() - MAX_NAMED;
@@ -276,6 +277,11 @@ public final class LocalFeedRegistry implements HostRecords {
     opened.forEach(listener::onOpened);
   }
 
+  /** Runs {@link #reconcileEndpointsWithReplicationState} on the node thread. Thread-safe. */
+  public CompletableFuture<Void> reconcileEndpointsAsync() {
+    return CompletableFuture.runAsync(this::reconcileEndpointsWithReplicationState, loop::execute);
+  }
+
   private void publishFeedsToOtherThreads(Map<Feed, LocalFeed> feeds) {
     publishedFeeds = List.copyOf(feeds.values());
     byFeed = Map.copyOf(feeds);
@@ -291,8 +297,8 @@ public final class LocalFeedRegistry implements HostRecords {
 
   private SortedSet<Feed> selectFeedsToReplicate() {
     SortedSet<Feed> wanted = new TreeSet<>(configured);
-    wanted.removeAll(table.stoppedFeeds());
-    SortedSet<Feed> started = new TreeSet<>(table.startedFeeds());
+    wanted.removeAll(table.get().stoppedFeeds());
+    SortedSet<Feed> started = new TreeSet<>(table.get().startedFeeds());
     started.removeAll(wanted);
     int freeSlots = Math.max(0, MAX_FEEDS - wanted.size());
     excessFeedCount = Math.max(0, started.size() - freeSlots);

@@ -1,38 +1,22 @@
 package io.ssyncd.node.leader;
 
 import io.ssyncd.log.LogStatus;
-import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WriteReport;
-import io.ssyncd.node.WriteRequest;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
-import io.ssyncd.node.feed.LocalFeed;
-import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.node.warning.WarningCatalogue;
-import io.ssyncd.session.Kind;
-import io.ssyncd.session.Scope;
 import java.time.Duration;
-import java.util.EnumSet;
-import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a balancer serving while it holds the VIP without a quorum, and replicates its new sessions
- * afterwards.
- *
- * <p>Without a quorum, the balancer writes its local replica to Pound and the kernel. It repeats
- * that after a failed write or a Pound restart.
+ * Replicates the sessions that a balancer created while it held the VIP without a quorum.
  *
  * <p>When the quorum returns and the balancer still holds the VIP, it requests leadership to
  * replicate the sessions created meanwhile. Until those sessions are replicated, no other member
@@ -43,7 +27,6 @@ import org.slf4j.LoggerFactory;
  * docs/internals/design/leadership.md. Confined to the node thread, except for the getters.
  */
 public final class QuorumLossRecovery {
-  private static final Set<Kind> ALL = EnumSet.allOf(Kind.class);
 
   /**
    * A member that served clients without a quorum requests leadership when the quorum returns.
@@ -51,24 +34,13 @@ public final class QuorumLossRecovery {
    */
   private static final Duration LEADERSHIP_REQUEST_TIMEOUT = Duration.ofMinutes(2);
 
-  /**
-   * The maximum backoff between attempts to write the local replica to Pound and the kernel while
-   * there is no quorum. It is kept short, because clients are already using this host.
-   */
-  private static final Duration MAX_WRITE_RETRY_DELAY = Duration.ofSeconds(15);
-
   private static final Logger log = LoggerFactory.getLogger(QuorumLossRecovery.class);
 
   private final String self;
   private final Duration minOutage;
   private final Duration settleTime;
-  private final Duration deadline;
   private final Duration pause;
-  private final NodeLoop loop;
   private final LeadershipTransferCoordinator transfers;
-  private final LocalFeedRegistry feeds;
-  private final List<Kind> kinds;
-  private final Function<WriteRequest, CompletableFuture<WriteReport>> write;
   private final Supplier<VipWatch> vip;
   private final EmptyClusterCheck contents;
   private final ClusterMemberView members;
@@ -94,38 +66,23 @@ public final class QuorumLossRecovery {
   private long epoch;
   private volatile boolean servedWithoutQuorum;
   private volatile boolean leaderIsBetterPrepared;
-  private int writesInFlight;
-  private int tries;
-  private long notBefore = System.nanoTime();
-  private final Backoff retry;
   private volatile @Nullable Warning warning;
 
   /**
-   * @param feeds the farms and record kinds that this host replicates
-   * @param write writes this member's copy of the replicated records to Pound and the kernel
    * @param contents tells whether the cluster holds any records
    */
   public QuorumLossRecovery(
       NodeConfig config,
       NodeTuning tuning,
-      NodeLoop loop,
       LeadershipTransferCoordinator transfers,
-      LocalFeedRegistry feeds,
-      Function<WriteRequest, CompletableFuture<WriteReport>> write,
       Supplier<VipWatch> vip,
       EmptyClusterCheck contents,
       ClusterMemberView members) {
     this.self = config.name();
     this.minOutage = QuorumLossDelays.minOutage(config.log().electionTimeout());
     this.settleTime = QuorumLossDelays.settleTime(config.log().electionTimeout());
-    this.deadline = config.promotion().deadline();
     this.pause = tuning.transferPause();
-    this.loop = loop;
-    this.retry = new Backoff(tuning.transferPause(), MAX_WRITE_RETRY_DELAY);
     this.transfers = transfers;
-    this.feeds = feeds;
-    this.kinds = config.promotion().write();
-    this.write = write;
     this.vip = vip;
     this.contents = contents;
     this.members = members;
@@ -163,9 +120,9 @@ public final class QuorumLossRecovery {
   }
 
   /**
-   * Keeps this member serving clients while there is no quorum, and replicates the sessions from
-   * that time once the quorum returns. Each call does the work that is due, so call it several
-   * times a second.
+   * Detects that this member serves clients without a quorum, and replicates the sessions from that
+   * time once the quorum returns. Each call does the work that is due, so call it several times a
+   * second.
    *
    * @param leaderIsBetterPrepared whether another member leads and would lose fewer sessions than
    *     this one
@@ -195,11 +152,9 @@ public final class QuorumLossRecovery {
     if (!status.quorum()) {
       quorumRestoredNanos = null;
       resetSessionCommitTracking();
-      keepVipHolderServingWithoutQuorum(localReplicaRestored, now);
+      detectServingWithoutQuorum(localReplicaRestored, now);
     } else {
       quorumLostNanos = null;
-      tries = 0;
-      retry.reset();
       if (servedWithoutQuorum) {
         quorumRestoredNanos = quorumRestoredNanos == null ? Long.valueOf(now) : quorumRestoredNanos;
         if (areLocalSessionsCommitted(view, whenLocalChangesCommitted, now)) {
@@ -223,23 +178,13 @@ public final class QuorumLossRecovery {
         && members.state(leader) == NodeState.INGESTING;
   }
 
-  private void keepVipHolderServingWithoutQuorum(boolean localReplicaRestored, long nowNanos) {
+  private void detectServingWithoutQuorum(boolean localReplicaRestored, long nowNanos) {
     quorumLostNanos = quorumLostNanos == null ? Long.valueOf(nowNanos) : quorumLostNanos;
-    if (!vip.get().holdsVip()) {
-      return;
-    }
-    if (!localReplicaRestored) {
-      if (nowNanos - quorumLostNanos >= deadline.toNanos()
-          && mayStartRestoreFromLocalReplica(nowNanos)) {
-        restoreFromLocalReplica(WriteRequest.ofRestoreFromLocalReplica(ALL, null));
-      }
-    } else if (nowNanos - quorumLostNanos >= minOutage.toNanos()) {
-      if (warning == null || servedBeforeCluster) {
-        markServingWithoutQuorum();
-      }
-      if (mayStartRestoreFromLocalReplica(nowNanos)) {
-        restoreRecordsWhereNeeded();
-      }
+    if (vip.get().holdsVip()
+        && localReplicaRestored
+        && nowNanos - quorumLostNanos >= minOutage.toNanos()
+        && (warning == null || servedBeforeCluster)) {
+      markServingWithoutQuorum();
     }
   }
 
@@ -327,65 +272,5 @@ public final class QuorumLossRecovery {
     mayPredateCluster = false;
     warning = null;
     log.info("This member has stopped requesting leadership: {}.", why);
-  }
-
-  private boolean mayStartRestoreFromLocalReplica(long now) {
-    return writesInFlight == 0 && now - notBefore >= 0;
-  }
-
-  /**
-   * Writes the local replica to the proxies and kernel tables that are out of date, and skips the
-   * others. Skipping matters, because a Pound that is serving clients must send a full listing of
-   * its sessions after every write.
-   */
-  private void restoreRecordsWhereNeeded() {
-    List<LocalFeed> lacking =
-        feeds.listOpenFeedsOfKinds(kinds).stream()
-            .filter(local -> local.sink().needsWrite())
-            .toList();
-    for (LocalFeed local : lacking) {
-      Kind kind = local.feed().kind();
-      Scope scope = kind.isProxy() ? new Scope(kind, local.feed().name()) : null;
-      restoreFromLocalReplica(WriteRequest.ofRestoreFromLocalReplica(EnumSet.of(kind), scope));
-    }
-  }
-
-  private void restoreFromLocalReplica(WriteRequest request) {
-    writesInFlight++;
-    if (tries++ == 0) {
-      log.warn(
-          "There is no quorum, but this member receives traffic. Restoring records from the local"
-              + " replica.");
-    }
-    var unused =
-        write
-            .apply(request)
-            .whenComplete(
-                (report, error) ->
-                    loop.execute(() -> onRestoreFromLocalReplicaEnded(report, error)));
-  }
-
-  private void onRestoreFromLocalReplicaEnded(
-      @Nullable WriteReport report, @Nullable Throwable error) {
-    writesInFlight--;
-    boolean failed = report == null || !report.errors().isEmpty();
-    if (!failed && writesInFlight == 0) {
-      retry.reset();
-    }
-    notBefore = System.nanoTime() + retry.nextDelay().toNanos();
-    if (report == null) {
-      log.error(
-          "An internal error prevented the restore of records from the local replica.", error);
-    } else if (tries == 1 || !failed) {
-      log.warn(
-          "The restore from the local replica ended with result {}. Errors: {}",
-          report.result(),
-          report.errors());
-    } else {
-      log.debug(
-          "The restore from the local replica ended with result {}. Errors: {}",
-          report.result(),
-          report.errors());
-    }
   }
 }

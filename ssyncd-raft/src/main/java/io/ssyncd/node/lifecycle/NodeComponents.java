@@ -20,6 +20,7 @@ import io.ssyncd.node.admin.RecordImportFactory;
 import io.ssyncd.node.admin.ReplicatedStateBackupAndRestore;
 import io.ssyncd.node.admin.WriteCommandExecutor;
 import io.ssyncd.node.base.DataDirectory;
+import io.ssyncd.node.base.LastKnownReplica;
 import io.ssyncd.node.base.MaintenanceModeFlag;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
@@ -45,6 +46,7 @@ import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.leader.LeaderTermComponentFactory;
 import io.ssyncd.node.leader.LeadershipTransferCoordinator;
 import io.ssyncd.node.leader.LeadershipTransferDelayer;
+import io.ssyncd.node.leader.LocalReplicaRestorer;
 import io.ssyncd.node.leader.QuorumLossDelays;
 import io.ssyncd.node.leader.QuorumLossRecovery;
 import io.ssyncd.node.leader.VipHolderLeadershipRequester;
@@ -110,6 +112,8 @@ public final class NodeComponents {
   final HandoverToVipHolder vipHolderHandover;
   final NodeThreadWatchdog stallWatch;
   final QuorumLossRecovery recovery;
+  final LocalReplicaRestorer restorer;
+  final LastKnownReplica lastKnown;
   public final LeaderTermComponentFactory leaderTerms;
   public final RecordImportFactory imports;
   final Proposer proposer;
@@ -159,10 +163,12 @@ public final class NodeComponents {
     this.threads = NodeThreads.of(config.name());
     NodeLoop loop = threads.node();
     this.limits = new RecordLimiter(config.limits(), tuning.maxRecordBytes(), table);
+    this.lastKnown =
+        new LastKnownReplica(raft, table, services.servicesByCode().keySet(), this::hasCaughtUp);
     this.feeds =
         new LocalFeedRegistry(
             config.witness() ? List.of() : config.feeds(),
-            table,
+            lastKnown::current,
             loop,
             tuning.writeTimeout(),
             config.promotion().write(),
@@ -226,20 +232,20 @@ public final class NodeComponents {
             config,
             proposer,
             raft,
-            toWrite,
+            table,
+            lastKnown,
+            leaderClockOffset::leaderClockAheadOfLocalMs,
             feeds,
             freshness,
             promotion::leaderTerm,
             () -> loop.execute(this::onRecordsRestoredWithoutQuorum));
     this.clears = new LocalClearCommandExecutor(raft, feeds, loop);
+    this.restorer = new LocalReplicaRestorer(config, tuning, loop, feeds, writes);
     this.recovery =
         new QuorumLossRecovery(
             config,
             tuning,
-            loop,
             transfers,
-            feeds,
-            writes::write,
             vipMonitor::vipWatch,
             new EmptyClusterCheck(table, freshness, clears::canDetectReplayedClearCommands),
             members);
@@ -294,7 +300,8 @@ public final class NodeComponents {
             transfers,
             table,
             unrestorableRecords,
-            vipHolderHandover);
+            vipHolderHandover,
+            restorer);
     this.statusPublisher =
         new MemberStatusPublisher(
             raft,
@@ -408,6 +415,10 @@ public final class NodeComponents {
     return vipMonitor
         .readinessToTakeVip(track.currentTrackFileValue())
         .worseOf(track.checkTrackFileWritable());
+  }
+
+  private boolean hasCaughtUp() {
+    return clears.canDetectReplayedClearCommands();
   }
 
   private void onVipMoved() {

@@ -322,12 +322,26 @@ public final class NodeEventDispatcher {
     if (leading != null) {
       leading.resyncIfBackBelowRecordLimit(components.limits);
     }
+    restoreLocalReplicaIfNeeded(now, vip);
     components.freshness.markUpToDateIfCaughtUp(now, components.table.appliedIndex());
     components.merge.tick(components.feeds.allFeeds());
     components.standbySync.tick(now, promotion.stateSnapshot().state());
     components.changes.tick(now);
     updateLeaderChangeHistory(now);
     components.track.recomputeTrackFileValue();
+  }
+
+  private void restoreLocalReplicaIfNeeded(LogStatus now, VipWatch vip) {
+    if (components.lastKnown.releaseIfObsolete()) {
+      // The records that were written may have included uncommitted changes, so compare them all.
+      components.standbySync.restored(components.table.appliedIndex());
+      components.feeds.reconcileEndpointsWithReplicationState();
+    }
+    if (now.quorum() || components.config.witness() || components.maintenanceMode.isEnabled()) {
+      components.restorer.reset();
+    } else if (!closing) {
+      components.restorer.tick(vip.holdsVip(), components.track.hasRestoredRecordsWithoutQuorum());
+    }
   }
 
   private void updateLeaderChangeHistory(LogStatus now) {

@@ -12,6 +12,7 @@ import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.leader.HandoverToVipHolder;
 import io.ssyncd.node.leader.LeadershipTransferCoordinator;
+import io.ssyncd.node.leader.LocalReplicaRestorer;
 import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.SuccessorSelector;
@@ -82,7 +83,8 @@ public final class TrackFileUpdater {
       LeadershipTransferCoordinator transfers,
       TableView table,
       UnrestorableRecordsCheck unrestorableRecords,
-      HandoverToVipHolder vipHolderHandover) {
+      HandoverToVipHolder vipHolderHandover,
+      LocalReplicaRestorer restorer) {
     this.raft = raft;
     this.writer = writer;
     this.promotion = promotion;
@@ -95,7 +97,8 @@ public final class TrackFileUpdater {
     this.transfers = transfers;
     this.table = table;
     this.unrestorableRecords = unrestorableRecords;
-    this.policy = new TrackFileValuePolicy(config, maintenanceMode::isEnabled);
+    this.policy =
+        new TrackFileValuePolicy(config, maintenanceMode::isEnabled, restorer::mustKeepGateClosed);
     this.self = config.name();
     this.vipFollowsLeader = config.promotion().drawsAddress();
     this.maintenanceMode = maintenanceMode;

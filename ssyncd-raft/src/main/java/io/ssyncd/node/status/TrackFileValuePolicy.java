@@ -24,10 +24,16 @@ public final class TrackFileValuePolicy {
   private final Duration deadline;
   private final NodeConfig.Gate gate;
   private final BooleanSupplier maintenanceMode;
+
+  /** Whether the local replica must be restored before this member serves without a quorum. */
+  private final BooleanSupplier restorePending;
+
   private boolean replicaWritten;
   private @Nullable Long quorumLostNanos;
 
-  TrackFileValuePolicy(NodeConfig config, BooleanSupplier maintenanceMode) {
+  TrackFileValuePolicy(
+      NodeConfig config, BooleanSupplier maintenanceMode, BooleanSupplier restorePending) {
+    this.restorePending = restorePending;
     this.maintenanceMode = maintenanceMode;
     this.self = config.name();
     this.witness = config.witness();
@@ -99,14 +105,12 @@ public final class TrackFileValuePolicy {
       return trackValueForLeader(promotionSnapshot, peerHasUnreplicatedSessions, nowNanos);
     }
     boolean waited = quorumLostNanos != null && nowNanos - quorumLostNanos >= deadline.toNanos();
-    return waited
+    return waited && !restorePending.getAsBoolean()
         ? new TrackFileValue(
             TrackFile.NOT_READY,
             "the quorum has been lost for longer than the promotion.deadline setting allows")
         : notReadyTrackValue(
-            noQuorum
-                ? "there is no quorum, and no records were restored from the local replica"
-                : "another member is the leader");
+            noQuorum ? "this member is waiting for a quorum" : "another member is the leader");
   }
 
   /** How this member's readiness compares with that of the best other member. */

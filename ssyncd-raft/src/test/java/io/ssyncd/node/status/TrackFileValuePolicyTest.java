@@ -25,6 +25,7 @@ class TrackFileValuePolicyTest {
   private static final long SECOND = 1_000_000_000L;
   @TempDir Path directory;
   private boolean outOfService;
+  private boolean restorePending;
 
   private TrackFileValuePolicy policy(NodeConfig.Gate gate) {
     LoopbackCluster log = new LoopbackCluster(directory, "a", "b");
@@ -38,7 +39,8 @@ class TrackFileValuePolicyTest {
             new NodeConfig.Limits(1, 1),
             NodeConfig.DIGEST_EVERY,
             List.of()),
-        () -> outOfService);
+        () -> outOfService,
+        () -> restorePending);
   }
 
   private static LogStatus log(Role role, @Nullable String leader, boolean quorum) {
@@ -101,6 +103,9 @@ class TrackFileValuePolicyTest {
     TrackFileValuePolicy policy = policy(NodeConfig.Gate.STRICT);
     LogStatus alone = log(Role.CANDIDATE, null, false);
     assertThat(value(policy, FOLLOWER, alone, SECOND)).isEqualTo(-254);
+    restorePending = true;
+    assertThat(value(policy, FOLLOWER, alone, 11 * SECOND)).isEqualTo(-254);
+    restorePending = false;
     assertThat(value(policy, FOLLOWER, alone, 11 * SECOND)).isZero();
     policy.onRecordsRestoredWithoutQuorum();
     assertThat(value(policy, FOLLOWER, alone, 12 * SECOND)).isEqualTo(50);

@@ -184,9 +184,10 @@ final class StickTableWrite {
         || (replacePlaceholder && haproxy.tables().isPlaceholder(local.entry(), converted))) {
       return converted;
     }
-    // A new leader's HAProxy may have served clients while its daemon was down.
+    // The HAProxy of a new leader or a lone balancer may have served clients while its daemon was
+    // down.
     boolean preferLocal =
-        context.preferLocal() || (context.order().promotion() && local.wasUsedAtUnknownTime());
+        context.preferLocal() || (!context.order().isStandbySync() && local.wasUsedAtUnknownTime());
     return local.isOutdatedBy(converted, preferLocal) ? converted : null;
   }
 

@@ -141,12 +141,8 @@ class WriteTest {
         .collect(Collectors.toSet());
   }
 
-  /**
-   * The restarted member has no snapshot, and without a leader it cannot learn how much of its log
-   * is committed.
-   */
   @Test
-  void restoringSessionsFailsWithoutQuorumOrSnapshot() throws Exception {
+  void restartedMemberRestoresSessionsFromItsLogWithoutQuorum() throws Exception {
     cluster =
         ClusterSpec.inDirectory(dir)
             .disableStandbySync()
@@ -160,6 +156,20 @@ class WriteTest {
     cluster.killAll();
     alone.start();
     cluster.awaitThat("it answers", () -> alone.runCtl("status").exitCode() == 2);
+
+    assertThat(alone.pound("f1").sessions()).isEmpty();
+
+    alone.runCtl("write", "--last-known", "http").assertSuccess();
+
+    assertThat(alone.pound("f1").sessions()).hasSize(100).isEqualTo(leader.pound("f1").sessions());
+  }
+
+  @Test
+  void restoringSessionsFailsOnAMemberThatNeverHadAQuorum() throws Exception {
+    cluster = ClusterSpec.inDirectory(dir).addFarm("f1", Farms.LONG_TTL).build();
+    TestClusterMember alone = cluster.startPounds().members().get(0);
+    alone.start();
+    cluster.awaitThat("a status response", () -> alone.runCtl("status").exitCode() == 2);
 
     ExternalCommand.ExitCodeAndOutput text = alone.runCtl("write", "--last-known", "http");
     JsonNode report =

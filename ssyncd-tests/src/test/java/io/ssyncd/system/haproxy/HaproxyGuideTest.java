@@ -13,6 +13,7 @@ import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.awaitility.Awaitility;
@@ -55,6 +56,7 @@ class HaproxyGuideTest {
       steps.reloadLeader();
       steps.restartAllProxies();
       steps.cutAllPower();
+      steps.bootOneHostFirst();
       steps.reorderServers();
       steps.killLeadersProxy();
       steps.removeLeadersTable();
@@ -88,6 +90,26 @@ class HaproxyGuideTest {
       Visit visit = clients.revisit();
       balancers.boot(balancers.all());
       assertNoneMoved("all hosts lost power", visit);
+    }
+
+    /** The lone host must serve from its own log, also after a restart of its HAProxy. */
+    void bootOneHostFirst() throws Exception {
+      List<Balancer> others = new ArrayList<>(balancers.all());
+      Balancer first =
+          others.remove((others.indexOf(balancers.awaitHealthy()) + 1) % others.size());
+      balancers.cutPower(balancers.all());
+      Visit visit = clients.revisit();
+      balancers.boot(List.of(first));
+      assertNoneMoved("only one host returned from a power loss", visit);
+
+      first.haproxy().close();
+      visit = clients.revisit();
+      first.haproxy().start();
+      assertNoneMoved("the lone host's HAProxy restarted", visit);
+
+      balancers.boot(others);
+      balancers.awaitHealthy();
+      assertNoneMoved("the other hosts returned", clients.revisit());
     }
 
     /** The leader's order differs from the standbys', so the next failover changes it again. */

@@ -183,10 +183,7 @@ public final class StateMachineAdapter {
     halt.throwIfHalted();
     try {
       SnapshotFrame.Header header = SnapshotFrame.readHeader(from);
-      SnapshotFrame.ChunkReader in = new SnapshotFrame.ChunkReader(from);
-      MemberList memberList = header.hasMemberList() ? readMemberList(in) : null;
-      machine.readSnapshot(in);
-      in.skipAndVerifyRemainingBytes();
+      MemberList memberList = readSnapshotBody(header, from, machine);
       if (memberList != null) {
         membership.replaceMemberListIfNewer(memberList);
       }
@@ -199,6 +196,16 @@ public final class StateMachineAdapter {
               + " empty log, as docs/operations/membership.md describes",
           cause);
     }
+  }
+
+  /** Loads the state that follows a snapshot's header, and returns its member list, if any. */
+  public static @Nullable MemberList readSnapshotBody(
+      SnapshotFrame.Header header, BufferInput<?> from, StateMachine target) throws IOException {
+    SnapshotFrame.ChunkReader in = new SnapshotFrame.ChunkReader(from);
+    MemberList memberList = header.hasMemberList() ? readMemberList(in) : null;
+    target.readSnapshot(in);
+    in.skipAndVerifyRemainingBytes();
+    return memberList;
   }
 
   private static MemberList readMemberList(InputStream in) throws IOException {

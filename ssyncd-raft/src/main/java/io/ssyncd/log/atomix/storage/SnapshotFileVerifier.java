@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
  *   <li>ssyncd's state, as a {@link SnapshotFrame}
  * </ul>
  */
-final class SnapshotFileVerifier {
+public final class SnapshotFileVerifier {
   private static final int HEADER_BYTES = 64;
   private static final int VERSION = 1;
   private static final int VERSION_OFFSET = 16;
@@ -165,7 +165,7 @@ final class SnapshotFileVerifier {
       }
       in.limit(HEADER_BYTES + Integer.BYTES + length);
       while (in.hasRemaining()) {
-        verifyAtomixServiceSection(in);
+        verifyStateChecksums(in, skipAtomixServiceHeader(in));
       }
       return index;
     }
@@ -175,7 +175,12 @@ final class SnapshotFileVerifier {
     return new IOException("the header is truncated after " + size + " bytes");
   }
 
-  private static void verifyAtomixServiceSection(Buffer in) throws IOException {
+  /**
+   * Validates and skips the part of a service that precedes ssyncd's state.
+   *
+   * @return the offset at which the service ends
+   */
+  public static int skipAtomixServiceHeader(Buffer in) throws IOException {
     int length = in.readInt();
     int end = in.position() + length;
     if (length < 0 || length > in.remaining()) {
@@ -210,7 +215,7 @@ final class SnapshotFileVerifier {
       }
       in.skip(LONGS_PER_CLIENT_SESSION * Long.BYTES);
     }
-    verifyStateChecksums(in, end);
+    return end;
   }
 
   private static void verifyAtomixServiceTypeAndName(Buffer in) throws IOException {

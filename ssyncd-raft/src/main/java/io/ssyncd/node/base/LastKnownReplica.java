@@ -1,0 +1,106 @@
+package io.ssyncd.node.base;
+
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.StateMachine;
+import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Provides the newest records that this member has without a quorum.
+ *
+ * <p>A restarted member applies no log entry until a leader sends the commit index, so its
+ * replicated state is empty. This class then builds a temporary copy from the stored snapshot and
+ * log. The copy is only written to the proxies and the kernel. Its last entries may be uncommitted,
+ * but they describe sessions that clients really had. Thread-safe.
+ */
+public final class LastKnownReplica {
+  private static final Logger log = LoggerFactory.getLogger(LastKnownReplica.class);
+
+  private final ReplicatedLog raft;
+  private final TableView replicated;
+  private final Set<Integer> serviceCodes;
+  private final BooleanSupplier caughtUp;
+  private final AtomicReference<@Nullable TableView> copy = new AtomicReference<>();
+
+  /**
+   * @param serviceCodes the codes of the other state machines in the log, which the copy omits
+   * @param caughtUp whether this member has applied the committed log once since its start
+   */
+  public LastKnownReplica(
+      ReplicatedLog raft,
+      TableView replicated,
+      Set<Integer> serviceCodes,
+      BooleanSupplier caughtUp) {
+    this.raft = raft;
+    this.replicated = replicated;
+    this.serviceCodes = serviceCodes;
+    this.caughtUp = caughtUp;
+  }
+
+  /** Returns the temporary copy while it is ahead, and otherwise the replicated state. */
+  public TableView current() {
+    TableView loaded = copy.get();
+    return loaded == null || isObsolete(loaded) ? replicated : loaded;
+  }
+
+  /** Builds the copy if this member needs one, and returns whether it did. Blocks on disk I/O. */
+  public synchronized boolean loadIfNeeded() throws IOException, InterruptedException {
+    if (copy.get() != null || replicated.appliedIndex() > 0 || caughtUp.getAsBoolean()) {
+      return false;
+    }
+    SessionTable loaded =
+        new SessionTable(
+            serviceCodes.stream()
+                .collect(Collectors.toMap(code -> code, code -> new OmittedService())));
+    raft.replayStoredEntries(loaded);
+    if (loaded.appliedIndex() == 0) {
+      return false;
+    }
+    copy.set(loaded);
+    log.info(
+        "This member has had no quorum since it started. It read {} records from its own Raft log,"
+            + " up to entry {}.",
+        loaded.counts().values().stream().mapToLong(Integer::longValue).sum(),
+        loaded.appliedIndex());
+    return true;
+  }
+
+  /** Frees the copy once the replicated state has replaced it, and returns whether it did. */
+  public boolean releaseIfObsolete() {
+    TableView loaded = copy.get();
+    return loaded != null && isObsolete(loaded) && copy.compareAndSet(loaded, null);
+  }
+
+  private boolean isObsolete(TableView loaded) {
+    return caughtUp.getAsBoolean() || replicated.appliedIndex() >= loaded.appliedIndex();
+  }
+
+  /** Stands in for file sets, datasets and maps, which must see only committed entries. */
+  private static final class OmittedService implements StateMachine {
+    @Override
+    public Outcome apply(long index, byte[] entry) {
+      return Outcome.APPLIED;
+    }
+
+    @Override
+    public void writeSnapshot(OutputStream to) {
+      throw new UnsupportedOperationException("The temporary copy is never saved.");
+    }
+
+    @Override
+    public void readSnapshot(InputStream from) throws IOException {
+      from.transferTo(OutputStream.nullOutputStream());
+    }
+  }
+}

@@ -1,0 +1,195 @@
+package io.ssyncd.node.leader;
+
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.WriteReport;
+import io.ssyncd.node.WriteRequest;
+import io.ssyncd.node.admin.WriteCommandExecutor;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import java.time.Duration;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Writes the local replica to the proxies and the kernel while there is no quorum. A write is
+ * repeated after a failure or a proxy restart. Confined to the node thread.
+ *
+ * <p>The VIP holder starts after {@code promotion.deadline}. A member behind the strict gate starts
+ * after half of that time, because its gate opens at the deadline. That write leaves the member's
+ * VRRP priority low, so that it cannot take the VIP from a balancer with newer sessions.
+ */
+public final class LocalReplicaRestorer {
+  /** The backoff stays short, because clients may already be using this host. */
+  private static final Duration MAX_RETRY_DELAY = Duration.ofSeconds(15);
+
+  private static final Logger log = LoggerFactory.getLogger(LocalReplicaRestorer.class);
+
+  private final long deadlineNanos;
+  private final long minOutageNanos;
+  private final boolean hasStrictGate;
+  private final List<Kind> kinds;
+  private final NodeLoop loop;
+  private final LocalFeedRegistry feeds;
+  private final WriteCommandExecutor writes;
+  private final Backoff retry;
+
+  /** The current outage, or null while there is a quorum. */
+  private @Nullable Outage outage;
+
+  private int writesInFlight;
+
+  private static final class Outage {
+    final long startNanos = System.nanoTime();
+    long nextWriteNanos = startNanos;
+    int writesEnded;
+
+    /** Whether a full write has started since this member took the VIP. */
+    boolean startedWriteWithVip;
+
+    /** The proxies that were reachable but unwritten at the last check. */
+    Set<Feed> emptyProxies = Set.of();
+  }
+
+  public LocalReplicaRestorer(
+      NodeConfig config,
+      NodeTuning tuning,
+      NodeLoop loop,
+      LocalFeedRegistry feeds,
+      WriteCommandExecutor writes) {
+    NodeConfig.Promotion promotion = config.promotion();
+    this.deadlineNanos = promotion.deadline().toNanos();
+    this.minOutageNanos = QuorumLossDelays.minOutage(config.log().electionTimeout()).toNanos();
+    this.hasStrictGate =
+        promotion.gate() == NodeConfig.Gate.STRICT && promotion.trackFile().isPresent();
+    this.kinds = promotion.write();
+    this.loop = loop;
+    this.feeds = feeds;
+    this.writes = writes;
+    this.retry = new Backoff(tuning.transferPause(), MAX_RETRY_DELAY);
+  }
+
+  /**
+   * Returns whether the strict gate must wait for this outage's first write. A failed write ends
+   * the wait, and so does twice the deadline, because no other member may be left to serve.
+   */
+  public boolean mustKeepGateClosed() {
+    Outage current = outage;
+    return hasStrictGate
+        && (current == null
+            || (current.writesEnded == 0
+                && System.nanoTime() - current.startNanos < 2 * deadlineNanos));
+  }
+
+  /** Ends the outage. Call while there is a quorum, or while this member must not serve. */
+  public void reset() {
+    outage = null;
+    retry.reset();
+  }
+
+  /**
+   * Starts the writes that are due. Call several times a second while there is no quorum.
+   *
+   * @param restored whether this member has written all records as the leader or the VIP holder, or
+   *     at an operator's request
+   */
+  public void tick(boolean holdsVip, boolean restored) {
+    Outage current = outage == null ? new Outage() : outage;
+    outage = current;
+    long now = System.nanoTime();
+    long delayNanos = restored ? minOutageNanos : hasStrictGate ? deadlineNanos / 2 : deadlineNanos;
+    if (!(holdsVip || hasStrictGate)
+        || writesInFlight > 0
+        || now - current.startNanos < delayNanos) {
+      return;
+    }
+    boolean claimVip = holdsVip && !restored;
+    boolean skipBackoff = hasNewEmptyProxy(current) || (claimVip && !current.startedWriteWithVip);
+    if (!skipBackoff && now - current.nextWriteNanos < 0) {
+      return;
+    }
+    if (claimVip) {
+      current.startedWriteWithVip = true;
+      track(
+          current,
+          writes.write(WriteRequest.ofRestoreFromLocalReplica(EnumSet.allOf(Kind.class), null)));
+    } else if (!restored && current.writesEnded == 0) {
+      track(
+          current,
+          writes.writeWithoutClaimingVip(
+              WriteRequest.ofRestoreFromLocalReplica(Set.copyOf(kinds), null)));
+    } else {
+      restoreOutdatedFeeds(current);
+    }
+  }
+
+  /** Returns whether a proxy has just started. Its clients cannot wait for the backoff. */
+  private boolean hasNewEmptyProxy(Outage current) {
+    Set<Feed> before = current.emptyProxies;
+    current.emptyProxies =
+        feeds.listOpenFeedsOfKinds(kinds).stream()
+            .filter(local -> local.sink().isProxyEmptyAfterRestart())
+            .map(LocalFeed::feed)
+            .collect(Collectors.toSet());
+    return !before.containsAll(current.emptyProxies);
+  }
+
+  /** Skips the feeds that are current, because Pound must list all sessions after every write. */
+  private void restoreOutdatedFeeds(Outage current) {
+    for (LocalFeed local : feeds.listOpenFeedsOfKinds(kinds)) {
+      if (local.sink().needsWrite()) {
+        Kind kind = local.feed().kind();
+        Scope scope = kind.isProxy() ? new Scope(kind, local.feed().name()) : null;
+        track(
+            current,
+            writes.writeWithoutClaimingVip(
+                WriteRequest.ofRestoreFromLocalReplica(Set.of(kind), scope)));
+      }
+    }
+  }
+
+  private void track(Outage current, CompletableFuture<WriteReport> write) {
+    if (writesInFlight++ == 0 && current.writesEnded == 0) {
+      log.warn(
+          "There is no quorum, so this member may have to serve alone. Restoring records from the"
+              + " local replica.");
+    }
+    var unused =
+        write.whenComplete(
+            (report, error) -> loop.execute(() -> onWriteEnded(current, report, error)));
+  }
+
+  private void onWriteEnded(
+      Outage current, @Nullable WriteReport report, @Nullable Throwable error) {
+    writesInFlight--;
+    current.writesEnded++;
+    boolean failed = report == null || !report.errors().isEmpty();
+    if (!failed && writesInFlight == 0) {
+      retry.reset();
+    }
+    current.nextWriteNanos = System.nanoTime() + retry.nextDelay().toNanos();
+    if (report == null) {
+      log.error(
+          "An internal error prevented the restore of records from the local replica.", error);
+    } else if (!failed) {
+      log.info("The restore from the local replica ended with result {}.", report.result());
+    } else if (current.writesEnded == 1) {
+      log.warn(
+          "The restore from the local replica is incomplete: {}.",
+          String.join("; ", report.errors()));
+    } else {
+      log.debug("The restore from the local replica is still incomplete: {}.", report.errors());
+    }
+  }
+}
