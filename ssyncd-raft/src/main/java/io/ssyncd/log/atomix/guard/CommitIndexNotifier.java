@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -28,7 +29,8 @@ import org.slf4j.LoggerFactory;
  * that entry rejects the request and changes nothing. The response never affects the leader's match
  * indexes.
  *
- * <p>A busy leader omits these requests, because its next entries carry the commit index.
+ * <p>A busy leader omits these requests, because its next entries carry the commit index. The
+ * exception is a follower that waits for its own proposal.
  *
  * <p>At most one such request per member is in flight. A failed request is not retried, because the
  * next heartbeat carries the commit index.
@@ -49,6 +51,7 @@ public final class CommitIndexNotifier {
   private final Map<MemberId, Long> sentCommitIndexes = new ConcurrentHashMap<>();
 
   private final Set<MemberId> membersInFlight = ConcurrentHashMap.newKeySet();
+  private final Set<MemberId> proposingFollowers = ConcurrentHashMap.newKeySet();
   private volatile long latestCommitIndex;
 
   // The following fields are confined to the Raft thread.
@@ -87,6 +90,9 @@ public final class CommitIndexNotifier {
       delayedSend = null;
     }
     if (busy) {
+      if (!proposingFollowers.isEmpty()) {
+        sendCommitIndexTo(proposingFollowers::contains);
+      }
       delayedSend =
           context.getThreadContext().schedule(BUSY_INTERVAL, this::sendCommitIndexToFollowers);
     } else {
@@ -95,14 +101,27 @@ public final class CommitIndexNotifier {
   }
 
   /**
-   * Sends the commit index even if the leader is busy, because a follower is waiting to apply its
-   * own proposal. Thread-safe.
+   * Sends each commit index to this follower at once, until its proposal completes. The follower
+   * can then apply its entry at the same time as the leader. Thread-safe.
    */
-  void onFollowerProposalCompleted() {
-    context.getThreadContext().execute(this::sendCommitIndexToFollowers);
+  void onFollowerProposal(MemberId follower, CompletableFuture<?> completion) {
+    proposingFollowers.add(follower);
+    var unused =
+        completion.whenComplete(
+            (result, error) -> {
+              proposingFollowers.remove(follower);
+              // The commit may have preceded this call.
+              if (sentCommitIndexes.getOrDefault(follower, 0L) < context.getCommitIndex()) {
+                context.getThreadContext().execute(() -> sendCommitIndexTo(follower::equals));
+              }
+            });
   }
 
   private void sendCommitIndexToFollowers() {
+    sendCommitIndexTo(follower -> true);
+  }
+
+  private void sendCommitIndexTo(Predicate<MemberId> selected) {
     // A re-elected leader's commit index belongs to an earlier term until it commits again.
     if (context.getRole() != RaftServer.Role.LEADER || context.getTerm() != latestCommitTerm) {
       return;
@@ -112,7 +131,9 @@ public final class CommitIndexNotifier {
     AppendRequest request = null;
     for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
       MemberId name = member.getMember().memberId();
-      if (sentCommitIndexes.getOrDefault(name, 0L) < index && membersInFlight.add(name)) {
+      if (selected.test(name)
+          && sentCommitIndexes.getOrDefault(name, 0L) < index
+          && membersInFlight.add(name)) {
         request = request == null ? buildEmptyAppendRequest(index) : request;
         sentCommitIndexes.put(name, index);
         var unused =
@@ -129,7 +150,7 @@ public final class CommitIndexNotifier {
       log.debug(
           "Cannot send the commit index to {}. The next heartbeat will carry it.", member, error);
     } else if (latestCommitIndex > sentCommitIndex) {
-      context.getThreadContext().execute(this::sendCommitIndexToFollowers);
+      context.getThreadContext().execute(() -> sendCommitIndexTo(member::equals));
     }
   }
 

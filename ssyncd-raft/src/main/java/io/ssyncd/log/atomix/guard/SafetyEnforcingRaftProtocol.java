@@ -134,13 +134,17 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     return requireElectionEligibility().successorCatchUpWaiter().awaitCatchUp(successor);
   }
 
-  private void onFollowerProposalCompleted(CommandRequest request) {
+  private CompletableFuture<CommandResponse> expediteFollowerProposal(
+      CommandRequest request, CompletableFuture<CommandResponse> response) {
     RaftSession session =
         requireElectionEligibility().raftContext().getSessions().getSession(request.session());
     if (session != null) {
       pacer.exempt(session.memberId(), System.nanoTime());
+      requireElectionEligibility()
+          .commitIndexNotifier()
+          .onFollowerProposal(session.memberId(), response);
     }
-    requireElectionEligibility().commitIndexNotifier().onFollowerProposalCompleted();
+    return response;
   }
 
   /**
@@ -426,10 +430,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     local.command = guarded;
     super.registerCommandHandler(
         rejectRequestsUntilClusterJoined(
-            request ->
-                guarded
-                    .apply(request)
-                    .whenComplete((response, error) -> onFollowerProposalCompleted(request))));
+            request -> expediteFollowerProposal(request, guarded.apply(request))));
   }
 
   /**

@@ -3,6 +3,7 @@ package io.ssyncd.log.atomix.guard;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.atomix.cluster.MemberId;
 import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.protocol.AppendResponse;
 import io.atomix.protocols.raft.protocol.ConfigureResponse;
@@ -14,7 +15,10 @@ import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import io.ssyncd.log.atomix.codec.WireFormat;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -36,6 +40,52 @@ class CommitIndexNotifierTest {
         .build();
   }
 
+  private static void becomeLeader(StandaloneRaftServer server) throws Exception {
+    server.stubResponse(
+        "configure", ConfigureResponse.builder().withStatus(RaftResponse.Status.OK).build());
+    server.stubResponse("append", appendSuccess(1));
+    new RaftThreadExecutor(server.context)
+        .runAndWait(
+            () -> {
+              server.context.setTerm(1);
+              server.context.transition(RaftServer.Role.LEADER);
+            },
+            LogCluster.TIMEOUT);
+  }
+
+  @Test
+  void busyLeaderNotifiesAProposingFollowerAtOnce() throws Exception {
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      becomeLeader(server);
+      await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getCommitIndex() == 1);
+      MemberId proposer = MemberId.from("A");
+      List<MemberId> notified = new ArrayList<>();
+      CommitIndexNotifier notifier =
+          new CommitIndexNotifier(
+              server.context,
+              (member, request) -> {
+                notified.add(member);
+                return CompletableFuture.completedFuture(appendSuccess(1));
+              });
+      List<MemberId> notifiedAtOnce = new CopyOnWriteArrayList<>();
+
+      new RaftThreadExecutor(server.context)
+          .runAndWait(
+              () -> {
+                notifier.onCommit();
+                notifier.onFollowerProposal(proposer, new CompletableFuture<>());
+                notifier.onCommit();
+                notified.clear();
+                notifier.recordSentCommitIndex(proposer, 0);
+                notifier.onCommit();
+                notifiedAtOnce.addAll(notified);
+              },
+              LogCluster.TIMEOUT);
+
+      assertThat(notifiedAtOnce).containsExactly(proposer);
+    }
+  }
+
   @Test
   void sendsCommitIndexToFollowersWithoutWaitingForHeartbeat() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
@@ -47,16 +97,7 @@ class CommitIndexNotifierTest {
               (member, request) ->
                   server.context.getProtocol().append(member, wire.decode(wire.encode(request))));
       server.context.setCommitListener(notifier::onCommit);
-      server.stubResponse(
-          "configure", ConfigureResponse.builder().withStatus(RaftResponse.Status.OK).build());
-      server.stubResponse("append", appendSuccess(1));
-      new RaftThreadExecutor(server.context)
-          .runAndWait(
-              () -> {
-                server.context.setTerm(1);
-                server.context.transition(RaftServer.Role.LEADER);
-              },
-              LogCluster.TIMEOUT);
+      becomeLeader(server);
       await()
           .atMost(LogCluster.TIMEOUT)
           .until(() -> server.commitIndexSentTo("A") == 1 && server.commitIndexSentTo("B") == 1);
