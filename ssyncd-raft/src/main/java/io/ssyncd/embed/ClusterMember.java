@@ -387,7 +387,7 @@ public final class ClusterMember implements AutoCloseable {
       }
       LogConfig logConfig =
           security.apply(new LogConfig(member, directory.resolve("log"), cluster, members));
-      MemberAddresses.requireCompatibleWithStoredMembers(logConfig);
+
       Set<Kind> kinds = endpoints.stream().map(EndpointFactory::kind).collect(Collectors.toSet());
       List<Feed> feeds = kinds.stream().map(kind -> new Feed(kind, Feed.ALL_TABLES)).toList();
       NodeConfig config =

@@ -1,12 +1,8 @@
 package io.ssyncd.embed;
 
 import io.ssyncd.log.LogConfig;
-import io.ssyncd.log.LogRefusedException;
-import io.ssyncd.log.atomix.AtomixLog;
-import java.io.UncheckedIOException;
 import java.util.Collection;
 import java.util.Objects;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
@@ -31,23 +27,6 @@ final class MemberAddresses {
               + "\" must have 1 to 63 letters, digits, dots, hyphens or underscores.");
     }
     return name;
-  }
-
-  /** Refuses a list whose new members are a majority, because they could form a second cluster. */
-  static void requireCompatibleWithStoredMembers(LogConfig config) throws LogRefusedException {
-    Set<String> stored;
-    try {
-      stored = AtomixLog.knownMembers(config.directory()).keySet();
-    } catch (UncheckedIOException | IllegalArgumentException e) {
-      throw new LogRefusedException(
-          "Cannot read the member list in " + config.directory() + ": " + e.getMessage(), e);
-    }
-    long added = config.members().keySet().stream().filter(name -> !stored.contains(name)).count();
-    if (!stored.isEmpty() && added > config.members().size() / 2) {
-      throw new LogRefusedException(
-          "The cluster in %s has the members %s, and editing members(...) does not change that. Start with those members, and call node().addMember for each new one."
-              .formatted(config.directory(), stored));
-    }
   }
 
   static SortedMap<String, LogConfig.MemberAddress> parse(Collection<String> members) {

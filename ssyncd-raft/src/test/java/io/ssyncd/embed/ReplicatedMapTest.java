@@ -275,17 +275,27 @@ class ReplicatedMapTest {
       alone.awaitLeader(timeout);
       flags(alone).put("old", "1").join();
     }
-    assertThatThrownBy(() -> builder.apply("n1").start().close()).hasMessageContaining("addMember");
 
-    try (ClusterMember first = builder.apply("n1").members(all[0]).start();
+    ClusterMember first = builder.apply("n1").start();
+    try (first;
         ClusterMember second = builder.apply("n2").start();
         ClusterMember third = builder.apply("n3").start()) {
-      assertThatThrownBy(() -> third.awaitLeader(Duration.ofSeconds(3)))
-          .hasMessageContaining("refused");
       first.awaitLeader(timeout);
-      first.node().addMember("n2", new LogConfig.MemberAddress(host, 7702)).join();
-      second.awaitLeader(timeout);
-      assertThat(flags(second).get("old")).contains("1");
+      assertThat(first.node().status().warnings())
+          .anyMatch(warning -> warning.code().equals("members-differ"));
+      for (ClusterMember waiting : List.of(second, third)) {
+        await(() -> waiting.node().status().warnings().toString().contains("refused"));
+      }
+      first.node().close();
+      assertThatThrownBy(() -> third.awaitLeader(Duration.ofSeconds(8)))
+          .hasMessageContaining("waits until it is added");
+
+      try (ClusterMember restarted = builder.apply("n1").start()) {
+        restarted.awaitLeader(timeout);
+        restarted.node().addMember("n2", new LogConfig.MemberAddress(host, 7702)).join();
+        second.awaitLeader(timeout);
+        assertThat(flags(second).get("old")).contains("1");
+      }
     }
   }
 

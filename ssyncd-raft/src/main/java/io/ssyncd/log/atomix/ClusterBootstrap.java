@@ -27,7 +27,8 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>A majority, including this member, has no log, and no reachable member has one. These
- *       members form a new cluster from the configuration.
+ *       members form a new cluster from the configuration. If a peer has rejected this host as a
+ *       non-member since its start, all configured members must report that they have no log.
  *   <li>Another member has a log, and its member list includes this member. This member adopts that
  *       list and copies the log.
  * </ul>
@@ -56,6 +57,9 @@ final class ClusterBootstrap {
 
   /** The members for which at least one request has succeeded or failed. */
   private final Set<String> polled = new HashSet<>();
+
+  /** The latest rejection of this host as a non-member. It is kept when that peer goes down. */
+  private @Nullable String rejection;
 
   private volatile boolean joined;
   private volatile @Nullable String waitReason;
@@ -141,6 +145,16 @@ final class ClusterBootstrap {
       return;
     }
     polled.add(respondingMember);
+    String currentRejection = transport.membershipRejectionReason();
+    if (currentRejection != null) {
+      rejection = currentRejection;
+      waitReason =
+          rejection
+              + "; "
+              + config.member()
+              + " waits until it is added, or until all configured members report that they have no"
+              + " Raft log";
+    }
     try {
       if (bytes == null) {
         responses.remove(respondingMember);
@@ -175,8 +189,8 @@ final class ClusterBootstrap {
    * that await their addition to a cluster of one would otherwise form a second cluster.
    */
   private boolean mayBelongToExistingCluster() {
-    return transport.membershipRejectionReason() != null
-        || !polled.containsAll(otherMembers(membership.memberList().members().keySet()));
+    Set<String> accountedFor = rejection == null ? polled : responses.keySet();
+    return !accountedFor.containsAll(otherMembers(membership.memberList().members().keySet()));
   }
 
   private void joinExistingCluster(ClusterStateResponse newestInfo) {
