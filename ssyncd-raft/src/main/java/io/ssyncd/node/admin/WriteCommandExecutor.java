@@ -21,6 +21,7 @@ import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.feed.FeedWriter;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.leader.LocalReplicaRestorer;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
@@ -40,14 +41,14 @@ import org.slf4j.LoggerFactory;
  * Executes {@code ssyncdctl write}, which writes the replicated records to this host's Pound and
  * kernel. Runs one request at a time on a dedicated thread.
  *
- * <p>A request first waits for a read barrier. It then writes the selected destinations in order,
- * each after any write that a promotion has already queued.
+ * <p>A request first waits for a read barrier, unless it has {@code --last-known}. It then writes
+ * the selected destinations in order, each after any write that a promotion has already queued.
  *
  * <p>On the leader, the write is aborted when the term ends. On a follower, the write continues
- * through a leader change, because it only copies committed records to this host. The report then
- * mentions the leader change.
+ * through a leader change, because it changes only this host. The report then mentions the leader
+ * change.
  */
-public final class WriteCommandExecutor {
+public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaWriter {
   private static final Logger log = LoggerFactory.getLogger(WriteCommandExecutor.class);
 
   private final NodeConfig config;
@@ -94,11 +95,12 @@ public final class WriteCommandExecutor {
     this.onLastKnownWritten = onLastKnownWritten;
   }
 
+  @Override
   public CompletableFuture<WriteReport> write(WriteRequest request) {
     return submit(request, onLastKnownWritten);
   }
 
-  /** Like {@link #write}, but never raises the track file value, so it cannot attract the VIP. */
+  @Override
   public CompletableFuture<WriteReport> writeWithoutClaimingVip(WriteRequest request) {
     return submit(request, () -> {});
   }
@@ -206,8 +208,11 @@ public final class WriteCommandExecutor {
   }
 
   private WriteOrder.Fence leadershipFenceFor(WriteRequest request) {
+    if (request.lastKnown()) {
+      return WriteOrder.Fence.LAST_KNOWN;
+    }
     LeaderTerm leaderTerm = leaderTerms.get();
-    return leaderTerm == null || request.lastKnown() ? WriteOrder.Fence.NONE : leaderTerm;
+    return leaderTerm == null ? WriteOrder.Fence.NONE : leaderTerm;
   }
 
   private static boolean requiresForceFlag(LocalFeed local, WriteRequest request) {

@@ -21,8 +21,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A restarted member applies no log entry until a leader sends the commit index, so its
  * replicated state is empty. This class then builds a temporary copy from the stored snapshot and
- * log. The copy is only written to the proxies and the kernel. Its last entries may be uncommitted,
- * but they describe sessions that clients really had. Thread-safe.
+ * log. The copy is only written to, and compared with, the proxies and the kernel. Its last entries
+ * may be uncommitted, so it can include sessions or deletions that a later leader discards.
+ * Thread-safe.
  */
 public final class LastKnownReplica {
   private static final Logger log = LoggerFactory.getLogger(LastKnownReplica.class);

@@ -4,7 +4,6 @@ import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.WriteReport;
 import io.ssyncd.node.WriteRequest;
-import io.ssyncd.node.admin.WriteCommandExecutor;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.feed.LocalFeed;
@@ -42,13 +41,22 @@ public final class LocalReplicaRestorer {
   private final List<Kind> kinds;
   private final NodeLoop loop;
   private final LocalFeedRegistry feeds;
-  private final WriteCommandExecutor writes;
+  private final ReplicaWriter writes;
   private final Backoff retry;
 
   /** The current outage, or null while there is a quorum. */
   private @Nullable Outage outage;
 
   private int writesInFlight;
+
+  /** Writes the local replica on another thread. */
+  public interface ReplicaWriter {
+    /** Executes the request. A full restore raises the track file value. */
+    CompletableFuture<WriteReport> write(WriteRequest request);
+
+    /** Like {@link #write}, but never raises the track file value, so it cannot attract the VIP. */
+    CompletableFuture<WriteReport> writeWithoutClaimingVip(WriteRequest request);
+  }
 
   private static final class Outage {
     final long startNanos = System.nanoTime();
@@ -67,7 +75,7 @@ public final class LocalReplicaRestorer {
       NodeTuning tuning,
       NodeLoop loop,
       LocalFeedRegistry feeds,
-      WriteCommandExecutor writes) {
+      ReplicaWriter writes) {
     NodeConfig.Promotion promotion = config.promotion();
     this.deadlineNanos = promotion.deadline().toNanos();
     this.minOutageNanos = QuorumLossDelays.minOutage(config.log().electionTimeout()).toNanos();

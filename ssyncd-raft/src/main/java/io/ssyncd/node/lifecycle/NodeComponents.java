@@ -298,7 +298,7 @@ public final class NodeComponents {
             successors,
             recovery::needsLeadershipToReplicateSessions,
             transfers,
-            table,
+            lastKnown::current,
             unrestorableRecords,
             vipHolderHandover,
             restorer);
@@ -342,7 +342,7 @@ public final class NodeComponents {
         new RecordMergeCoordinator(
             config.name(),
             raft,
-            table,
+            lastKnown::current,
             leaderClockOffset::leaderClockAheadOfLocalMs,
             () -> gate.mayProposeEntriesOfFormat(RollingUpgradeGate.LABELS),
             vipMonitor,

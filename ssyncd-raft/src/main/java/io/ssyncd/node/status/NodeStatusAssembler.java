@@ -200,7 +200,8 @@ public final class NodeStatusAssembler {
       warnings.add(
           WarningCatalogue.NO_QUORUM.createWarning(
               describeMissingQuorum(log, memberStatuses),
-              WarningField.LAST_KNOWN.withValue(log.commitIndex() > 0 || log.term() > 0)));
+              WarningField.LAST_KNOWN.withValue(
+                  log.commitIndex() > 0 || (log.term() > 0 && !config.witness()))));
     }
     raft.warnings().forEach(each -> warnings.add(new Warning(each.code(), each.text())));
     addWarningIfPromotionDeadlinePassed(promotionSnapshot, warnings);

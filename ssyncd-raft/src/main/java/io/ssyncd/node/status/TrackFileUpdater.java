@@ -54,7 +54,7 @@ public final class TrackFileUpdater {
   private final ClusterMemberView members;
   private final BooleanSupplier uncommitted;
   private final LeadershipTransferCoordinator transfers;
-  private final TableView table;
+  private final Supplier<TableView> table;
   private final UnrestorableRecordsCheck unrestorableRecords;
   private final TrackFileValuePolicy policy;
   private final String self;
@@ -81,7 +81,7 @@ public final class TrackFileUpdater {
       SuccessorSelector successors,
       BooleanSupplier uncommitted,
       LeadershipTransferCoordinator transfers,
-      TableView table,
+      Supplier<TableView> table,
       UnrestorableRecordsCheck unrestorableRecords,
       HandoverToVipHolder vipHolderHandover,
       LocalReplicaRestorer restorer) {
@@ -333,7 +333,7 @@ public final class TrackFileUpdater {
    */
   private @Nullable String reasonToLeaveVipToPeer() {
     boolean served = vipMonitor.vipWatch().mayHoldVip() || uncommitted.getAsBoolean();
-    if (served || !table.counts().isEmpty()) {
+    if (served || !table.get().counts().isEmpty()) {
       return null;
     }
     if (members.hasAnyPeerServedClientsWithoutQuorum()) {
@@ -355,7 +355,7 @@ public final class TrackFileUpdater {
     if (left != null) {
       return "this member does not restore " + left;
     }
-    return vipMonitor.vipWatch().isVipLocationKnown() || !table.counts().isEmpty()
+    return vipMonitor.vipWatch().isVipLocationKnown() || !table.get().counts().isEmpty()
         ? null
         : "the replicated state is empty, and this member cannot tell which member serves clients"
             + " because promotion.vip is not set";

@@ -39,7 +39,7 @@ public enum WarningCatalogue {
       "Start the missing members. If the quorum is still missing after `promotion.deadline`, the"
           + " VIP holder writes its local copy of the replicated sessions to the proxy and the"
           + " kernel. A member needs `promotion.vip` or `promotion.notify-fifo` to know that it"
-          + " holds the VIP. Without that knowledge it writes nothing, so run `ssyncdctl write all"
+          + " holds the VIP. If neither is set, run `ssyncdctl write all"
           + " --last-known` on the balancer that receives the traffic.",
       WarningField.LAST_KNOWN) {
     @Override

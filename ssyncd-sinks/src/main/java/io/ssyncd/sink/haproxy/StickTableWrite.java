@@ -186,8 +186,8 @@ final class StickTableWrite {
     }
     // The HAProxy of a new leader or a lone balancer may have served clients while its daemon was
     // down.
-    boolean preferLocal =
-        context.preferLocal() || (!context.order().isStandbySync() && local.wasUsedAtUnknownTime());
+    boolean mayHaveServed = context.order().promotion() || context.order().isLastKnown();
+    boolean preferLocal = context.preferLocal() || (mayHaveServed && local.wasUsedAtUnknownTime());
     return local.isOutdatedBy(converted, preferLocal) ? converted : null;
   }
 

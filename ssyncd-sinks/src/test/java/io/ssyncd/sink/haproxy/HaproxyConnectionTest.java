@@ -128,6 +128,23 @@ class HaproxyConnectionTest extends HaproxyFixture {
     assertThat(replicatedData(CLIENTS.get(0))).contains("gpt0=7");
   }
 
+  @ParameterizedTest
+  @CsvSource({"true, gpt0=7", "false, gpt0=0"})
+  void operatorsWriteRevertsUndatedChangesUnlessItIsLastKnown(boolean lastKnown, String expected)
+      throws Exception {
+    Balancer stopped = start(sticky("type string len 32 size 1k store gpt0")).lead();
+    populate(stopped);
+    stopped.endpoint.close();
+    await(() -> stopped.link().tables() == null);
+    stopped.haproxy.command("set table shop key " + CLIENTS.get(0) + " data.gpt0 7");
+    WriteOrder.Fence fence = lastKnown ? WriteOrder.Fence.LAST_KNOWN : WriteOrder.Fence.NONE;
+
+    new Balancer(stopped.haproxy)
+        .write(WriteOrder.ofOperatorRequest(cluster.table(), Set.of(), fence));
+
+    assertThat(stopped.haproxy.command("show table shop key " + CLIENTS.get(0))).contains(expected);
+  }
+
   @Test
   void doesNotOverwriteNewerLocalEntries() throws Exception {
     Balancer standby = start(STICKY);

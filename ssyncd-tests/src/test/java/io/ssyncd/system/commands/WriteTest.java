@@ -15,11 +15,13 @@ import io.ssyncd.testkit.PoundSimulatorProcess;
 import io.ssyncd.testkit.TestClusterMember;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.StreamSupport;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -162,6 +164,9 @@ class WriteTest {
     alone.runCtl("write", "--last-known", "http").assertSuccess();
 
     assertThat(alone.pound("f1").sessions()).hasSize(100).isEqualTo(leader.pound("f1").sessions());
+    Awaitility.await()
+        .atMost(Duration.ofSeconds(30))
+        .untilAsserted(() -> assertThat(alone.keepalivedTrackFile()).hasContent("50"));
   }
 
   @Test
