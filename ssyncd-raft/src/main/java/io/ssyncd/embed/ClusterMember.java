@@ -177,7 +177,8 @@ public final class ClusterMember implements AutoCloseable {
   private boolean catchUp(long timeoutNanos) throws InterruptedException {
     try {
       var unused = client.read(MapCommand.BARRIER).get(timeoutNanos, TimeUnit.NANOSECONDS);
-      // A new cluster commits its member list shortly after the election. The next start checks it.
+      // A new cluster commits its member list shortly after the election. Until then, an edited
+      // list could replace it.
       return !AtomixLog.knownMembers(logDirectory).isEmpty();
     } catch (ExecutionException | TimeoutException e) {
       log.debug("Member {} has not caught up with the leader yet.", name, e);

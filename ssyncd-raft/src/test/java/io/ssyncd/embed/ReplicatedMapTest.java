@@ -288,13 +288,34 @@ class ReplicatedMapTest {
       }
       first.node().close();
       assertThatThrownBy(() -> third.awaitLeader(Duration.ofSeconds(8)))
-          .hasMessageContaining("waits until it is added");
+          .hasMessageContaining("start that member again");
 
       try (ClusterMember restarted = builder.apply("n1").start()) {
         restarted.awaitLeader(timeout);
         restarted.node().addMember("n2", new LogConfig.MemberAddress(host, 7702)).join();
         second.awaitLeader(timeout);
         assertThat(flags(second).get("old")).contains("1");
+      }
+    }
+  }
+
+  @Test
+  void majorityFormsAClusterAfterAMemberListIsCorrected(@TempDir Path directory) throws Exception {
+    String host = "127.38.252." + (1 + ProcessHandle.current().pid() % 250);
+    String[] all = {"n1=" + host + ":7701", "n2=" + host + ":7702", "n3=" + host + ":7703"};
+    Function<String, ClusterMember.Builder> builder =
+        name ->
+            ClusterMember.builder("c", name)
+                .members(all)
+                .directory(directory.resolve(name))
+                .plainText();
+    try (ClusterMember second = builder.apply("n2").start()) {
+      try (ClusterMember mistaken = builder.apply("n1").members(all[0], all[2]).start()) {
+        await(() -> second.node().status().warnings().toString().contains("refused"));
+        assertThat(mistaken.leadership().leader()).isEmpty();
+      }
+      try (ClusterMember corrected = builder.apply("n1").start()) {
+        assertThat(corrected.awaitLeader(Duration.ofSeconds(60))).isIn("n1", "n2");
       }
     }
   }

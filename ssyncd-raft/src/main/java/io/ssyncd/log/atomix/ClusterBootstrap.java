@@ -15,6 +15,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -27,8 +28,8 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>A majority, including this member, has no log, and no reachable member has one. These
- *       members form a new cluster from the configuration. If a peer has rejected this host as a
- *       non-member since its start, all configured members must report that they have no log.
+ *       members form a new cluster from the configuration. A peer that rejected this member as a
+ *       non-member counts as having a log until it reports otherwise.
  *   <li>Another member has a log, and its member list includes this member. This member adopts that
  *       list and copies the log.
  * </ul>
@@ -58,8 +59,8 @@ final class ClusterBootstrap {
   /** The members for which at least one request has succeeded or failed. */
   private final Set<String> polled = new HashSet<>();
 
-  /** The latest rejection of this host as a non-member. It is kept when that peer goes down. */
-  private @Nullable String rejection;
+  /** Each peer's rejection of this host as a non-member, kept until that peer sends its state. */
+  private final Map<String, String> rejections = new ConcurrentHashMap<>();
 
   private volatile boolean joined;
   private volatile @Nullable String waitReason;
@@ -104,7 +105,18 @@ final class ClusterBootstrap {
    * responded.
    */
   @Nullable String reasonNotJoined() {
-    return joined ? null : waitReason;
+    if (joined) {
+      return null;
+    }
+    String reason = waitReason;
+    return reason != null
+        ? reason
+        : rejections.values().stream()
+            .findFirst()
+            .map(
+                rejection ->
+                    rejection + "; start that member again and add " + config.member() + " there")
+            .orElse(null);
   }
 
   /** Returns whether this member has formed or joined its cluster. */
@@ -118,6 +130,7 @@ final class ClusterBootstrap {
     }
     List<String> others = otherMembers(membership.memberList().members().keySet());
     responses.keySet().retainAll(others);
+    rejections.keySet().retainAll(others);
     for (String other : others) {
       var unused =
           transport
@@ -145,20 +158,12 @@ final class ClusterBootstrap {
       return;
     }
     polled.add(respondingMember);
-    String currentRejection = transport.membershipRejectionReason();
-    if (currentRejection != null) {
-      rejection = currentRejection;
-      waitReason =
-          rejection
-              + "; "
-              + config.member()
-              + " waits until it is added, or until all configured members report that they have no"
-              + " Raft log";
-    }
+    rememberRejections();
     try {
       if (bytes == null) {
         responses.remove(respondingMember);
       } else {
+        rejections.remove(respondingMember);
         responses.put(respondingMember, ClusterStateResponse.decode(bytes));
         tryToJoinOrFormCluster();
       }
@@ -166,6 +171,15 @@ final class ClusterBootstrap {
       log.warn("Ignoring an invalid response from {}: {}.", respondingMember, e.getMessage());
     } catch (RuntimeException e) {
       log.error("This member failed to join its cluster.", e);
+    }
+  }
+
+  private void rememberRejections() {
+    for (String peer : polled) {
+      String rejection = transport.membershipRejectionReason(peer);
+      if (rejection != null) {
+        rejections.put(peer, rejection);
+      }
     }
   }
 
@@ -189,8 +203,8 @@ final class ClusterBootstrap {
    * that await their addition to a cluster of one would otherwise form a second cluster.
    */
   private boolean mayBelongToExistingCluster() {
-    Set<String> accountedFor = rejection == null ? polled : responses.keySet();
-    return !accountedFor.containsAll(otherMembers(membership.memberList().members().keySet()));
+    return !rejections.isEmpty()
+        || !polled.containsAll(otherMembers(membership.memberList().members().keySet()));
   }
 
   private void joinExistingCluster(ClusterStateResponse newestInfo) {

@@ -101,8 +101,8 @@ public final class CommitIndexNotifier {
   }
 
   /**
-   * Sends each commit index to this follower at once, until its proposal completes. The follower
-   * can then apply its entry at the same time as the leader. Thread-safe.
+   * Sends each commit index to this follower at once, until one of its proposals completes. The
+   * follower can then apply its entry at the same time as the leader. Thread-safe.
    */
   void onFollowerProposal(MemberId follower, CompletableFuture<?> completion) {
     proposingFollowers.add(follower);

@@ -27,10 +27,12 @@ final class NonMemberRejectionTracker {
    * host.
    */
   synchronized @Nullable String describeAnyRejection() {
-    return byMember.entrySet().stream()
-        .findFirst()
-        .map(one -> one.getKey() + " refused the connection: " + one.getValue().text())
-        .orElse(null);
+    return byMember.keySet().stream().findFirst().map(this::describeRejectionBy).orElse(null);
+  }
+
+  synchronized @Nullable String describeRejectionBy(String member) {
+    HandshakeResponse response = byMember.get(member);
+    return response == null ? null : member + " refused the connection: " + response.text();
   }
 
   /** Returns whether any peer reported that this member's cluster no longer exists. */

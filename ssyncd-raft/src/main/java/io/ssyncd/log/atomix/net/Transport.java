@@ -207,6 +207,11 @@ public final class Transport {
     return rejections.describeAnyRejection();
   }
 
+  /** Like {@link #membershipRejectionReason()}, but for one peer. */
+  public @Nullable String membershipRejectionReason(String peer) {
+    return rejections.describeRejectionBy(peer);
+  }
+
   /**
    * Returns why there is no connection to the member. Returns null if the member is connected, or
    * if no connection failure is known.
