@@ -24,7 +24,8 @@ public interface StandbyIntake {
 
   /**
    * Returns this member's copy of the replicated records, with timestamps converted to this host's
-   * clock. The copy is stale during a network partition.
+   * clock. The copy is stale during a network partition, and can include uncommitted entries after
+   * a start without a quorum.
    */
   TableView replicatedState();
 

@@ -125,14 +125,6 @@ public record WriteOrder(
     return routine;
   }
 
-  /**
-   * Returns whether no quorum has confirmed the records, so that the destination may have newer
-   * ones.
-   */
-  public boolean isLastKnown() {
-    return fence.equals(Fence.LAST_KNOWN);
-  }
-
   /** Returns a copy that writes the given farms, tables or maps instead. */
   public WriteOrder withScopes(Set<Scope> newScopes) {
     return new WriteOrder(table, newScopes, dryRun, force, fence, routine, promotion);
@@ -154,15 +146,6 @@ public record WriteOrder(
      * on a follower.
      */
     Fence NONE = () -> true;
-
-    /** Never aborts the write, and marks it as {@linkplain WriteOrder#isLastKnown last-known}. */
-    Fence LAST_KNOWN =
-        new Fence() {
-          @Override
-          public boolean holds() {
-            return true;
-          }
-        };
 
     /** Returns whether the write may continue. */
     boolean holds();

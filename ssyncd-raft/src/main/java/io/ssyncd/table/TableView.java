@@ -175,6 +175,13 @@ public interface TableView {
   long appliedIndex();
 
   /**
+   * Returns whether no quorum has confirmed these records, so the local proxy may have newer ones.
+   */
+  default boolean isLastKnown() {
+    return false;
+  }
+
+  /**
    * Returns the digest of the whole replicated state as 16 hexadecimal digits; see {@link
    * TableDigest}.
    */

@@ -3,7 +3,6 @@ package io.ssyncd.node.admin;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.UnsupportedEntryException;
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
@@ -44,9 +43,9 @@ import org.slf4j.LoggerFactory;
  * <p>A request first waits for a read barrier, unless it has {@code --last-known}. It then writes
  * the selected destinations in order, each after any write that a promotion has already queued.
  *
- * <p>On the leader, the write is aborted when the term ends. On a follower, the write continues
- * through a leader change, because it changes only this host. The report then mentions the leader
- * change.
+ * <p>On the leader, a write without {@code --last-known} is aborted when the term ends. On a
+ * follower, the write continues through a leader change, because it changes only this host. The
+ * report then mentions the leader change.
  */
 public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaWriter {
   private static final Logger log = LoggerFactory.getLogger(WriteCommandExecutor.class);
@@ -86,8 +85,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
     this.raft = raft;
     this.replicatedView = new ClockAdjustedTableView(table, leaderClockAheadMs);
     // Sinks keep the view after a write, so it must follow the switch to the replicated state.
-    this.lastKnownView =
-        new ClockAdjustedTableView(lastKnown::current, leaderClockAheadMs, HostClock.system());
+    this.lastKnownView = ClockAdjustedTableView.ofLastKnown(lastKnown::current, leaderClockAheadMs);
     this.lastKnown = lastKnown;
     this.feeds = feeds;
     this.freshness = freshness;
@@ -208,11 +206,9 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
   }
 
   private WriteOrder.Fence leadershipFenceFor(WriteRequest request) {
-    if (request.lastKnown()) {
-      return WriteOrder.Fence.LAST_KNOWN;
-    }
+
     LeaderTerm leaderTerm = leaderTerms.get();
-    return leaderTerm == null ? WriteOrder.Fence.NONE : leaderTerm;
+    return leaderTerm == null || request.lastKnown() ? WriteOrder.Fence.NONE : leaderTerm;
   }
 
   private static boolean requiresForceFlag(LocalFeed local, WriteRequest request) {

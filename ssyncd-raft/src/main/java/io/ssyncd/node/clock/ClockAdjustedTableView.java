@@ -28,6 +28,7 @@ public final class ClockAdjustedTableView implements TableView {
   private final Supplier<TableView> table;
   private final LongSupplier aheadMs;
   private final HostClock clock;
+  private final boolean lastKnown;
 
   /**
    * @param aheadMs supplies how far the clock that timestamped the records is ahead of this host's
@@ -38,14 +39,25 @@ public final class ClockAdjustedTableView implements TableView {
   }
 
   ClockAdjustedTableView(TableView table, LongSupplier aheadMs, HostClock clock) {
-    this(() -> table, aheadMs, clock);
+    this(() -> table, aheadMs, clock, /* lastKnown= */ false);
   }
 
-  /** Creates a view of whichever state the supplier returns at the time of each access. */
-  public ClockAdjustedTableView(Supplier<TableView> table, LongSupplier aheadMs, HostClock clock) {
+  private ClockAdjustedTableView(
+      Supplier<TableView> table, LongSupplier aheadMs, HostClock clock, boolean lastKnown) {
     this.clock = clock;
     this.table = table;
     this.aheadMs = aheadMs;
+    this.lastKnown = lastKnown;
+  }
+
+  /** Creates a last-known view of whichever state the supplier returns at each access. */
+  public static TableView ofLastKnown(Supplier<TableView> table, LongSupplier aheadMs) {
+    return new ClockAdjustedTableView(table, aheadMs, HostClock.system(), /* lastKnown= */ true);
+  }
+
+  @Override
+  public boolean isLastKnown() {
+    return lastKnown;
   }
 
   @Override

@@ -4,7 +4,6 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
@@ -86,7 +85,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
    * Creates the component that forwards this host's records to the leader. On the leader, the
    * component also merges forwarded records into the replicated state.
    *
-   * @param table supplies the records that were restored here, which are not forwarded
+   * @param table supplies the last-known replica. Records that it already has are not forwarded.
    * @param aheadMs how many milliseconds to add to this host's timestamps to convert them to those
    *     of the replicated state
    * @param readsLabels whether all members support stable Pound service IDs in session keys
@@ -104,7 +103,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
       ForwardingThreads threads) {
     this.self = self;
     this.raft = raft;
-    this.table = new ClockAdjustedTableView(table, aheadMs, HostClock.system());
+    this.table = ClockAdjustedTableView.ofLastKnown(table, aheadMs);
     this.aheadMs = aheadMs;
     this.readsLabels = readsLabels;
     this.vipMonitor = vipMonitor;

@@ -186,7 +186,7 @@ final class StickTableWrite {
     }
     // The HAProxy of a new leader or a lone balancer may have served clients while its daemon was
     // down.
-    boolean mayHaveServed = context.order().promotion() || context.order().isLastKnown();
+    boolean mayHaveServed = context.order().promotion() || state.isLastKnown();
     boolean preferLocal = context.preferLocal() || (mayHaveServed && local.wasUsedAtUnknownTime());
     return local.isOutdatedBy(converted, preferLocal) ? converted : null;
   }

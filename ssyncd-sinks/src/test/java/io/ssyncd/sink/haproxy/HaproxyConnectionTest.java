@@ -9,7 +9,9 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.table.TableView;
 import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.Host;
 import java.io.IOException;
@@ -137,10 +139,11 @@ class HaproxyConnectionTest extends HaproxyFixture {
     stopped.endpoint.close();
     await(() -> stopped.link().tables() == null);
     stopped.haproxy.command("set table shop key " + CLIENTS.get(0) + " data.gpt0 7");
-    WriteOrder.Fence fence = lastKnown ? WriteOrder.Fence.LAST_KNOWN : WriteOrder.Fence.NONE;
+    TableView state =
+        lastKnown ? ClockAdjustedTableView.ofLastKnown(cluster::table, () -> 0) : cluster.table();
 
     new Balancer(stopped.haproxy)
-        .write(WriteOrder.ofOperatorRequest(cluster.table(), Set.of(), fence));
+        .write(WriteOrder.ofOperatorRequest(state, Set.of(), WriteOrder.Fence.NONE));
 
     assertThat(stopped.haproxy.command("show table shop key " + CLIENTS.get(0))).contains(expected);
   }
