@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -36,6 +37,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -105,6 +107,12 @@ public final class SessionTable implements TableView, StateMachine {
    */
   public SessionTable(Map<Integer, ? extends StateMachine> services) {
     state = new TableState(Collections.unmodifiableSortedMap(new TreeMap<>(services)));
+  }
+
+  /** Creates an empty state that skips the data of the given state machines. It cannot be saved. */
+  public static SessionTable omittingServices(Set<Integer> codes) {
+    return new SessionTable(
+        codes.stream().collect(Collectors.toMap(code -> code, code -> new OmittedService())));
   }
 
   /** Applies a log entry whose proposal time is not known. The current time is used instead. */

@@ -231,7 +231,10 @@ final class SnapshotReader {
   private void verifyDigest() throws IOException {
     long written = from.readLong("digest");
     long computed = state.digestOfEntireState();
-    if (written != computed) {
+    // The digest covers the services. If they are omitted, only the checksum can be verified.
+    boolean complete =
+        state.forms.stream().map(state.services::get).noneMatch(OmittedService.class::isInstance);
+    if (complete && written != computed) {
       throw from.corruptionError(
           "the computed digest is "
               + TableDigest.toHex(computed)

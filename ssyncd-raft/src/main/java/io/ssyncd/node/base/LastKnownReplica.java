@@ -1,17 +1,12 @@
 package io.ssyncd.node.base;
 
-import io.ssyncd.log.Outcome;
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.log.StateMachine;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.OutputStream;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -60,10 +55,7 @@ public final class LastKnownReplica {
     if (copy.get() != null || replicated.appliedIndex() > 0 || caughtUp.getAsBoolean()) {
       return false;
     }
-    SessionTable loaded =
-        new SessionTable(
-            serviceCodes.stream()
-                .collect(Collectors.toMap(code -> code, code -> new OmittedService())));
+    SessionTable loaded = SessionTable.omittingServices(serviceCodes);
     raft.replayStoredEntries(loaded);
     if (loaded.appliedIndex() == 0) {
       return false;
@@ -85,23 +77,5 @@ public final class LastKnownReplica {
 
   private boolean isObsolete(TableView loaded) {
     return caughtUp.getAsBoolean() || replicated.appliedIndex() >= loaded.appliedIndex();
-  }
-
-  /** Stands in for file sets, datasets and maps, which must see only committed entries. */
-  private static final class OmittedService implements StateMachine {
-    @Override
-    public Outcome apply(long index, byte[] entry) {
-      return Outcome.APPLIED;
-    }
-
-    @Override
-    public void writeSnapshot(OutputStream to) {
-      throw new UnsupportedOperationException("The temporary copy is never saved.");
-    }
-
-    @Override
-    public void readSnapshot(InputStream from) throws IOException {
-      from.transferTo(OutputStream.nullOutputStream());
-    }
   }
 }
