@@ -125,6 +125,13 @@ public record WriteOrder(
     return routine;
   }
 
+  /**
+   * Returns whether this is a follower's periodic write to a destination that serves no clients.
+   */
+  public boolean targetsIdleStandby() {
+    return routine && !force;
+  }
+
   /** Returns a copy that writes the given farms, tables or maps instead. */
   public WriteOrder withScopes(Set<Scope> newScopes) {
     return new WriteOrder(table, newScopes, dryRun, force, fence, routine, promotion);

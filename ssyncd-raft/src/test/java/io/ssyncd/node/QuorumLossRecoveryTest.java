@@ -11,6 +11,7 @@ import java.net.InetAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -235,6 +236,10 @@ class QuorumLossRecoveryTest {
     proxy.restart();
     await().atMost(AWAIT_TIMEOUT).until(() -> proxy.count("wrote") == 2);
     assertThat(proxy.localRecords).hasSize(1);
+
+    proxy.localRecords.clear();
+    proxy.emptied.set(Set.of(session("k", 1).key().scope()));
+    await().atMost(AWAIT_TIMEOUT).until(() -> proxy.localRecords.size() == 1);
     assertThat(cluster.readTrackValue("b")).isEqualTo("0");
 
     cluster.addresses.get("b").add(vip);

@@ -37,8 +37,8 @@ import org.slf4j.LoggerFactory;
  * again as the leader. The deletion runs after any queued writes.
  *
  * <p>Commands that are replayed from the log at startup are ignored, because they would delete
- * newer records. A member that was down during a command therefore keeps those records in its
- * kernel. A read barrier at startup determines where the replay ends.
+ * newer records. Standby sync removes the leftovers of such commands instead. A read barrier at
+ * startup determines where the replay ends.
  *
  * <p>Thread-safe.
  */

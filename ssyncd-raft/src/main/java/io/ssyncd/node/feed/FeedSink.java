@@ -87,7 +87,7 @@ public final class FeedSink {
    *
    * <p>If there are any, this method also marks all records as unwritten.
    */
-  Set<Scope> pollExternallyFlushedScopes() {
+  public Set<Scope> pollExternallyFlushedScopes() {
     Set<Scope> emptied = endpoint.queryOrFallback(end -> end.sink().emptied(), Set.of());
     if (!emptied.isEmpty()) {
       backlog.markAllRecordsUnwritten();

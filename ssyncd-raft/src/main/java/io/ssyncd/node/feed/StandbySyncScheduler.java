@@ -224,9 +224,11 @@ public final class StandbySyncScheduler implements TableListener {
   private void startWrite(StandbySyncTracker feed, boolean proxyMayHaveClients) {
     // The pause after filling a large proxy would leave it without new sessions for minutes.
     boolean fillsProxy = feed.needsInitialProxyWrite();
+    boolean mayHaveClients =
+        feed.feed().kind().isProxy() ? proxyMayHaveClients : vip.get().mayHoldVip();
     CancellableTask<List<ScopeReport>> write =
         feed.startWrite(
-            table, new StandbySyncAbortCheck(feed, proxyMayHaveClients), proxyMayHaveClients);
+            table, new StandbySyncAbortCheck(feed, proxyMayHaveClients), mayHaveClients);
     if (!following) {
       // This member stopped being a follower while the write was being started. The thread that
       // handled the role change could not see the write yet, so cancel it here.

@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Writes the local replica to the proxies and the kernel while there is no quorum. A write is
- * repeated after a failure or a proxy restart. Confined to the node thread.
+ * repeated after a failure, a proxy restart or a firewall reload. Confined to the node thread.
  *
  * <p>The VIP holder starts after {@code promotion.deadline}. A member behind the strict gate starts
  * after half of that time, because its gate opens at the deadline. That write leaves the member's
@@ -156,7 +156,7 @@ public final class LocalReplicaRestorer {
   /** Skips the feeds that are current, because Pound must list all sessions after every write. */
   private void restoreOutdatedFeeds(Outage current) {
     for (LocalFeed local : feeds.listOpenFeedsOfKinds(kinds)) {
-      if (local.sink().needsWrite()) {
+      if (!local.sink().pollExternallyFlushedScopes().isEmpty() || local.sink().needsWrite()) {
         Kind kind = local.feed().kind();
         Scope scope = kind.isProxy() ? new Scope(kind, local.feed().name()) : null;
         track(

@@ -40,6 +40,7 @@ final class NftMapSync {
   private final WriteOrder order;
   private final NftDesiredElements wanted;
   private final Predicate<Bytes> seenByPoller;
+  private final Predicate<Element> missedPurge;
   private final ScopeReport.Tally tally;
 
   /** The elements that were found in the kernel's map, by key. */
@@ -62,12 +63,14 @@ final class NftMapSync {
       WriteOrder order,
       NftDesiredElements wanted,
       Predicate<Bytes> seenByPoller,
+      Predicate<Element> missedPurge,
       ScopeReport.Tally tally) {
     this.maps = maps;
     this.map = map;
     this.order = order;
     this.wanted = wanted;
     this.seenByPoller = seenByPoller;
+    this.missedPurge = missedPurge;
     this.tally = tally;
     this.existing = new HashMap<>(2 * wanted.allElements().size());
   }
@@ -247,11 +250,13 @@ final class NftMapSync {
    * from the replicated state after its last use.
    *
    * <p>While this host polls the map to replicate its changes, the local map takes precedence over
-   * the replicated state. An element that the last poll found is therefore never removed.
+   * the replicated state. An element that the last poll found is therefore removed only if {@link
+   * MissedPurgeFilter} selects it.
    */
   private boolean shouldApplyReplicatedDeletion(Element current) {
-    return !seenByPoller.test(current.key())
-        && wanted.isSupersededByReplicatedDeletion(current, System.currentTimeMillis());
+    return missedPurge.test(current)
+        || (!seenByPoller.test(current.key())
+            && wanted.isSupersededByReplicatedDeletion(current, System.currentTimeMillis()));
   }
 
   private void recordDryRunAction(String action, Supplier<String> element) {

@@ -48,6 +48,7 @@ public final class NftSink implements SessionSink {
   private final BiPredicate<MapShape, Bytes> seenByPoller;
   private final NftWarningRechecker warningChecker;
   private final RecreatedNftMapDetector written;
+  private final MissedPurgeFilter missedPurges = new MissedPurgeFilter();
   private final ScopeWarnings warnings = new ScopeWarnings(Kind.NFT);
   private volatile Optional<Warning> missingMapsWarning = Optional.empty();
 
@@ -122,6 +123,9 @@ public final class NftSink implements SessionSink {
     } finally {
       warnings.end(mapOrder);
     }
+    if (missingMapsWarning.isPresent()) {
+      checkForMissingMaps(order.table());
+    }
     failures.throwIfAny();
     return reports;
   }
@@ -163,7 +167,14 @@ public final class NftSink implements SessionSink {
     NftRecordsToWrite only = new NftRecordsToWrite(records, Optional.of(List.of()), 0);
     NftDesiredElements wanted =
         new NftDesiredElements(map, order.table(), only, Optional.empty(), tally);
-    return new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally)
+    return new NftMapSync(
+            kernelMaps,
+            map,
+            order,
+            wanted,
+            key -> seenByPoller.test(map, key),
+            element -> false,
+            tally)
         .syncMap(backends.loadValidBackendFilter(map, kernelMaps, tally));
   }
 
@@ -262,15 +273,25 @@ public final class NftSink implements SessionSink {
       reportClientsWithUnsupportedIpVersion(map, recent.get(), order, kernelMaps, tally);
     }
     NftMapSync write =
-        new NftMapSync(kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), tally);
+        new NftMapSync(
+            kernelMaps,
+            map,
+            order,
+            wanted,
+            key -> seenByPoller.test(map, key),
+            missedPurges.forWrite(order, map),
+            tally);
     long elements = write.syncMap(backends.loadValidBackendFilter(map, kernelMaps, tally));
     ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
     if (!order.dryRun()) {
       written.recordWrite(map, report.complete() ? recordsByKey : Map.of());
       write.updateSampleOfWrittenElements(written.sampleOfElementsWrittenTo(map));
+      if (wanted.keysToLookUpInKernel().isEmpty()) {
+        missedPurges.onFullWrite(order, map, records);
+      }
     }
     warnAboutMapProblems(map, Math.max(elements, records.size()), report);
-    return Optional.of(order.isStandbySync() ? report : logWriteReport(report));
+    return Optional.of(order.isStandbySync() || order.dryRun() ? report : logWriteReport(report));
   }
 
   /**
@@ -333,6 +354,9 @@ public final class NftSink implements SessionSink {
    */
   private ScopeReport reportMissingMap(WriteOrder order, String name) {
     int count = scopes.countRecords(name, order.table());
+    if (count > 0 && scopes.isMapSelectedInConfig(name)) {
+      written.recordMissing(name);
+    }
     String why =
         scopes.isMapSelectedInConfig(name)
             ? "the nftables map " + name + " does not exist"

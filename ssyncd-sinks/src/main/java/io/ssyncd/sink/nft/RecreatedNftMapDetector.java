@@ -45,6 +45,10 @@ final class RecreatedNftMapDetector {
 
   private final SharedNftConnection maps;
   private final Map<String, LastWrittenMapState> known = new ConcurrentHashMap<>();
+
+  /** The maps that a write did not find. */
+  private final Set<String> missing = ConcurrentHashMap.newKeySet();
+
   private long dueNanos = System.nanoTime();
 
   /**
@@ -87,6 +91,12 @@ final class RecreatedNftMapDetector {
    */
   void recordWrite(MapShape map, Map<SessionKey, SessionRecord> records) {
     known.put(map.name(), new LastWrittenMapState(map.identity(), records));
+    missing.remove(map.name());
+  }
+
+  /** Makes {@link #drainMapsNeedingRewrite} return this map as soon as it exists. */
+  void recordMissing(String map) {
+    missing.add(map);
   }
 
   /**
@@ -194,6 +204,12 @@ final class RecreatedNftMapDetector {
         recordWrite(now.get(), Map.of());
         samples.remove(written.getKey());
         found.add(new Scope(Kind.NFT, written.getKey()));
+      }
+    }
+    for (String name : missing) {
+      if (kernelMaps.find(name).isPresent()) {
+        missing.remove(name);
+        found.add(new Scope(Kind.NFT, name));
       }
     }
     return found;

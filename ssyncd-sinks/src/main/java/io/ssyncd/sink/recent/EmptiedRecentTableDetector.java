@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,10 +31,18 @@ final class EmptiedRecentTableDetector {
   /** The tables that were already reported as empty and have had no rows since. */
   private final Set<String> reported = new HashSet<>();
 
+  /** The tables that a write did not find. */
+  private final Set<String> missing = ConcurrentHashMap.newKeySet();
+
   private long dueNanos = System.nanoTime();
 
   EmptiedRecentTableDetector(KernelTables tables) {
     this.tables = tables;
+  }
+
+  /** Makes a later poll return this table as soon as it exists. Thread-safe. */
+  void recordMissing(String table) {
+    missing.add(table);
   }
 
   /**
@@ -53,7 +62,7 @@ final class EmptiedRecentTableDetector {
 
   /** Returns the tables that have newly become empty, ignoring the poll interval. */
   Set<Scope> findNewlyEmptiedTables() {
-    Set<Scope> found = new HashSet<>();
+    Set<Scope> found = drainCreatedTables();
     for (KernelTable table : tables.known()) {
       // Skip a locked table, because it is being written. The next poll checks it.
       if (table.lock().tryLock()) {
@@ -73,6 +82,23 @@ final class EmptiedRecentTableDetector {
       }
     }
     return found;
+  }
+
+  private Set<Scope> drainCreatedTables() {
+    Set<Scope> created = new HashSet<>();
+    if (missing.isEmpty()) {
+      return created;
+    }
+    try {
+      for (String name : tables.names()) {
+        if (missing.remove(name)) {
+          created.add(Scope.table(name));
+        }
+      }
+    } catch (IOException e) {
+      log.debug("Cannot list the xt_recent tables. The next poll retries: {}", e.toString());
+    }
+    return created;
   }
 
   private boolean hasBecomeEmpty(KernelTable table) {

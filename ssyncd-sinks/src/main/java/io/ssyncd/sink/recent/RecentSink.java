@@ -124,6 +124,23 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     SortedSet<String> names = tablesToWrite(order, present);
     RecentWriteExecutor executor =
         new RecentWriteExecutor(tables, order, formatDetector, removals, warnings);
+    names.stream()
+        .filter(
+            name -> !present.contains(name) && tables.selects(name) && !tables.isElsewhere(name))
+        .forEach(emptied::recordMissing);
+    List<ScopeReport> reports = writeEach(executor, names, present);
+    if (!order.dryRun()) {
+      // A later table can reveal that a client has left a table that was already written.
+      SortedSet<String> outdated = executor.tablesThatLocalClientsLeft();
+      outdated.retainAll(names);
+      List<ScopeReport> unused = writeEach(executor, outdated, present);
+    }
+    return reports;
+  }
+
+  private static List<ScopeReport> writeEach(
+      RecentWriteExecutor executor, SortedSet<String> names, Set<String> present)
+      throws IOException, InterruptedException, FencedException {
     List<ScopeReport> reports = new ArrayList<>();
     ScopeFailures failures = new ScopeFailures("table", "written");
     for (String name : names) {

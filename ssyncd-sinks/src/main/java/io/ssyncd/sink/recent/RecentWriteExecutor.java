@@ -21,8 +21,11 @@ import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
+import java.util.SortedSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -146,16 +149,21 @@ final class RecentWriteExecutor {
     }
     XtRecentCommandFormat command =
         formatDetector.detectFormat(table, module, entries, rows, moment, order.dryRun());
+    if (moment != null && !order.targetsIdleStandby()) {
+      indexLocalPackets(table, rows.values(), moment);
+    }
     RecentWritePlan.PlanContext context =
         new RecentWritePlan.PlanContext(
             command,
             tables.policy(table.name()),
             farmClients::hasNewerEntryInOtherTable,
+            farmClients::isSupersededLocally,
+            address -> mayBeDeletedFarmEntry(table.name(), address),
             row -> table.isOwn(row, tables.clock().width()),
             row -> table.isUntouched(row, tables.clock().width()),
             address -> table.known(address) != null,
             authoritative,
-            address -> order.table().droppedAtMs(new RecentKey(table.name(), address.toBytes())),
+            address -> deletionTimeMs(new RecentKey(table.name(), address.toBytes())),
             address -> farmClients.lastSeenMsIfClientChangedTable(table.name(), address.toBytes()),
             moment,
             module.room(),
@@ -175,7 +183,46 @@ final class RecentWriteExecutor {
       enableDeletionReplicationIfLeader(table);
       notes.addRowExpiryNote(removals.countRowsAwaitingRemoval(table), context.policy());
     }
-    return order.isStandbySync() ? tally.report() : logWriteReport(tally.report(), command);
+    return order.isStandbySync() || order.dryRun()
+        ? tally.report()
+        : logWriteReport(tally.report(), command);
+  }
+
+  private void indexLocalPackets(
+      KernelTable table, Collection<RecentRow> rows, JiffiesMoment moment) {
+    for (RecentRow row : rows) {
+      if (row.ttl() != 0 && !table.isOwn(row, tables.clock().width())) {
+        farmClients.addLocalPacket(
+            table.name(),
+            row.address().toBytes(),
+            moment.toWallMs(row.lastSeen()) - moment.tickMs() - 1);
+      }
+    }
+  }
+
+  /** Returns the tables with an entry whose client has a newer packet in another local table. */
+  SortedSet<String> tablesThatLocalClientsLeft() {
+    return farmClients.tablesThatLocalClientsLeft();
+  }
+
+  /**
+   * Returns when the cluster deleted the entry. An idle standby also counts the last clear or
+   * purge, which it may have missed. On a serving host, that would remove unreplicated clients too.
+   */
+  private OptionalLong deletionTimeMs(RecentKey key) {
+    OptionalLong dropped = order.table().droppedAtMs(key);
+    return dropped.isEmpty() && order.targetsIdleStandby()
+        ? order.table().clearedOrPurgedAtMs(key.scope())
+        : dropped;
+  }
+
+  /** Ignores tables outside farms, such as blocklists, because operators add their rows by hand. */
+  private boolean mayBeDeletedFarmEntry(String table, RecentAddress address) {
+    RecentKey key = new RecentKey(table, address.toBytes());
+    return NewestEntryByClient.tableNameWithoutFirewallMark(table).isPresent()
+        && (order.table().droppedAtMs(key).isPresent()
+            || order.table().clearedOrPurgedAtMs(key.scope()).isPresent()
+            || farmClients.lastSeenMsIfClientChangedTable(table, key.address()).isPresent());
   }
 
   /**

@@ -144,6 +144,9 @@ final class RecentWritePlan {
    * @param policy the table's settings from {@code recent.policies}
    * @param newerInOtherTable tests whether another table of the farm has a newer entry for the
    *     client
+   * @param supersededLocally tests whether the client has since used another of the farm's tables
+   *     on this host
+   * @param mayBeDeleted tests whether the cluster may have deleted or moved an address at any time
    * @param own tests whether this daemon process wrote a row, and the row's last timestamp has not
    *     advanced since
    * @param untouched tests whether this daemon process wrote a row, and no packet has hit the row
@@ -164,6 +167,8 @@ final class RecentWritePlan {
       XtRecentCommandFormat writeFormat,
       TablePolicy policy,
       Predicate<RecentEntry> newerInOtherTable,
+      Predicate<RecentEntry> supersededLocally,
+      Predicate<RecentAddress> mayBeDeleted,
       Predicate<RecentRow> own,
       Predicate<RecentRow> untouched,
       Predicate<RecentAddress> known,
@@ -179,6 +184,16 @@ final class RecentWritePlan {
      */
     boolean wasWrittenBeforeDaemonRestart(RecentRow row) {
       return row.ttl() == 0 && !known.test(row.address());
+    }
+
+    /**
+     * Returns whether an earlier process restored this row from an outdated replica. The row
+     * carries the time of that write, so its age cannot be compared with the deletion.
+     */
+    boolean wasRestoredFromOutdatedReplica(RecentRow row) {
+      return !authoritative
+          && wasWrittenBeforeDaemonRestart(row)
+          && mayBeDeleted.test(row.address());
     }
 
     /**
@@ -227,6 +242,7 @@ final class RecentWritePlan {
     }
     for (RecentRow row : unknown.values()) {
       if (context.untouched().test(row)
+          || context.wasRestoredFromOutdatedReplica(row)
           || context.isSupersededByReplicatedDeletion(row)
           || context.hasClientMovedToAnotherBackend(row)) {
         // Remove this kernel row, which has no replicated entry. Either the entry was deleted and
@@ -295,6 +311,11 @@ final class RecentWritePlan {
         && context.authoritative()
         && context.known().test(RecentAddress.of(entry.key().address()))) {
       deletedLocallyCount++;
+      return RowComparisonResult.SKIPPED;
+    }
+    if (context.supersededLocally().test(entry)
+        && (row == null || context.isWrittenByThisMember(row))) {
+      movedClientCount++;
       return RowComparisonResult.SKIPPED;
     }
     if (context.writeFormat() == XtRecentCommandFormat.STOCK) {
