@@ -115,7 +115,10 @@ final class ClusterBootstrap {
             .findFirst()
             .map(
                 rejection ->
-                    rejection + "; start that member again and add " + config.member() + " there")
+                    rejection
+                        + "; this member cannot join until you start that member again and add "
+                        + config.member()
+                        + " to its cluster")
             .orElse(null);
   }
 

@@ -206,7 +206,6 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
   }
 
   private WriteOrder.Fence leadershipFenceFor(WriteRequest request) {
-
     LeaderTerm leaderTerm = leaderTerms.get();
     return leaderTerm == null || request.lastKnown() ? WriteOrder.Fence.NONE : leaderTerm;
   }

@@ -6,6 +6,7 @@ import io.ssyncd.source.recent.KernelTables;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
@@ -34,6 +35,12 @@ final class EmptiedRecentTableDetector {
   /** The tables that a write did not find. */
   private final Set<String> missing = ConcurrentHashMap.newKeySet();
 
+  /**
+   * The generation of each table that was last written without a quorum. Such a table may be
+   * serving clients, so it is refilled only if it was re-created, not if its rows were deleted.
+   */
+  private final Map<String, Long> lastKnownGenerations = new ConcurrentHashMap<>();
+
   private long dueNanos = System.nanoTime();
 
   EmptiedRecentTableDetector(KernelTables tables) {
@@ -43,6 +50,16 @@ final class EmptiedRecentTableDetector {
   /** Makes a later poll return this table as soon as it exists. Thread-safe. */
   void recordMissing(String table) {
     missing.add(table);
+  }
+
+  /** Records a completed write. Any thread may call this method with the table's lock held. */
+  void recordWrite(KernelTable table, boolean lastKnown) {
+    missing.remove(table.name());
+    if (lastKnown) {
+      lastKnownGenerations.put(table.name(), table.generation());
+    } else {
+      lastKnownGenerations.remove(table.name());
+    }
   }
 
   /**
@@ -67,7 +84,9 @@ final class EmptiedRecentTableDetector {
       // Skip a locked table, because it is being written. The next poll checks it.
       if (table.lock().tryLock()) {
         try {
-          if (!hasBecomeEmpty(table)) {
+          if (wasRecreatedAfterLastKnownWrite(table)) {
+            missing.add(table.name());
+          } else if (!hasBecomeEmpty(table)) {
             reported.remove(table.name());
           } else if (reported.add(table.name())) {
             log.info(
@@ -101,9 +120,18 @@ final class EmptiedRecentTableDetector {
     return created;
   }
 
+  private boolean wasRecreatedAfterLastKnownWrite(KernelTable table) {
+    Long written = lastKnownGenerations.get(table.name());
+    return written != null
+        && written != table.generation()
+        && lastKnownGenerations.remove(table.name(), written);
+  }
+
   private boolean hasBecomeEmpty(KernelTable table) {
     try {
-      return table.knownRows() > 0 && tables.files().isEmpty(table.name());
+      return !lastKnownGenerations.containsKey(table.name())
+          && table.knownRows() > 0
+          && tables.files().isEmpty(table.name());
     } catch (NoSuchFileException e) {
       // A missing xt_recent table does not count as emptied. If an iptables rule re-creates the
       // table, a later poll finds it empty and reports it then.

@@ -3,21 +3,15 @@ package io.ssyncd.sink.recent;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.RecentEntry;
-import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
-import java.util.SortedSet;
-import java.util.TreeSet;
-import java.util.stream.Collectors;
 
 /**
  * Finds each client's most recent entry among a farm's xt_recent tables.
@@ -31,9 +25,6 @@ final class NewestEntryByClient {
   private static final String MARK = "_0x";
 
   private final Map<FarmClientKey, RecentEntry> latest = new HashMap<>();
-
-  /** The newest replicated entries of clients that have since used another table on this host. */
-  private final Set<RecentKey> supersededLocally = new HashSet<>();
 
   private record FarmClientKey(String farm, Bytes clientAddress) {}
 
@@ -53,24 +44,6 @@ final class NewestEntryByClient {
               scope -> replicatedState.records(scope).forEach(r -> index.addIfNewer(farm, r)));
         });
     return index;
-  }
-
-  /** Takes into account a packet in a local table, which may not be replicated yet. */
-  void addLocalPacket(String table, Bytes address, long seenMs) {
-    tableNameWithoutFirewallMark(table)
-        .map(farm -> latest.get(new FarmClientKey(farm, address)))
-        .filter(last -> !last.key().table().equals(table) && last.lastSeenMs() < seenMs)
-        .ifPresent(last -> supersededLocally.add(last.key()));
-  }
-
-  boolean isSupersededLocally(RecentEntry entry) {
-    return supersededLocally.contains(entry.key());
-  }
-
-  SortedSet<String> tablesThatLocalClientsLeft() {
-    return supersededLocally.stream()
-        .map(RecentKey::table)
-        .collect(Collectors.toCollection(TreeSet::new));
   }
 
   private void addIfNewer(String farm, SessionRecord session) {

@@ -25,6 +25,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
@@ -52,6 +53,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   private final RecentTableWarningRechecker warningChecker;
   private final RecentRowExpiryScheduler removals;
   private final EmptiedRecentTableDetector emptied;
+  private final Set<String> writtenTables = ConcurrentHashMap.newKeySet();
   private final RecentTableEraser eraser;
   private final Runnable onClear;
 
@@ -123,24 +125,8 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     SortedSet<String> present = listTables();
     SortedSet<String> names = tablesToWrite(order, present);
     RecentWriteExecutor executor =
-        new RecentWriteExecutor(tables, order, formatDetector, removals, warnings);
-    names.stream()
-        .filter(
-            name -> !present.contains(name) && tables.selects(name) && !tables.isElsewhere(name))
-        .forEach(emptied::recordMissing);
-    List<ScopeReport> reports = writeEach(executor, names, present);
-    if (!order.dryRun()) {
-      // A later table can reveal that a client has left a table that was already written.
-      SortedSet<String> outdated = executor.tablesThatLocalClientsLeft();
-      outdated.retainAll(names);
-      List<ScopeReport> unused = writeEach(executor, outdated, present);
-    }
-    return reports;
-  }
-
-  private static List<ScopeReport> writeEach(
-      RecentWriteExecutor executor, SortedSet<String> names, Set<String> present)
-      throws IOException, InterruptedException, FencedException {
+        new RecentWriteExecutor(
+            tables, order, formatDetector, removals, warnings, emptied, writtenTables);
     List<ScopeReport> reports = new ArrayList<>();
     ScopeFailures failures = new ScopeFailures("table", "written");
     for (String name : names) {

@@ -6,6 +6,7 @@ import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Bytes;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.Scope;
@@ -21,11 +22,13 @@ import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
-import java.util.SortedSet;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -42,6 +45,9 @@ final class RecentWriteExecutor {
   private final RecentRowExpiryScheduler removals;
   private final ScopeWarnings warnings;
   private final NewestEntryByClient farmClients;
+  private final UnreplicatedFarmClients localClients;
+  private final EmptiedRecentTableDetector emptied;
+  private final Set<String> writtenTables;
   private final XtRecentModule module;
 
   /**
@@ -49,19 +55,25 @@ final class RecentWriteExecutor {
    *
    * @param removals schedules the later removal of written rows
    * @param warnings receives the problems found in the tables
+   * @param writtenTables the tables that this process has written, to which this write adds
    */
   RecentWriteExecutor(
       KernelTables tables,
       WriteOrder order,
       XtRecentCommandFormatDetector formatDetector,
       RecentRowExpiryScheduler removals,
-      ScopeWarnings warnings) {
+      ScopeWarnings warnings,
+      EmptiedRecentTableDetector emptied,
+      Set<String> writtenTables) {
     this.tables = tables;
     this.order = order;
     this.formatDetector = formatDetector;
     this.removals = removals;
     this.warnings = warnings;
     this.farmClients = NewestEntryByClient.of(order.table());
+    this.localClients = new UnreplicatedFarmClients(tables, order.table());
+    this.emptied = emptied;
+    this.writtenTables = writtenTables;
     this.module = tables.module();
   }
 
@@ -81,6 +93,9 @@ final class RecentWriteExecutor {
                   + count
                   + " entries are written to an nftables map instead (nft.from-recent).")
           .report();
+    }
+    if (count > 0 && tables.selects(name)) {
+      emptied.recordMissing(name);
     }
     String why =
         tables.selects(name)
@@ -149,21 +164,18 @@ final class RecentWriteExecutor {
     }
     XtRecentCommandFormat command =
         formatDetector.detectFormat(table, module, entries, rows, moment, order.dryRun());
-    if (moment != null && !order.targetsIdleStandby()) {
-      indexLocalPackets(table, rows.values(), moment);
-    }
     RecentWritePlan.PlanContext context =
         new RecentWritePlan.PlanContext(
             command,
             tables.policy(table.name()),
             farmClients::hasNewerEntryInOtherTable,
-            farmClients::isSupersededLocally,
-            address -> mayBeDeletedFarmEntry(table.name(), address),
+            findLocallySupersededEntries(entries, rows, moment),
+            address -> mayBeLeftoverOfDeletedEntry(table.name(), address),
             row -> table.isOwn(row, tables.clock().width()),
             row -> table.isUntouched(row, tables.clock().width()),
             address -> table.known(address) != null,
             authoritative,
-            address -> deletionTimeMs(new RecentKey(table.name(), address.toBytes())),
+            row -> deletionTimeMs(table.name(), row),
             address -> farmClients.lastSeenMsIfClientChangedTable(table.name(), address.toBytes()),
             moment,
             module.room(),
@@ -181,6 +193,8 @@ final class RecentWriteExecutor {
       new RecentTableWriter(tables, table, plan, context, removals)
           .writeAndVerifyPlannedEntries(order.fence(), tally);
       enableDeletionReplicationIfLeader(table);
+      writtenTables.add(table.name());
+      emptied.recordWrite(table, order.table().isLastKnown());
       notes.addRowExpiryNote(removals.countRowsAwaitingRemoval(table), context.policy());
     }
     return order.isStandbySync() || order.dryRun()
@@ -188,41 +202,50 @@ final class RecentWriteExecutor {
         : logWriteReport(tally.report(), command);
   }
 
-  private void indexLocalPackets(
-      KernelTable table, Collection<RecentRow> rows, JiffiesMoment moment) {
-    for (RecentRow row : rows) {
-      if (row.ttl() != 0 && !table.isOwn(row, tables.clock().width())) {
-        farmClients.addLocalPacket(
-            table.name(),
-            row.address().toBytes(),
-            moment.toWallMs(row.lastSeen()) - moment.tickMs() - 1);
-      }
+  /** Reads the farm's other tables only if this write may add a row on a host with clients. */
+  private Predicate<RecentEntry> findLocallySupersededEntries(
+      List<RecentEntry> entries, Map<RecentAddress, RecentRow> rows, @Nullable JiffiesMoment moment)
+      throws IOException {
+    if (moment == null
+        || order.targetsIdleStandby()
+        || entries.stream()
+            .allMatch(entry -> rows.containsKey(RecentAddress.of(entry.key().address())))) {
+      return entry -> false;
     }
-  }
-
-  /** Returns the tables with an entry whose client has a newer packet in another local table. */
-  SortedSet<String> tablesThatLocalClientsLeft() {
-    return farmClients.tablesThatLocalClientsLeft();
+    Map<Bytes, Long> seenMs =
+        localClients.lastSeenMsByAddress(entries.get(0).key().table(), moment);
+    return entry -> seenMs.getOrDefault(entry.key().address(), Long.MIN_VALUE) > entry.lastSeenMs();
   }
 
   /**
-   * Returns when the cluster deleted the entry. An idle standby also counts the last clear or
-   * purge, which it may have missed. On a serving host, that would remove unreplicated clients too.
+   * Returns when the cluster deleted the row's entry. An idle standby also counts the last clear or
+   * purge, which it may have missed, unless the row may have been added by hand. On a serving host,
+   * that would remove unreplicated clients too.
    */
-  private OptionalLong deletionTimeMs(RecentKey key) {
+  private OptionalLong deletionTimeMs(String table, RecentRow row) {
+    RecentKey key = new RecentKey(table, row.address().toBytes());
     OptionalLong dropped = order.table().droppedAtMs(key);
-    return dropped.isEmpty() && order.targetsIdleStandby()
-        ? order.table().clearedOrPurgedAtMs(key.scope())
+    return order.targetsIdleStandby() && row.ttl() != 0
+        ? LongStream.concat(
+                dropped.stream(), order.table().clearedOrPurgedAtMs(key.scope()).stream())
+            .max()
         : dropped;
   }
 
-  /** Ignores tables outside farms, such as blocklists, because operators add their rows by hand. */
-  private boolean mayBeDeletedFarmEntry(String table, RecentAddress address) {
+  /**
+   * Returns whether an earlier process may have restored this address after the cluster deleted or
+   * moved it. Only the first write of a farm's table qualifies, because operators add other rows by
+   * hand.
+   */
+  private boolean mayBeLeftoverOfDeletedEntry(String table, RecentAddress address) {
+    if (writtenTables.contains(table)
+        || NewestEntryByClient.tableNameWithoutFirewallMark(table).isEmpty()) {
+      return false;
+    }
     RecentKey key = new RecentKey(table, address.toBytes());
-    return NewestEntryByClient.tableNameWithoutFirewallMark(table).isPresent()
-        && (order.table().droppedAtMs(key).isPresent()
-            || order.table().clearedOrPurgedAtMs(key.scope()).isPresent()
-            || farmClients.lastSeenMsIfClientChangedTable(table, key.address()).isPresent());
+    return order.table().droppedAtMs(key).isPresent()
+        || order.table().clearedOrPurgedAtMs(key.scope()).isPresent()
+        || farmClients.lastSeenMsIfClientChangedTable(table, key.address()).isPresent();
   }
 
   /**

@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
  * and the kernel rows to remove.
  *
  * <p>A kernel row without a replicated entry normally stays. It is removed if this member wrote it
- * and no packet has refreshed it since. If the table is full, the oldest rows are also evicted, as
- * the kernel itself would evict them.
+ * and no packet has refreshed it since, or if its entry was deleted or its client changed backend.
+ * If the table is full, the oldest rows are also evicted, as the kernel itself would evict them.
  */
 final class RecentWritePlan {
   private final List<RecentEntryToWrite> writes = new ArrayList<>();
@@ -155,8 +155,8 @@ final class RecentWritePlan {
    * @param known tests whether this daemon process has cached a row for an address
    * @param authoritative whether a cached row that is missing from the kernel counts as deleted on
    *     purpose; true on the leader
-   * @param droppedMs returns when an address was last deleted from the replicated state, in
-   *     wall-clock milliseconds; empty if unknown
+   * @param droppedMs returns when a row's entry may last have been deleted from the replicated
+   *     state, in wall-clock milliseconds; empty if unknown
    * @param seenElsewhereMs returns when an address was last seen in another table of the farm
    * @param moment converts between jiffies and wall-clock time; if null, only missing entries are
    *     written
@@ -173,7 +173,7 @@ final class RecentWritePlan {
       Predicate<RecentRow> untouched,
       Predicate<RecentAddress> known,
       boolean authoritative,
-      Function<RecentAddress, OptionalLong> droppedMs,
+      Function<RecentRow, OptionalLong> droppedMs,
       Function<RecentAddress, OptionalLong> seenElsewhereMs,
       @Nullable JiffiesMoment moment,
       int capacity,
@@ -202,7 +202,7 @@ final class RecentWritePlan {
      * takes precedence over the replicated state.
      */
     boolean isSupersededByReplicatedDeletion(RecentRow row) {
-      OptionalLong dropped = droppedMs.apply(row.address());
+      OptionalLong dropped = droppedMs.apply(row);
       return moment != null
           && !authoritative
           && dropped.isPresent()
@@ -313,8 +313,7 @@ final class RecentWritePlan {
       deletedLocallyCount++;
       return RowComparisonResult.SKIPPED;
     }
-    if (context.supersededLocally().test(entry)
-        && (row == null || context.isWrittenByThisMember(row))) {
+    if (row == null && context.supersededLocally().test(entry)) {
       movedClientCount++;
       return RowComparisonResult.SKIPPED;
     }

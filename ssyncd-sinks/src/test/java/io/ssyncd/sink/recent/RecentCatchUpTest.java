@@ -3,12 +3,15 @@ package io.ssyncd.sink.recent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.recent.TableFiles;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -42,15 +45,17 @@ class RecentCatchUpTest extends RecentSinkFixture {
     createFarm();
     addRowWithoutPacket(FIRST, 1);
     addRowWithoutPacket(FIRST, 2);
+    addRowWithoutPacket(SECOND, 4);
     addRowWithoutPacket("T", 3);
     replicateEntry(SECOND, v4(1), 60_000);
-    write();
-    assertThat(kernel.rows(FIRST)).containsOnlyKeys(v4(2));
-
-    cluster.recordClearOrPurgeTime(Scope.table(FIRST), now - 60_000);
+    cluster.recordClearOrPurgeTime(Scope.table(SECOND), now - 60_000);
     cluster.recordClearOrPurgeTime(Scope.table("T"), now - 60_000);
     write();
-    assertThat(kernel.rows(FIRST)).isEmpty();
+    addRowWithoutPacket(SECOND, 5);
+    write();
+
+    assertThat(kernel.rows(FIRST)).containsOnlyKeys(v4(2));
+    assertThat(kernel.rows(SECOND)).containsOnlyKeys(v4(1), v4(5));
     assertThat(kernel.rows("T")).containsOnlyKeys(v4(3));
   }
 
@@ -74,6 +79,26 @@ class RecentCatchUpTest extends RecentSinkFixture {
     write();
     createFarm();
     assertThat(sink.emptied()).containsExactly(Scope.table(FIRST));
+  }
+
+  @Test
+  void requestsAWriteAfterARuleReloadWithoutQuorumEvenIfThePollerSawItFirst() throws Exception {
+    replicateEntry("T", v4(1), 1000);
+    sink.write(
+        WriteOrder.ofOperatorRequest(
+            ClockAdjustedTableView.ofLastKnown(cluster::table, () -> 0),
+            Set.of(),
+            WriteOrder.Fence.NONE));
+    kernel.rows("T").clear();
+    assertThat(sink.emptied()).isEmpty();
+
+    kernel.createTable("T");
+    assertThat(tables.table("T").isAnew(kernel)).isTrue();
+    tables.table("T").cleared();
+
+    Awaitility.await()
+        .atMost(Duration.ofSeconds(60))
+        .until(() -> sink.emptied().contains(Scope.table("T")));
   }
 
   private void createFarm() {

@@ -41,6 +41,8 @@ public final class KernelTable {
    */
   private WriteOrder.@Nullable Fence leaderFence;
 
+  private long recreations;
+
   KernelTable(String name) {
     this.name = name;
   }
@@ -74,9 +76,15 @@ public final class KernelTable {
     }
     handle = files.sight(name);
     if (last != null) {
+      recreations++;
       last.close();
     }
     return last != null;
+  }
+
+  /** Returns a number that changes when the kernel destroys the table. */
+  public long generation() {
+    return recreations + (wasRemovedFromKernelSinceOpened() ? 1 : 0);
   }
 
   /** Returns whether the kernel has destroyed the table that was last opened. */
@@ -104,6 +112,7 @@ public final class KernelTable {
 
   /** Closes the handle that is used to detect re-creation of the kernel table. */
   public void letGo() throws IOException {
+    recreations = generation();
     TableFiles.Sight last = handle;
     handle = null;
     if (last != null) {

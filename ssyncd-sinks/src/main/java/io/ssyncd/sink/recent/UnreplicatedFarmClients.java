@@ -1,0 +1,70 @@
+package io.ssyncd.sink.recent;
+
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.RecentKey;
+import io.ssyncd.source.recent.JiffiesMoment;
+import io.ssyncd.source.recent.KernelTables;
+import io.ssyncd.source.recent.RecentRow;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Finds clients that changed their backend on this host while the change could not be replicated.
+ * Restoring their old entry would send them back. Serves one write, on the writing thread.
+ */
+final class UnreplicatedFarmClients {
+  private final KernelTables tables;
+  private final TableView state;
+  private final Map<String, Map<Bytes, Long>> lastSeenMsByFarm = new HashMap<>();
+
+  UnreplicatedFarmClients(KernelTables tables, TableView state) {
+    this.tables = tables;
+    this.state = state;
+  }
+
+  /** Returns when each such client of the table's farm was last seen. Reads each farm only once. */
+  Map<Bytes, Long> lastSeenMsByAddress(String table, JiffiesMoment moment) throws IOException {
+    Optional<String> farm = NewestEntryByClient.tableNameWithoutFirewallMark(table);
+    if (farm.isEmpty()) {
+      return Map.of();
+    }
+    Map<Bytes, Long> clients = lastSeenMsByFarm.get(farm.get());
+    if (clients == null) {
+      clients = new HashMap<>();
+      for (String name : tables.names()) {
+        if (NewestEntryByClient.tableNameWithoutFirewallMark(name).equals(farm)) {
+          collect(name, moment, clients);
+        }
+      }
+      lastSeenMsByFarm.put(farm.get(), clients);
+    }
+    return clients;
+  }
+
+  private void collect(String table, JiffiesMoment moment, Map<Bytes, Long> clients)
+      throws IOException {
+    for (RecentRow row : readIfPresent(table)) {
+      RecentKey key = new RecentKey(table, row.address().toBytes());
+      // The row of a current or deleted entry may carry the time of ssyncd's own write.
+      if (row.ttl() != 0 && state.get(key) == null && state.droppedAtMs(key).isEmpty()) {
+        clients.merge(
+            key.address(), moment.toWallMs(row.lastSeen()) - moment.tickMs() - 1, Math::max);
+      }
+    }
+  }
+
+  private Collection<RecentRow> readIfPresent(String table) throws IOException {
+    try {
+      return tables.read(table).values();
+    } catch (NoSuchFileException e) {
+      // A backend was just removed, so its table holds no client.
+      return List.of();
+    }
+  }
+}
