@@ -178,7 +178,7 @@ class MigrationTest {
     runStep("3. Compare");
     assertThat(cluster.member("lb2").runCtl("count", "http").assertSuccess().stdout())
         .isEqualTo("farm:  shop\n" + legacyMaster.sessionCount() + "\n\n");
-    runStep("4. Write the sessions to the proxy and the kernel");
+    runStep("4. Write the sessions to Pound and the kernel");
     long now = System.currentTimeMillis() / 1000;
     for (int i = 0; i < 20; i++) {
       addLegacySession("late-" + i, now);
@@ -197,7 +197,7 @@ class MigrationTest {
     runStep("1. Start the new cluster beside the legacy pair");
     cluster.awaitThat("lb2 leads", () -> cluster.awaitLeader().name().equals("lb2"));
     runStep("2. Import from the legacy master");
-    runStep("4. Write the sessions to the proxy and the kernel");
+    runStep("4. Write the sessions to Pound and the kernel");
     runStep("5. Move the VIP");
     cluster.member("lb2").pound("shop").simulateClientRequests("since-", 30);
     cluster.awaitSessionCount("shop", SESSIONS + 30);
