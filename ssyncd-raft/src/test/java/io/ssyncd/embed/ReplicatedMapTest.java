@@ -259,17 +259,25 @@ class ReplicatedMapTest {
         .join();
   }
 
+  private static String[] threeMembersOn(String host) {
+    return new String[] {"n1=" + host + ":7701", "n2=" + host + ":7702", "n3=" + host + ":7703"};
+  }
+
+  private static Function<String, ClusterMember.Builder> buildersFor(
+      String[] members, Path directory) {
+    return name ->
+        ClusterMember.builder("c", name)
+            .members(members)
+            .directory(directory.resolve(name))
+            .plainText();
+  }
+
   @Test
   void editingTheMemberListFormsNoSecondClusterButAddMemberWorks(@TempDir Path directory)
       throws Exception {
     String host = "127.38.251." + (1 + ProcessHandle.current().pid() % 250);
-    String[] all = {"n1=" + host + ":7701", "n2=" + host + ":7702", "n3=" + host + ":7703"};
-    Function<String, ClusterMember.Builder> builder =
-        name ->
-            ClusterMember.builder("c", name)
-                .members(all)
-                .directory(directory.resolve(name))
-                .plainText();
+    String[] all = threeMembersOn(host);
+    Function<String, ClusterMember.Builder> builder = buildersFor(all, directory);
     Duration timeout = Duration.ofSeconds(60);
     try (ClusterMember alone = builder.apply("n1").members(all[0]).start()) {
       alone.awaitLeader(timeout);
@@ -302,13 +310,8 @@ class ReplicatedMapTest {
   @Test
   void majorityFormsAClusterAfterAMemberListIsCorrected(@TempDir Path directory) throws Exception {
     String host = "127.38.252." + (1 + ProcessHandle.current().pid() % 250);
-    String[] all = {"n1=" + host + ":7701", "n2=" + host + ":7702", "n3=" + host + ":7703"};
-    Function<String, ClusterMember.Builder> builder =
-        name ->
-            ClusterMember.builder("c", name)
-                .members(all)
-                .directory(directory.resolve(name))
-                .plainText();
+    String[] all = threeMembersOn(host);
+    Function<String, ClusterMember.Builder> builder = buildersFor(all, directory);
     try (ClusterMember second = builder.apply("n2").start()) {
       try (ClusterMember mistaken = builder.apply("n1").members(all[0], all[2]).start()) {
         await(() -> second.node().status().warnings().toString().contains("refused"));
