@@ -175,7 +175,8 @@ public interface TableView {
   long appliedIndex();
 
   /**
-   * Returns whether no quorum has confirmed these records, so the local proxy may have newer ones.
+   * Returns whether this view is also used without a quorum. Its records may then be uncommitted,
+   * or older than those in the local proxy.
    */
   default boolean isLastKnown() {
     return false;

@@ -32,7 +32,7 @@ final class EmptiedRecentTableDetector {
   /** The tables that were already reported as empty and have had no rows since. */
   private final Set<String> reported = new HashSet<>();
 
-  /** The tables that a write did not find. */
+  /** The missing or destroyed tables that must be written as soon as they exist. */
   private final Set<String> missing = ConcurrentHashMap.newKeySet();
 
   /**

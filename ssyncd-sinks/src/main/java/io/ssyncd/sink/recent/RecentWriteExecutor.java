@@ -202,7 +202,10 @@ final class RecentWriteExecutor {
         : logWriteReport(tally.report(), command);
   }
 
-  /** Reads the farm's other tables only if this write may add a row on a host with clients. */
+  /**
+   * Returns a test for entries whose client has since used another backend on this host. Reads the
+   * farm's other tables only if this write may add a row on a host with clients.
+   */
   private Predicate<RecentEntry> findLocallySupersededEntries(
       List<RecentEntry> entries, Map<RecentAddress, RecentRow> rows, @Nullable JiffiesMoment moment)
       throws IOException {

@@ -16,7 +16,8 @@ import java.util.Optional;
 
 /**
  * Finds clients that changed their backend on this host while the change could not be replicated.
- * Restoring their old entry would send them back. Serves one write, on the writing thread.
+ * Restoring their old entry would send them back. Each write creates its own instance. Not
+ * thread-safe.
  */
 final class UnreplicatedFarmClients {
   private final KernelTables tables;
