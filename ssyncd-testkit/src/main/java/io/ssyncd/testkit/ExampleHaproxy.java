@@ -7,10 +7,12 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs HAProxy in a network namespace with the shipped haproxy.cfg, including its start-up delay
+ * Runs HAProxy in a network namespace with a distribution's example haproxy.cfg, including its hold
  * and chroot. Faults can overlap, so the methods also accept a dead or hung HAProxy. Requires root.
  * Not thread-safe.
  */
@@ -23,9 +25,12 @@ public final class ExampleHaproxy implements AutoCloseable {
       List.of(
           BalancerNetwork.PREFIX + 211, BalancerNetwork.PREFIX + 212, BalancerNetwork.PREFIX + 213);
 
+  private static final Pattern HAPROXY_SECTION = Pattern.compile("(?ms)^  haproxy \\{$.*?^  }$");
+
   private final NetworkNamespace namespace;
   private final HaproxyProcess process;
   private final String config;
+  private final String ssyncdSection;
   private boolean running;
   private @Nullable Long suspendedWorker;
 
@@ -44,23 +49,37 @@ public final class ExampleHaproxy implements AutoCloseable {
       throws IOException {
     this.namespace = namespace;
     this.process = new HaproxyProcess(directory);
-    String text = Files.readString(distribution.home().resolve(EXAMPLE));
+    Path example = distribution.home().resolve(EXAMPLE);
+    String text = relocate(Files.readString(example), directory);
+    text = text.replace("/etc/haproxy/", example.toAbsolutePath().getParent() + "/");
     text = replace(text, "log /dev/log local0", "log stderr local0 notice");
-    text = replace(text, "/var/lib/haproxy", directory.toString());
-    text = replace(text, "/run/haproxy/admin.sock", directory + "/stats.sock");
     text = replace(text, "bind :80\n", "bind :" + port + "\n");
     text = replace(text, "cook(SID)", "cook(" + cookie + ")");
     for (int i = 0; i < SERVERS.size(); i++) {
       text = replace(text, "10.1.0." + (11 + i), SERVERS.get(i));
     }
     this.config = text;
+    Matcher section =
+        HAPROXY_SECTION.matcher(Files.readString(example.resolveSibling("haproxy-tables.conf")));
+    if (!section.find()) {
+      throw new IllegalStateException("haproxy-tables.conf has no haproxy section.");
+    }
+    this.ssyncdSection = relocate(section.group().strip(), directory);
     writeExampleConfig();
-    linkChrootToItself(directory);
+    if (!config.contains("unix-bind prefix")) {
+      linkChrootToItself(directory);
+    }
+  }
+
+  private static String relocate(String text, Path directory) {
+    return replace(text, "/var/lib/haproxy", directory.toString())
+        .replace("/run/haproxy/admin.sock", directory + "/stats.sock");
   }
 
   /**
-   * Makes the peer socket's path valid inside the chroot, as the guide does. The link is relative,
-   * so that it does not point to the host's root directory while the test deletes its files.
+   * Makes the peer socket's path valid inside the chroot, as the guide of 1.1.0 does. The link is
+   * relative, so that it does not point to the host's root directory while the test deletes its
+   * files.
    */
   private static void linkChrootToItself(Path chroot) throws IOException {
     Path link = chroot;
@@ -83,6 +102,11 @@ public final class ExampleHaproxy implements AutoCloseable {
   /** Returns the process, for queries. They block while HAProxy is suspended. */
   public HaproxyProcess process() {
     return process;
+  }
+
+  /** Returns the {@code haproxy} section of the example ssyncd.conf, with this HAProxy's paths. */
+  public String ssyncdSection() {
+    return ssyncdSection;
   }
 
   /** Writes the example for the next start or reload. */

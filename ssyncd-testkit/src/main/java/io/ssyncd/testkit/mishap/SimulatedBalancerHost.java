@@ -64,7 +64,7 @@ final class SimulatedBalancerHost implements AutoCloseable {
                     FarmKind.HAPROXY.port(),
                     HttpMessages.COOKIE))
             : Optional.empty();
-    String haproxySection = haproxy.map(each -> each.process().ssyncdSection()).orElse("");
+    String haproxySection = haproxy.map(ExampleHaproxy::ssyncdSection).orElse("");
     this.daemon = new BalancerDaemonController(setup, host, name, directory, haproxySection);
     this.keepalived =
         new KeepalivedProcess(namespace, directory.resolve("keepalived"))

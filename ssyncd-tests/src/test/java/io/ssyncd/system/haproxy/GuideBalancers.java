@@ -76,7 +76,7 @@ final class GuideBalancers implements AutoCloseable {
       String name = "lb" + (i + 1);
       Path chroot = directory.resolve(name + "-haproxy");
       proxies.add(new ExampleHaproxy(distribution, network.namespaces().get(i), chroot, 80, "SID"));
-      spec.addMemberConfigLine(name, proxies.get(i).process().ssyncdSection());
+      spec.addMemberConfigLine(name, proxies.get(i).ssyncdSection());
     }
     daemons = spec.build();
     Path file = distribution.home().resolve("deploy/keepalived/vip-follows-leader-no-pound.conf");
