@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.settings.ReloadableKeys;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsFile;
 import io.ssyncd.session.Feed;
@@ -76,6 +77,18 @@ public class ReloadHandlerTest {
     RecordedReloadReply again = reload();
     assertThat(again.list("taken")).isEmpty();
     assertThat(again.list("restart")).containsExactly("promotion.deadline");
+  }
+
+  @Test
+  void appliesStandbySyncLimitsThatEqualTheDefaultsOfOtherKinds() throws Exception {
+    handler.registerComponent(ReloadableKeys.replicationKeysRegex(), (next, changed) -> {});
+    write("hooks.timeout = 5 s, follower.cpu-percent = 10, haproxy.materialise-interval = 1 s");
+    assertThat(reload().list("taken"))
+        .containsExactly("follower.cpu-percent", "haproxy.materialise-interval");
+
+    write("hooks.timeout = 5 s");
+    assertThat(reload().list("taken"))
+        .containsExactly("follower.cpu-percent", "haproxy.materialise-interval");
   }
 
   @Test

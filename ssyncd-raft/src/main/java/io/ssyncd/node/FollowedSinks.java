@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
  * (its "sinks"). This feature is called standby sync.
  *
  * @param cpuShare the fraction of one CPU core that the writes used in the last minute
- * @param cpuBound the configured limit for that fraction
+ * @param cpuBound the configured limit for that fraction. It does not cover the record kinds in
+ *     {@link NodeConfig.Materialise#exemptFromCpuLimit}.
  * @param sinks the status of the writes to each farm, or group of tables or maps; empty while this
  *     member is the leader
  */

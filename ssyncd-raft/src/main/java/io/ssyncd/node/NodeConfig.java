@@ -176,12 +176,19 @@ public record NodeConfig(
    * @param kinds the record kinds with standby sync
    * @param exceptions overrides {@code kinds} for individual farms or groups of tables or maps;
    *     true enables standby sync and false disables it
-   * @param pauses the minimum interval between two writes to the same farm or group, by record kind
+   * @param pauses the minimum interval between two writes to the same farm or group, by record
+   *     kind. With zero, a follower writes as soon as it has applied a log entry.
    * @param cpuPercent the CPU limit for all standby sync writes together, from 1 to 100 percent of
    *     one core
+   * @param exemptFromCpuLimit the record kinds whose writes neither wait for the CPU limit nor
+   *     count towards it
    */
   public record Materialise(
-      Set<Kind> kinds, Map<Feed, Boolean> exceptions, Map<Kind, Duration> pauses, int cpuPercent) {
+      Set<Kind> kinds,
+      Map<Feed, Boolean> exceptions,
+      Map<Kind, Duration> pauses,
+      int cpuPercent,
+      Set<Kind> exemptFromCpuLimit) {
     /**
      * The settings that disable standby sync. A member then writes replicated records to its proxy
      * and kernel only when it becomes the leader.
@@ -192,16 +199,34 @@ public record NodeConfig(
     /**
      * Returns settings with which a follower continuously writes records of the given kinds to its
      * own proxy and kernel (standby sync). The limits are one write per second and 10 percent of
-     * one CPU core.
+     * one CPU core. HAProxy is written as entries commit, without these limits.
      */
     public static Materialise continuous(Set<Kind> kinds) {
-      return new Materialise(kinds, Map.of(), Map.of(), ON_PROMOTION.cpuPercent);
+      int cpuPercent = ON_PROMOTION.cpuPercent;
+      return kinds.contains(Kind.HAPROXY)
+          ? new Materialise(
+              kinds,
+              Map.of(),
+              Map.of(Kind.HAPROXY, Duration.ZERO),
+              cpuPercent,
+              Set.of(Kind.HAPROXY))
+          : new Materialise(kinds, Map.of(), Map.of(), cpuPercent);
+    }
+
+    /** Creates settings whose CPU limit applies to all record kinds. */
+    public Materialise(
+        Set<Kind> kinds,
+        Map<Feed, Boolean> exceptions,
+        Map<Kind, Duration> pauses,
+        int cpuPercent) {
+      this(kinds, exceptions, pauses, cpuPercent, Set.of());
     }
 
     public Materialise {
       kinds = Set.copyOf(kinds);
       exceptions = Map.copyOf(exceptions);
       pauses = Map.copyOf(pauses);
+      exemptFromCpuLimit = Set.copyOf(exemptFromCpuLimit);
       if (cpuPercent < 1 || cpuPercent > 100) {
         throw new IllegalArgumentException(
             "the CPU limit must be 1 to 100 percent of a core, but is " + cpuPercent);

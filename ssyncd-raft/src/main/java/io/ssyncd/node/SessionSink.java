@@ -63,8 +63,10 @@ public interface SessionSink {
    * its proxy has restarted. Unlike {@link Intake#replaced}, a request works on followers too, has
    * no backoff, and does not pause the source. The sink must therefore tolerate client traffic.
    *
-   * <p>The node ignores a request while it may not write or is already writing, so the sink should
-   * repeat it about once a second. The handler never blocks, and replaces any previous handler.
+   * <p>A request that arrives during a write is served after that write. A follower skips its
+   * pauses only while {@link #isUnwritten} is true. The node may ignore a request while it may not
+   * write, so the sink should repeat it about once a second. The handler never blocks, and replaces
+   * any previous handler.
    */
   default void setWriteRequestHandler(Runnable handler) {}
 

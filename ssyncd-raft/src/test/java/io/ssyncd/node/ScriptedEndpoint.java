@@ -10,6 +10,9 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadMXBean;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -48,7 +51,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   /** Maps a local key to its replicated form, as Pound's endpoint maps positions to labels. */
   final Map<SessionKey, SessionKey> replicatedKeys = new ConcurrentHashMap<>();
 
-  final AtomicInteger failures = new AtomicInteger();
+  public final AtomicInteger failures = new AtomicInteger();
   final AtomicInteger mismatches = new AtomicInteger();
   public final AtomicInteger writing = new AtomicInteger();
   public final AtomicLong eventCount = new AtomicLong();
@@ -61,6 +64,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   public volatile @Nullable CountDownLatch gate;
   public volatile @Nullable CountDownLatch midWriteGate;
   volatile @Nullable CountDownLatch closeGate;
+  public volatile Duration cpuTimeOfNextWrite = Duration.ZERO;
   volatile int refusals;
   volatile Reason refusal = Reason.UNKNOWN_SERVICE;
   volatile boolean unreachable;
@@ -70,6 +74,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
 
   volatile boolean sendsNoEvents;
   volatile boolean unwritten;
+  private volatile Runnable writeRequestHandler = () -> {};
   volatile @Nullable Warning unprepared;
 
   /** The readiness to report, or null to simulate an endpoint that does not report readiness. */
@@ -136,7 +141,13 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     }
   }
 
-  long count(String event) {
+  /** Simulates a reload of HAProxy, whose sink requests one write for the new process. */
+  public void reload() {
+    unwritten = true;
+    writeRequestHandler.run();
+  }
+
+  public long count(String event) {
     return events.stream().filter(event::equals).count();
   }
 
@@ -336,6 +347,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
       throws IOException, InterruptedException, FencedException {
     orders.add(order);
     awaitGate(gate);
+    useCpuTime();
     if (unreachable || failures.getAndUpdate(n -> Math.max(0, n - 1)) > 0) {
       throw new IOException(feed + " is not in reach");
     }
@@ -379,6 +391,15 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     return reports;
   }
 
+  private void useCpuTime() {
+    ThreadMXBean threads = ManagementFactory.getThreadMXBean();
+    long end = threads.getCurrentThreadCpuTime() + cpuTimeOfNextWrite.toNanos();
+    cpuTimeOfNextWrite = Duration.ZERO;
+    while (threads.getCurrentThreadCpuTime() < end) {
+      Thread.onSpinWait();
+    }
+  }
+
   private void awaitGate(@Nullable CountDownLatch gate) throws InterruptedException {
     boolean passed = gate == null;
     while (!passed) {
@@ -391,6 +412,11 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
         }
       }
     }
+  }
+
+  @Override
+  public void setWriteRequestHandler(Runnable handler) {
+    writeRequestHandler = handler;
   }
 
   @Override
@@ -420,7 +446,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     final Map<Feed, ScriptedEndpoint> prepared = new HashMap<>();
     volatile @Nullable Feed refused;
 
-    EndpointFactory factory(io.ssyncd.session.Kind kind) {
+    public EndpointFactory factory(io.ssyncd.session.Kind kind) {
       return new EndpointFactory() {
         @Override
         public io.ssyncd.session.Kind kind() {

@@ -79,7 +79,7 @@ record RecordKindSection(
         section.integer("max-sessions", 2_000_000, 1, MAX_RECORDS_LIMIT),
         StandbySyncMode.read(section) == StandbySyncMode.CONTINUOUS,
         standbySyncOverrides,
-        readStandbySyncInterval(section));
+        readStandbySyncInterval(kind, section));
   }
 
   private static RecordKindSection readKernelRecordsSection(Kind kind, ConfigSection section) {
@@ -90,14 +90,15 @@ record RecordKindSection(
         section.integer("max-entries", Limits.MAX_RECORDS, 1, MAX_RECORDS_LIMIT),
         StandbySyncMode.read(section) == StandbySyncMode.CONTINUOUS,
         Map.of(),
-        readStandbySyncInterval(section));
+        readStandbySyncInterval(kind, section));
   }
 
-  private static Duration readStandbySyncInterval(ConfigSection section) {
+  private static Duration readStandbySyncInterval(Kind kind, ConfigSection section) {
+    boolean writtenOnCommit = kind == Kind.HAPROXY;
     return section.duration(
         "materialise-interval",
-        Duration.ofSeconds(1),
-        Duration.ofMillis(50),
+        writtenOnCommit ? Duration.ZERO : Duration.ofSeconds(1),
+        writtenOnCommit ? Duration.ZERO : Duration.ofMillis(50),
         MAX_STANDBY_SYNC_INTERVAL);
   }
 }

@@ -334,7 +334,8 @@ final class SettingDescriptions {
     describeKey(
         "follower.cpu-percent",
         "Sets the CPU limit for standby sync (a follower's continuous writes to the proxy and the"
-            + " kernel), in percent of one core.");
+            + " kernel), in percent of one core. The limit covers writes to HAProxy only if you set"
+            + " this key, even to 10.");
     for (HookEvent event : HookEvent.values()) {
       describeKey("hooks." + event.configKey(), "Runs " + describeWhenHookRuns(event) + ".");
     }

@@ -42,6 +42,8 @@ final class SettingsDocumentationOverrides {
     documentAsOptionalKey("nft.materialise", STANDBY_SYNC_MODES, "continuous");
     documentAsOptionalKey("haproxy.name", "peer name", "the host name");
     documentAsOptionalKey("haproxy.materialise", STANDBY_SYNC_MODES, "continuous");
+    documentAsOptionalKey(
+        "follower.cpu-percent", "number, 1 to 100", SettingsFile.DEFAULT_CPU_LIMIT);
     documentAsOptionalKey("promotion.track-file", "path", "");
     documentAsOptionalKey("promotion.notify-fifo", "path", "");
     documentAsOptionalKey("promotion.instances", "list", "all instances");

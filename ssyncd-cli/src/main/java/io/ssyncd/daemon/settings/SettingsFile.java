@@ -36,6 +36,9 @@ import java.util.regex.Pattern;
  * default.
  */
 public final class SettingsFile {
+  /** Describes the effect of leaving {@code follower.cpu-percent} unset. */
+  static final String DEFAULT_CPU_LIMIT = "10, and no limit for HAProxy";
+
   /** Maximum size of the configuration file, in bytes. */
   public static final int MAX_BYTES = 1024 * 1024;
 
@@ -165,6 +168,12 @@ public final class SettingsFile {
     Promotion promotion = PromotionSection.read(ssyncd.section("promotion"));
     ConfigSection follower = ssyncd.section("follower");
     int cpuPercent = follower.integer("cpu-percent", 10, 1, 100);
+    Set<Kind> exemptFromCpuLimit = Set.of();
+    if (!follower.has("cpu-percent")) {
+      exemptFromCpuLimit = Set.of(Kind.HAPROXY);
+      // A reload compares these values, and must notice an explicit limit that equals the default.
+      values.put("ssyncd.follower.cpu-percent", DEFAULT_CPU_LIMIT);
+    }
     follower.reportUnknownKeys();
     HookConfig hooks = HooksSection.read(ssyncd.section("hooks"));
     Optional<InetSocketAddress> metrics = readMetricsAddress(ssyncd.section("metrics"));
@@ -207,7 +216,7 @@ public final class SettingsFile {
             promotion,
             Limits.of(extractSettingPerRecordKind(kinds, RecordKindSection::maxRecords)),
             digestEvery,
-            buildStandbySyncConfig(kinds, cpuPercent),
+            buildStandbySyncConfig(kinds, cpuPercent, exemptFromCpuLimit),
             clockLimit,
             List.of(),
             commitInterval);
@@ -270,7 +279,7 @@ public final class SettingsFile {
   }
 
   private static NodeConfig.Materialise buildStandbySyncConfig(
-      SortedMap<Kind, RecordKindSection> kinds, int cpuPercent) {
+      SortedMap<Kind, RecordKindSection> kinds, int cpuPercent, Set<Kind> exemptFromCpuLimit) {
     Map<Feed, Boolean> exceptions = new TreeMap<>();
     kinds.values().forEach(kind -> exceptions.putAll(kind.standbySyncOverrides()));
     Set<Kind> continuous = new TreeSet<>();
@@ -284,7 +293,8 @@ public final class SettingsFile {
         continuous,
         exceptions,
         extractSettingPerRecordKind(kinds, RecordKindSection::standbySyncInterval),
-        cpuPercent);
+        cpuPercent,
+        exemptFromCpuLimit);
   }
 
   private Optional<InetSocketAddress> readMetricsAddress(ConfigSection metrics) {

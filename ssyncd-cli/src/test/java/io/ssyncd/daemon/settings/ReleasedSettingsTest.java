@@ -106,6 +106,10 @@ class ReleasedSettingsTest {
     assertThat(files).isNotEmpty();
     for (Path config : files) {
       List<String> values = new ArrayList<>(configs.values(config));
+      // The default CPU limit is unchanged for Pound and the kernel, and no longer covers HAProxy.
+      if (values.contains("follower.cpu-percent = 10, and no limit for HAProxy")) {
+        values.add("follower.cpu-percent = 10");
+      }
       // The default of promotion.write is all kinds. A file of 1.0.0 cannot use haproxy, because it
       // selects no stick table, so the longer list has the same effect there.
       if (values.contains("promotion.write = [http, recent, nft, haproxy]")) {

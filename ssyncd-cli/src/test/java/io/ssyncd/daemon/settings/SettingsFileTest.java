@@ -502,6 +502,21 @@ class SettingsFileTest {
   }
 
   @Test
+  void haproxyHasNoIntervalAndNoCpuLimitUnlessTheyAreSet() throws Exception {
+    NodeConfig.Materialise defaults = SettingsFile.read(file(MINIMAL_CONFIG)).node().materialise();
+    assertThat(defaults.pause(Kind.HAPROXY)).isZero();
+    assertThat(defaults.pause(Kind.HTTP)).hasSeconds(1);
+    assertThat(defaults.cpuPercent()).isEqualTo(10);
+    assertThat(defaults.exemptFromCpuLimit()).containsExactly(Kind.HAPROXY);
+
+    String explicit = "ssyncd { haproxy.materialise-interval = 1 s, follower.cpu-percent = 10 }";
+    NodeConfig.Materialise limited =
+        SettingsFile.read(file(MINIMAL_CONFIG + explicit)).node().materialise();
+    assertThat(limited.pause(Kind.HAPROXY)).hasSeconds(1);
+    assertThat(limited.exemptFromCpuLimit()).isEmpty();
+  }
+
+  @Test
   void readsHookCommandsWithArguments() throws Exception {
     Path hook = Files.writeString(dir.resolve("hook"), "#!/bin/sh\n");
     Files.setPosixFilePermissions(hook, PosixFilePermissions.fromString("rwxr-xr-x"));

@@ -57,6 +57,7 @@ public final class FeedReadiness {
   private boolean wasConnected;
   private boolean ledWhileConnected;
   private boolean writtenAsLeader;
+  private boolean wasReady;
 
   /**
    * This member's role and its settings for one farm or record kind.
@@ -93,6 +94,13 @@ public final class FeedReadiness {
    *     kernel tables
    */
   public Readiness evaluate(
+      RoleAndSettings roleAndSettings, TableView table, long replicatedRecordCount, long nowNanos) {
+    Readiness readiness = computeReadiness(roleAndSettings, table, replicatedRecordCount, nowNanos);
+    wasReady = readiness.state() == Readiness.State.READY;
+    return readiness;
+  }
+
+  private Readiness computeReadiness(
       RoleAndSettings roleAndSettings, TableView table, long replicatedRecordCount, long nowNanos) {
     boolean proxy = local.feed().kind().isProxy();
     if (!local.isOpen()) {
@@ -260,7 +268,7 @@ public final class FeedReadiness {
     }
     OptionalLong left =
         local.queryEndpoint(endpoint -> endpoint.sink().left(), OptionalLong.empty());
-    Readiness readiness = backlog.readiness(replicatedRecordCount, left, nowNanos);
+    Readiness readiness = backlog.readiness(replicatedRecordCount, left, wasReady, nowNanos);
     boolean current =
         roleAndSettings.standbySyncEnabled() && !roleAndSettings.syncIntervalExceedsOneSecond();
     return current || writtenAsLeader ? readiness : readiness.markedAsIntentional();

@@ -170,6 +170,8 @@ public final class FeedWriter {
     }
     if (cancelled || trigger == WriteTrigger.OPERATOR) {
       health.onWriteAborted(write, text);
+    } else if (trigger == WriteTrigger.STANDBY_SYNC && error instanceof IOException) {
+      health.onRoutineWriteFailed(write, text, System.nanoTime());
     } else {
       health.onWriteFailed(write, text);
     }

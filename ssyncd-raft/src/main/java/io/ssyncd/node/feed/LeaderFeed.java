@@ -59,6 +59,9 @@ public final class LeaderFeed {
   private boolean rebasingTimestamps;
   private @Nullable CancellableTask<?> write;
 
+  /** Whether the sink requested a write while {@link #write} was running. */
+  private boolean writeRequested;
+
   /**
    * A new leader's progress with one farm or record kind. The leader first restores the replicated
    * records to Pound or the kernel, and then replicates local changes.
@@ -208,10 +211,26 @@ public final class LeaderFeed {
       merged.startWriteIfPending();
     }
     onPhaseChange.run();
+    serveDeferredWriteRequest();
+  }
+
+  private void onRequestedWriteEnded(CancellableTask<?> finishedWrite) {
+    if (finishedWrite == write) {
+      write = null;
+      serveDeferredWriteRequest();
+    }
+  }
+
+  /** The write that has just ended may have gone to the proxy's previous process. */
+  private void serveDeferredWriteRequest() {
+    if (writeRequested) {
+      onWriteRequested();
+    }
   }
 
   /** Writes all records at the sink's request, while local changes continue to be replicated. */
   private void onWriteRequested() {
+    writeRequested = write != null;
     if (write != null || !leaderTerm.holds()) {
       return;
     }
@@ -229,8 +248,7 @@ public final class LeaderFeed {
           requested
               .result()
               .whenComplete(
-                  (reports, error) ->
-                      loop.execute(() -> write = write == requested ? null : write));
+                  (reports, error) -> loop.execute(() -> onRequestedWriteEnded(requested)));
     }
   }
 

@@ -1,5 +1,6 @@
 package io.ssyncd.node.feed;
 
+import io.ssyncd.log.RepeatedFailure;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
@@ -7,6 +8,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
@@ -38,6 +40,8 @@ public final class SinkWriteHealthTracker {
   private static final Logger log = LoggerFactory.getLogger(SinkWriteHealthTracker.class);
 
   private final Feed feed;
+  private final ReloadGrace reloadGrace;
+  private final RepeatedFailure haproxyRefusals = new RepeatedFailure();
   private SinkState state = SinkState.IDLE;
 
   /** The time of the last state change. */
@@ -73,6 +77,7 @@ public final class SinkWriteHealthTracker {
 
   SinkWriteHealthTracker(Feed feed) {
     this.feed = feed;
+    this.reloadGrace = new ReloadGrace(feed);
   }
 
   private void transitionTo(SinkState next) {
@@ -120,6 +125,7 @@ public final class SinkWriteHealthTracker {
     reports = fullWrite ? newReports : mergeWithEarlierReports(newReports);
     lastWrite = Instant.now();
     lastError = null;
+    reloadGrace.onProblemEnded();
     writes++;
     boolean complete = reports.stream().allMatch(ScopeReport::complete);
     transitionUnlessPromotionIsWriting(
@@ -147,6 +153,10 @@ public final class SinkWriteHealthTracker {
       }
     }
     if (!reasons.isEmpty() && !reasons.equals(loggedReasons)) {
+      // HAProxy is written at every commit, and each write can have other refusals.
+      if (feed.kind() == Kind.HAPROXY && haproxyRefusals.toSay(System.nanoTime()) == 0) {
+        return;
+      }
       long count = countUnrestoredRecords();
       log.warn(
           "{}: {} {} could not be restored on this host ({}), so clients may reach other backends."
@@ -186,6 +196,18 @@ public final class SinkWriteHealthTracker {
   synchronized void onWriteFailed(Object writeToken, String error) {
     onWriteAborted(writeToken, error);
     transitionUnlessPromotionIsWriting(SinkState.FAILED, writeToken);
+  }
+
+  /**
+   * Records that a standby sync write, or one that the sink requested, failed with an I/O error. If
+   * a reload can explain the failure, the result of the previous write stays in effect.
+   */
+  synchronized void onRoutineWriteFailed(Object writeToken, String error, long nowNanos) {
+    if (lastWrite != null && reloadGrace.excusesProblem(nowNanos)) {
+      onWriteAborted(writeToken, error);
+    } else {
+      onWriteFailed(writeToken, error);
+    }
   }
 
   /**

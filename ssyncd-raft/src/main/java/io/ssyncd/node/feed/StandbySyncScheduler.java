@@ -39,6 +39,10 @@ import org.jspecify.annotations.Nullable;
  * to write after a failover. Each write is incremental and verified. Writes are limited by the
  * configured interval and CPU budget, and are cancelled as soon as this member is elected.
  *
+ * <p>A record kind without an interval, by default HAProxy, is written as soon as a log entry is
+ * applied. Entries that are applied during a write form the next write, so batches grow with the
+ * load. All other record kinds wait for {@link #tick}.
+ *
  * <p>During a write, a proxy may fail to report the sessions that its clients create. A proxy with
  * client traffic is therefore written only if ssyncd can recover those sessions afterwards; see
  * {@link WriteOrder#ofStandbySyncToLiveProxy}.
@@ -148,19 +152,50 @@ public final class StandbySyncScheduler implements TableListener {
     reconcileSyncTrackers();
     for (StandbySyncTracker feed : feedSyncs.values()) {
       LocalFeed local = feed.localFeed();
-      String serving = describeSignsOfClientTraffic(feed, now);
-      String why = local.changeForwardingSwitch().canForwardToLeader() ? null : serving;
-      feed.setPauseReason(why);
-      if (why != null) {
-        // Writes are paused, so clear the warning about an earlier failed write. A separate warning
-        // (not-kept-current) already reports the pause.
-        local.health().resetToIdleIfInState(SinkState.FAILED);
-      }
       feed.onLocalRecordsLost(local.sink().pollExternallyFlushedScopes(), now);
-      if (why == null && feed.isWriteDue(now) && budget.mayStartNextTask(now)) {
-        startWrite(feed, serving != null);
-      }
+      startWriteIfDue(feed, now);
     }
+  }
+
+  private void startWriteIfDue(StandbySyncTracker feed, long nowNanos) {
+    LocalFeed local = feed.localFeed();
+    String serving = describeSignsOfClientTraffic(feed, nowNanos);
+    String why = local.changeForwardingSwitch().canForwardToLeader() ? null : serving;
+    feed.setPauseReason(why);
+    if (why != null) {
+      // Writes are paused, so clear the warning about an earlier failed write. A separate warning
+      // (not-kept-current) already reports the pause.
+      local.health().resetToIdleIfInState(SinkState.FAILED);
+    }
+    if (feed.isNewProxyWaitingForWrite()) {
+      startWrite(feed, /* proxyMayHaveClients= */ true);
+    } else if (why == null
+        && feed.isWriteDue(nowNanos, config.pause(feed.feed().kind()))
+        && (isExemptFromCpuLimit(feed) || budget.mayStartNextTask(nowNanos))) {
+      startWrite(feed, serving != null);
+    }
+  }
+
+  /** Starts a write that need not wait for the next {@link #tick}, if there is one. */
+  private void startWriteBetweenTicks(StandbySyncTracker feed) {
+    if (!following || feedSyncs.get(feed.feed()) != feed) {
+      return;
+    }
+    long now = System.nanoTime();
+    if (isWrittenOnCommit(feed) && !isExemptFromCpuLimit(feed)) {
+      // Offer the shared budget to all feeds. This one would otherwise use it up before each tick.
+      feedSyncs.values().forEach(each -> startWriteIfDue(each, now));
+    } else if (isWrittenOnCommit(feed) || feed.isNewProxyWaitingForWrite()) {
+      startWriteIfDue(feed, now);
+    }
+  }
+
+  private boolean isWrittenOnCommit(StandbySyncTracker feed) {
+    return config.pause(feed.feed().kind()).isZero();
+  }
+
+  private boolean isExemptFromCpuLimit(StandbySyncTracker feed) {
+    return config.exemptFromCpuLimit().contains(feed.feed().kind());
   }
 
   /**
@@ -184,11 +219,9 @@ public final class StandbySyncScheduler implements TableListener {
   /** Schedules a write of all records. A restarted proxy is written without the usual pauses. */
   private void onWriteRequested(LocalFeed local) {
     StandbySyncTracker feed = feedSyncs.get(local.feed());
-    if (following
-        && feed != null
-        && feed.requestFullSyncIfIdle()
-        && local.sink().isProxyEmptyAfterRestart()) {
-      startWrite(feed, /* proxyMayHaveClients= */ true);
+    if (feed != null) {
+      feed.onWriteRequested();
+      startWriteBetweenTicks(feed);
     }
   }
 
@@ -241,12 +274,13 @@ public final class StandbySyncScheduler implements TableListener {
                 (reports, error) ->
                     loop.execute(
                         () -> {
-                          if (fillsProxy && error == null) {
+                          if (isExemptFromCpuLimit(feed) || (fillsProxy && error == null)) {
                             budget.recordUsageWithoutPause(write.cpuNanos(), System.nanoTime());
                           } else {
                             budget.recordUsage(write.cpuNanos(), System.nanoTime());
                           }
-                          feed.onWriteEnded(reports, config.pause(feed.feed().kind()));
+                          feed.onWriteEnded(reports);
+                          startWriteBetweenTicks(feed);
                         }));
   }
 
@@ -310,7 +344,7 @@ public final class StandbySyncScheduler implements TableListener {
                         .filter(each.localFeed().sink()::acceptsRecordsFrom)
                         .collect(Collectors.toSet());
                 if (!its.isEmpty()) {
-                  each.onReplicatedRecordsChanged(its);
+                  markChanged(each, its);
                 }
               });
     } else if (entry instanceof Entry.Command command
@@ -330,7 +364,15 @@ public final class StandbySyncScheduler implements TableListener {
 
   private void requestFullSync() {
     feeds.allFeeds().forEach(local -> local.sink().onRecordsChanged(List.of()));
-    feedSyncs.values().forEach(each -> each.onReplicatedRecordsChanged(Set.of()));
+    feedSyncs.values().forEach(each -> markChanged(each, Set.of()));
+  }
+
+  private void markChanged(StandbySyncTracker feed, Set<Scope> scopes) {
+    feed.onReplicatedRecordsChanged(scopes);
+    // A running write needs no wake-up, because its end starts the next write.
+    if (following && isWrittenOnCommit(feed) && !feed.isWriting()) {
+      loop.execute(() -> startWriteBetweenTicks(feed));
+    }
   }
 
   /**

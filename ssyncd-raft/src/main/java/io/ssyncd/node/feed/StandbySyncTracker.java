@@ -57,14 +57,19 @@ final class StandbySyncTracker {
    */
   private @Nullable Long initialSyncSinceNanos = System.nanoTime();
 
-  /**
-   * Whether a growing backlog may start the next write before the configured interval has passed.
-   */
-  private boolean mayWriteEarly;
+  /** Whether the sink has requested a write since the last one started. */
+  private boolean writeRequested;
 
   private long changeCountAtWriteStart;
 
-  private long dueNanos = System.nanoTime();
+  private long lastWriteEndNanos = System.nanoTime();
+
+  /**
+   * The delay from {@link #lastWriteEndNanos} until the next attempt, or null if the last write
+   * succeeded. The configured interval applies then.
+   */
+  private @Nullable Duration retryDelay = Duration.ZERO;
+
   private long lastFullSyncNanos = System.nanoTime();
   private long writes;
   private long records;
@@ -121,10 +126,23 @@ final class StandbySyncTracker {
     }
   }
 
-  /** Makes the next write cover all records. Returns false and does nothing during a write. */
-  synchronized boolean requestFullSyncIfIdle() {
-    fullSyncNeeded |= write == null;
-    return write == null;
+  /** Records the sink's request for a write of all records. A running write does not serve it. */
+  synchronized void onWriteRequested() {
+    fullSyncNeeded = true;
+    writeRequested = true;
+  }
+
+  /**
+   * Returns whether a new proxy process needs the write that the sink requested, and that write can
+   * start. Each request permits one attempt, so a failing write is not repeated in a loop.
+   */
+  boolean isNewProxyWaitingForWrite() {
+    return writeRequested && !isWriting() && local.sink().isProxyEmptyAfterRestart();
+  }
+
+  /** Thread-safe. */
+  boolean isWriting() {
+    return write != null;
   }
 
   private void markScopesDirty(Set<Scope> scopes) {
@@ -149,14 +167,22 @@ final class StandbySyncTracker {
         && (standbySyncStatus().writes() == 0 || local.sink().isProxyEmptyAfterRestart());
   }
 
-  /** Returns whether changes are pending and the next write may start now. */
-  synchronized boolean isWriteDue(long nowNanos) {
+  /**
+   * Returns whether changes are pending and the next write may start now.
+   *
+   * @param interval the pause after a successful write. A growing backlog ends a short pause early.
+   */
+  synchronized boolean isWriteDue(long nowNanos, Duration interval) {
     // Compare kernel tables in full at regular intervals. Pound is exempt, because reading all its
     // sessions is expensive.
     fullSyncNeeded |=
         nowNanos - lastFullSyncNanos >= FULL_SYNC_INTERVAL.toNanos() && !feed().kind().isProxy();
+    Duration pause = retryDelay == null ? interval : retryDelay;
+    boolean mayWriteEarly = retryDelay == null && interval.compareTo(Readiness.MAX_DELAY) <= 0;
     boolean due =
-        nowNanos - dueNanos >= 0 || (mayWriteEarly && local.backlog().shouldWriteBacklogEarly());
+        pause.isZero()
+            || nowNanos - lastWriteEndNanos >= pause.toNanos()
+            || (mayWriteEarly && local.backlog().shouldWriteBacklogEarly());
     return write == null && due && (fullSyncNeeded || !dirtyScopes.isEmpty());
   }
 
@@ -169,6 +195,7 @@ final class StandbySyncTracker {
       changeCountAtWriteStart = changeCount;
       dirtyScopes.clear();
       fullSyncNeeded = false;
+      writeRequested = false;
     }
     lastFullSyncNanos = scopes.isEmpty() ? System.nanoTime() : lastFullSyncNanos;
     WriteOrder order =
@@ -194,10 +221,8 @@ final class StandbySyncTracker {
    *
    * @param reports the write's results, or null if it failed or was cancelled. After null, the next
    *     write covers all records.
-   * @param delayBeforeNextWrite the delay before the next write after a success
    */
-  synchronized void onWriteEnded(
-      @Nullable List<ScopeReport> reports, Duration delayBeforeNextWrite) {
+  synchronized void onWriteEnded(@Nullable List<ScopeReport> reports) {
     write = null;
     if (reports == null) {
       fullSyncNeeded = true;
@@ -213,9 +238,8 @@ final class StandbySyncTracker {
       records += reports.stream().mapToLong(each -> each.applied() + each.removed()).sum();
       retry.reset();
     }
-    mayWriteEarly = reports != null && delayBeforeNextWrite.compareTo(Readiness.MAX_DELAY) <= 0;
-    dueNanos =
-        System.nanoTime() + (reports == null ? retry.nextDelay() : delayBeforeNextWrite).toNanos();
+    retryDelay = reports == null ? retry.nextDelay() : null;
+    lastWriteEndNanos = System.nanoTime();
   }
 
   /**

@@ -52,6 +52,7 @@ final class UnwrittenRecordEstimator {
   private static final Duration GRACE_PERIOD = Duration.ofSeconds(2);
 
   private final long[] samples = new long[SAMPLES];
+  private final ReloadGrace reloadGrace;
   private int nextSample;
   private long recordNanos;
 
@@ -70,6 +71,12 @@ final class UnwrittenRecordEstimator {
   private long losses = 1;
 
   private long refills;
+
+  /**
+   * Whether the proxy was empty at the last check. A write that began before a reload can fill the
+   * new process, and then no loss is counted.
+   */
+  private boolean proxyEmpty;
 
   private @Nullable BacklogAtWriteStart running;
 
@@ -95,6 +102,7 @@ final class UnwrittenRecordEstimator {
   UnwrittenRecordEstimator(Feed feed) {
     recordNanos = feed.kind().isProxy() ? PROXY_RECORD_NANOS : KERNEL_RECORD_NANOS;
     Arrays.fill(samples, recordNanos);
+    reloadGrace = new ReloadGrace(feed);
   }
 
   /**
@@ -122,7 +130,8 @@ final class UnwrittenRecordEstimator {
    * returns whether it did. The check is atomic, because no further write would follow a late mark.
    */
   synchronized boolean markAllRecordsUnwrittenIfIdle(BooleanSupplier isProxyEmpty) {
-    boolean empty = running == null && isProxyEmpty.getAsBoolean();
+    proxyEmpty = isProxyEmpty.getAsBoolean();
+    boolean empty = running == null && proxyEmpty;
     if (empty) {
       markAllRecordsUnwritten();
     }
@@ -152,6 +161,9 @@ final class UnwrittenRecordEstimator {
   synchronized void onWriteSucceeded(BacklogAtWriteStart write, long records, long nowNanos) {
     written = Math.max(written, write.recordChangeCount());
     refills = Math.max(refills, write.contentLossCount());
+    if (refills == losses) {
+      reloadGrace.onProblemEnded();
+    }
     if (records > 0) {
       // Exclude the time spent reading the records back for verification, because a failover does
       // not wait for that step.
@@ -204,8 +216,11 @@ final class UnwrittenRecordEstimator {
    * @param totalRecords the number of replicated records that belong in that Pound or kernel
    * @param unsentRecords the number of records that the running write has yet to send; empty if
    *     unknown
+   * @param wasReady whether the previous evaluation found no problem of any kind. Only then can a
+   *     {@link ReloadGrace} hide a refill, so a member never becomes ready during one.
    */
-  synchronized Readiness readiness(long totalRecords, OptionalLong unsentRecords, long nowNanos) {
+  synchronized Readiness readiness(
+      long totalRecords, OptionalLong unsentRecords, boolean wasReady, long nowNanos) {
     boolean refilling = refills < losses;
     BacklogAtWriteStart write = running;
     if (write != null
@@ -213,6 +228,11 @@ final class UnwrittenRecordEstimator {
         && unsentRecords.orElse(1) == 0
         && nowNanos - write.startNanos() > 0) {
       writtenNanos = nowNanos;
+    }
+    if (!refilling && !proxyEmpty) {
+      reloadGrace.onProblemEnded();
+    } else if (reloadGrace.excusesProblem(nowNanos) && wasReady) {
+      return Readiness.READY;
     }
     long records =
         Math.min(

@@ -41,7 +41,7 @@ class StandbySyncTrackerTest {
         feed.startWrite(new SessionTable(), WriteOrder.Fence.NONE, false)
             .result()
             .get(20, TimeUnit.SECONDS);
-    feed.onWriteEnded(reports, Duration.ZERO);
+    feed.onWriteEnded(reports);
   }
 
   @Test

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.Readiness;
 import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
 import java.time.Duration;
 import java.util.OptionalLong;
 import org.junit.jupiter.api.Test;
@@ -15,7 +16,7 @@ class UnwrittenRecordEstimatorTest {
   private final UnwrittenRecordEstimator backlog = new UnwrittenRecordEstimator(Feed.farm("f1"));
 
   private Readiness readinessAt(long nanos) {
-    return backlog.readiness(TOTAL, OptionalLong.empty(), nanos);
+    return backlog.readiness(TOTAL, OptionalLong.empty(), true, nanos);
   }
 
   private void write(long records, long nanos) {
@@ -27,7 +28,52 @@ class UnwrittenRecordEstimatorTest {
   void allRecordsCountAsUnwrittenBeforeFirstWrite() {
     assertThat(readinessAt(0).backlog()).isEqualTo(TOTAL);
     assertThat(readinessAt(0).estimate()).isEqualTo(Duration.ofSeconds(10));
-    assertThat(backlog.readiness(0, OptionalLong.empty(), 0)).isEqualTo(Readiness.READY);
+    assertThat(backlog.readiness(0, OptionalLong.empty(), true, 0)).isEqualTo(Readiness.READY);
+  }
+
+  private static UnwrittenRecordEstimator filledHaproxy() {
+    UnwrittenRecordEstimator haproxy =
+        new UnwrittenRecordEstimator(new Feed(Kind.HAPROXY, Feed.ALL_TABLES));
+    haproxy.onWriteSucceeded(haproxy.onWriteStarted(0), 0, 0);
+    haproxy.onWriteEnded();
+    return haproxy;
+  }
+
+  @Test
+  void refillOfHaproxyIsReportedOnlyAfterTwoSeconds() {
+    UnwrittenRecordEstimator haproxy = filledHaproxy();
+    for (long start : new long[] {0, 3 * SECOND}) {
+      haproxy.markAllRecordsUnwritten();
+      assertThat(haproxy.readiness(TOTAL, OptionalLong.empty(), true, start))
+          .isEqualTo(Readiness.READY);
+      assertThat(haproxy.readiness(TOTAL, OptionalLong.empty(), true, start + 2 * SECOND - 1))
+          .isEqualTo(Readiness.READY);
+      assertThat(haproxy.readiness(TOTAL, OptionalLong.empty(), true, start + 2 * SECOND).backlog())
+          .isEqualTo(TOTAL);
+      haproxy.onWriteSucceeded(haproxy.onWriteStarted(0), 0, 0);
+      haproxy.onWriteEnded();
+    }
+  }
+
+  @Test
+  void memberThatWasNotReadyStaysSoUntilHaproxyIsRefilled() {
+    UnwrittenRecordEstimator haproxy = filledHaproxy();
+    haproxy.markAllRecordsUnwritten();
+
+    assertThat(haproxy.readiness(TOTAL, OptionalLong.empty(), false, 0).backlog()).isEqualTo(TOTAL);
+  }
+
+  @Test
+  void writeThatBeganBeforeReloadGetsTheSameTwoSeconds() {
+    UnwrittenRecordEstimator haproxy = filledHaproxy();
+    UnwrittenRecordEstimator.BacklogAtWriteStart unused = haproxy.onWriteStarted(0);
+    assertThat(haproxy.markAllRecordsUnwrittenIfIdle(() -> true)).isFalse();
+    long large = 1_000_000;
+
+    assertThat(haproxy.readiness(large, OptionalLong.of(large), true, 0))
+        .isEqualTo(Readiness.READY);
+    assertThat(haproxy.readiness(large, OptionalLong.of(large), true, 2 * SECOND).backlog())
+        .isEqualTo(large);
   }
 
   @Test
@@ -35,7 +81,7 @@ class UnwrittenRecordEstimatorTest {
     UnwrittenRecordEstimator.BacklogAtWriteStart unused = backlog.onWriteStarted(0);
     backlog.addChangedRecordCount(5);
 
-    assertThat(backlog.readiness(TOTAL, OptionalLong.of(100), 0).backlog()).isEqualTo(105);
+    assertThat(backlog.readiness(TOTAL, OptionalLong.of(100), true, 0).backlog()).isEqualTo(105);
   }
 
   @Test
@@ -109,7 +155,7 @@ class UnwrittenRecordEstimatorTest {
   @Test
   void estimatedWriteTimeExcludesVerification() {
     UnwrittenRecordEstimator.BacklogAtWriteStart write = backlog.onWriteStarted(0);
-    Readiness unused = backlog.readiness(TOTAL, OptionalLong.of(0), 2 * SECOND);
+    Readiness unused = backlog.readiness(TOTAL, OptionalLong.of(0), true, 2 * SECOND);
     backlog.onWriteSucceeded(write, 5_000, 10 * SECOND);
 
     assertThat(backlog.estimateWriteTime(5_000)).isEqualTo(Duration.ofSeconds(2));

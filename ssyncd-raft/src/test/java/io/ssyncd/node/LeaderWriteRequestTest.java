@@ -1,0 +1,82 @@
+package io.ssyncd.node;
+
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests how a leader serves the write request of a reloaded HAProxy, which is never repeated. */
+class LeaderWriteRequestTest {
+  private static final Feed HAPROXY = new Feed(Kind.HAPROXY, Feed.ALL_TABLES);
+
+  @TempDir Path directory;
+  private TestCluster cluster;
+  private ScriptedEndpoint haproxy;
+
+  @BeforeEach
+  void startCluster() throws Exception {
+    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster.feeds = List.of(HAPROXY);
+    cluster.order = List.of(Kind.HAPROXY);
+    cluster.startAll();
+    haproxy = cluster.endpoint("a", HAPROXY);
+    haproxy.readiness = Readiness.READY;
+  }
+
+  @AfterEach
+  void closeCluster() {
+    cluster.close();
+  }
+
+  private void reloadDuringWrite(Runnable startWrite) {
+    CountDownLatch gate = new CountDownLatch(1);
+    haproxy.gate = gate;
+    startWrite.run();
+    await().atMost(AWAIT_TIMEOUT).until(() -> haproxy.writing.get() == 1);
+    haproxy.reload();
+    gate.countDown();
+  }
+
+  @Test
+  void requestDuringPromotionIsServedAfterIt() {
+    reloadDuringWrite(() -> cluster.log.elect("a"));
+
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .untilAsserted(() -> assertThat(haproxy.count("wrote")).isEqualTo(2));
+  }
+
+  @Test
+  void requestDuringFailingWriteIsServedAfterIt() {
+    cluster.electAndAwaitIngest("a");
+    haproxy.failures.set(1);
+    reloadDuringWrite(haproxy::reload);
+
+    await().atMost(AWAIT_TIMEOUT).until(() -> !haproxy.isUnwritten());
+    assertThat(haproxy.count("write")).isEqualTo(3);
+  }
+
+  @Test
+  void writeThatReloadBreaksRaisesNoWarning() {
+    cluster.electAndAwaitIngest("a");
+    haproxy.failures.set(1);
+    haproxy.reload();
+
+    await().atMost(AWAIT_TIMEOUT).until(() -> sinkStatus().failures() == 1);
+    assertThat(sinkStatus().state()).isEqualTo("VERIFIED");
+    assertThat(cluster.hasWarning("a", WarningCode.SINK_FAILED)).isFalse();
+  }
+
+  private NodeStatus.SinkStatus sinkStatus() {
+    return cluster.node("a").status().feeds().get(0).sink();
+  }
+}

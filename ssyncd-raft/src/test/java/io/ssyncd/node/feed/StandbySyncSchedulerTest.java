@@ -1,0 +1,253 @@
+package io.ssyncd.node.feed;
+
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.log.Durability;
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.Role;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeConfig.Materialise;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.ScriptedEndpoint;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.vip.VipWatches;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.SessionTable;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Tests which events start a standby's write. No timer runs, so each tick is explicit. */
+class StandbySyncSchedulerTest {
+  private static final Feed HAPROXY = new Feed(Kind.HAPROXY, Feed.ALL_TABLES);
+  private static final Feed CUSTOM = new Feed(Kind.CUSTOM, Feed.ALL_TABLES);
+  private static final Set<Kind> KINDS = Set.of(Kind.HAPROXY, Kind.CUSTOM);
+  private static final Materialise DEFAULTS = Materialise.continuous(KINDS);
+  private static final Materialise HOURLY =
+      new Materialise(KINDS, Map.of(), Map.of(Kind.HAPROXY, Duration.ofHours(1)), 100);
+
+  /** At a limit of 1 percent, a write that uses this much CPU time causes a pause of 50 s. */
+  private static final Duration EXPENSIVE_WRITE = Duration.ofMillis(500);
+
+  private final NodeLoop loop = new NodeLoop("node");
+  private final SessionTable table = new SessionTable();
+  private final ScriptedEndpoint.Host host = new ScriptedEndpoint.Host();
+  private final ScriptedEndpoint haproxy = host.prepare(HAPROXY);
+  private final ScriptedEndpoint custom = host.prepare(CUSTOM);
+  private final LocalFeedRegistry feeds =
+      new LocalFeedRegistry(
+          List.of(HAPROXY, CUSTOM),
+          () -> table,
+          loop,
+          AWAIT_TIMEOUT,
+          KINDS,
+          KINDS.stream().map(host::factory).toList(),
+          new LocalFeedRegistry.FeedStartStopListener() {
+            @Override
+            public void onOpened(LocalFeed feed) {}
+
+            @Override
+            public void beforeEndpointCloses(LocalFeed feed) {}
+          });
+  private StandbySyncScheduler scheduler;
+
+  @AfterEach
+  void closeLoop() {
+    loop.close();
+  }
+
+  /** Becomes a follower, and completes the first write of each feed. */
+  private void start(Materialise settings) {
+    LogConfig log =
+        new LogConfig(
+            "b",
+            Path.of("unused"),
+            "c",
+            new TreeMap<>(Map.of("b", new LogConfig.MemberAddress("127.0.0.1", 1))),
+            Duration.ZERO,
+            Duration.ZERO,
+            Durability.OS);
+    NodeConfig config = new NodeConfig(Path.of("unused"), log, List.of(HAPROXY, CUSTOM));
+    scheduler =
+        new StandbySyncScheduler(
+            config.withMaterialise(settings),
+            table,
+            feeds,
+            loop,
+            () -> true,
+            VipWatches::withoutVip);
+    runOnLoop(feeds::reconcileEndpointsWithReplicationState);
+    tick(/* quorum= */ true);
+    assertWriteCounts(1, 1);
+  }
+
+  private void runOnLoop(Runnable task) {
+    CompletableFuture.runAsync(task, loop).join();
+  }
+
+  private void tick(boolean quorum) {
+    runOnLoop(
+        () ->
+            scheduler.tick(new LogStatus(Role.FOLLOWER, "a", 1, 1, 1, quorum), NodeState.FOLLOWER));
+  }
+
+  private void commit(Kind kind) {
+    Mutation change = new Mutation.Delete(new OpaqueKey(new Scope(kind, "shop"), Bytes.utf8("k")));
+    scheduler.applied(1, new Entry.Batch("a", 1, 1, List.of(change)), Outcome.APPLIED);
+  }
+
+  /** Waits until no write runs and none is about to start, and then checks the totals. */
+  private void assertWriteCounts(long toHaproxy, long toCustom) {
+    await().atMost(AWAIT_TIMEOUT).pollInterval(Duration.ofMillis(2)).until(this::isIdle);
+    assertThat(haproxy.count("write")).isEqualTo(toHaproxy);
+    assertThat(custom.count("write")).isEqualTo(toCustom);
+  }
+
+  private boolean isIdle() {
+    long before = haproxy.count("write") + custom.count("write");
+    // A write passes from the node thread to its writer and back, and may then start another.
+    for (int pass = 0; pass < 2; pass++) {
+      runOnLoop(() -> {});
+      feeds.allFeeds().forEach(local -> local.writer().submit(endpoint -> true).join());
+    }
+    return before == haproxy.count("write") + custom.count("write");
+  }
+
+  private CountDownLatch startBlockedWrite() {
+    CountDownLatch gate = new CountDownLatch(1);
+    haproxy.gate = gate;
+    commit(Kind.HAPROXY);
+    await().atMost(AWAIT_TIMEOUT).until(() -> haproxy.writing.get() == 1);
+    return gate;
+  }
+
+  private void runExpensiveWrite() {
+    haproxy.cpuTimeOfNextWrite = EXPENSIVE_WRITE;
+    commit(Kind.HAPROXY);
+    assertWriteCounts(2, 1);
+  }
+
+  @Test
+  void commitStartsWriteToHaproxyButNotToOtherKinds() {
+    start(DEFAULTS);
+    commit(Kind.CUSTOM);
+    assertWriteCounts(1, 1);
+    commit(Kind.HAPROXY);
+    assertWriteCounts(2, 1);
+  }
+
+  @Test
+  void commitsDuringWriteFormOneFurtherWrite() {
+    start(DEFAULTS);
+    CountDownLatch gate = startBlockedWrite();
+    commit(Kind.HAPROXY);
+    commit(Kind.HAPROXY);
+    gate.countDown();
+    assertWriteCounts(3, 1);
+  }
+
+  @Test
+  void commitStartsNoWriteWithoutQuorum() {
+    start(DEFAULTS);
+    tick(/* quorum= */ false);
+    commit(Kind.HAPROXY);
+    assertWriteCounts(1, 1);
+  }
+
+  @Test
+  void intervalDelaysWritesUntilItIsRemoved() {
+    start(HOURLY);
+    commit(Kind.HAPROXY);
+    tick(/* quorum= */ true);
+    assertWriteCounts(1, 1);
+
+    runOnLoop(() -> scheduler.reconfigure(DEFAULTS));
+    commit(Kind.HAPROXY);
+    assertWriteCounts(2, 1);
+
+    runOnLoop(() -> scheduler.reconfigure(HOURLY));
+    commit(Kind.HAPROXY);
+    assertWriteCounts(2, 1);
+  }
+
+  @Test
+  void exemptWritesNeitherWaitForCpuLimitNorDelayOtherKinds() {
+    Map<Kind, Duration> pauses =
+        Map.of(Kind.HAPROXY, Duration.ZERO, Kind.CUSTOM, Duration.ofNanos(1));
+    start(new Materialise(KINDS, Map.of(), pauses, 100, Set.of(Kind.HAPROXY)));
+    runOnLoop(
+        () ->
+            scheduler.reconfigure(
+                new Materialise(KINDS, Map.of(), pauses, 1, Set.of(Kind.HAPROXY))));
+    runExpensiveWrite();
+
+    custom.cpuTimeOfNextWrite = EXPENSIVE_WRITE;
+    commit(Kind.CUSTOM);
+    tick(/* quorum= */ true);
+    assertWriteCounts(2, 2);
+
+    commit(Kind.HAPROXY);
+    assertWriteCounts(3, 2);
+  }
+
+  @Test
+  void explicitCpuLimitDelaysWritesExceptToNewProcess() {
+    start(DEFAULTS);
+    runOnLoop(() -> scheduler.reconfigure(new Materialise(KINDS, Map.of(), DEFAULTS.pauses(), 1)));
+    runExpensiveWrite();
+    commit(Kind.HAPROXY);
+    tick(/* quorum= */ true);
+    assertWriteCounts(2, 1);
+
+    haproxy.reload();
+    assertWriteCounts(3, 1);
+  }
+
+  @Test
+  void newProcessIsWrittenWithoutWaitingForInterval() {
+    start(HOURLY);
+    haproxy.reload();
+    assertWriteCounts(2, 1);
+  }
+
+  @Test
+  void requestDuringFailingWriteIsServedWhenThatWriteEnds() {
+    start(DEFAULTS);
+    haproxy.failures.set(1);
+    CountDownLatch gate = startBlockedWrite();
+    haproxy.reload();
+    runOnLoop(() -> {});
+    gate.countDown();
+    assertWriteCounts(3, 1);
+    assertThat(haproxy.isUnwritten()).isFalse();
+  }
+
+  @Test
+  void eachRequestPermitsOneAttemptDespiteBackoff() {
+    start(HOURLY);
+    haproxy.failures.set(1);
+    haproxy.reload();
+    assertWriteCounts(2, 1);
+
+    haproxy.reload();
+    assertWriteCounts(3, 1);
+    assertThat(haproxy.isUnwritten()).isFalse();
+  }
+}
