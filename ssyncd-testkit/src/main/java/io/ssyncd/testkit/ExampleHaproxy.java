@@ -1,14 +1,13 @@
 package io.ssyncd.testkit;
 
+import static io.ssyncd.testkit.HaproxyExample.replace;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,8 +23,6 @@ public final class ExampleHaproxy implements AutoCloseable {
   public static final List<String> SERVERS =
       List.of(
           BalancerNetwork.PREFIX + 211, BalancerNetwork.PREFIX + 212, BalancerNetwork.PREFIX + 213);
-
-  private static final Pattern HAPROXY_SECTION = Pattern.compile("(?ms)^  haproxy \\{$.*?^  }$");
 
   private final NetworkNamespace namespace;
   private final HaproxyProcess process;
@@ -49,54 +46,17 @@ public final class ExampleHaproxy implements AutoCloseable {
       throws IOException {
     this.namespace = namespace;
     this.process = new HaproxyProcess(directory);
-    Path example = distribution.home().resolve(EXAMPLE);
-    String text = relocate(Files.readString(example), directory);
-    text = text.replace("/etc/haproxy/", example.toAbsolutePath().getParent() + "/");
-    text = replace(text, "log /dev/log local0", "log stderr local0 notice");
+    HaproxyExample example =
+        HaproxyExample.install(distribution.home().resolve("deploy/examples"), directory);
+    this.ssyncdSection = example.ssyncdSection();
+    String text = example.config();
     text = replace(text, "bind :80\n", "bind :" + port + "\n");
     text = replace(text, "cook(SID)", "cook(" + cookie + ")");
     for (int i = 0; i < SERVERS.size(); i++) {
       text = replace(text, "10.1.0." + (11 + i), SERVERS.get(i));
     }
     this.config = text;
-    Matcher section =
-        HAPROXY_SECTION.matcher(Files.readString(example.resolveSibling("haproxy-tables.conf")));
-    if (!section.find()) {
-      throw new IllegalStateException("haproxy-tables.conf has no haproxy section.");
-    }
-    this.ssyncdSection = relocate(section.group().strip(), directory);
     writeExampleConfig();
-    if (!config.contains("unix-bind prefix")) {
-      linkChrootToItself(directory);
-    }
-  }
-
-  private static String relocate(String text, Path directory) {
-    return replace(text, "/var/lib/haproxy", directory.toString())
-        .replace("/run/haproxy/admin.sock", directory + "/stats.sock");
-  }
-
-  /**
-   * Makes the peer socket's path valid inside the chroot, as the guide of 1.1.0 does. The link is
-   * relative, so that it does not point to the host's root directory while the test deletes its
-   * files.
-   */
-  private static void linkChrootToItself(Path chroot) throws IOException {
-    Path link = chroot;
-    Path parent = chroot;
-    for (Path name : chroot) {
-      parent = Files.createDirectories(link);
-      Files.setPosixFilePermissions(parent, PosixFilePermissions.fromString("rwxr-xr-x"));
-      link = parent.resolve(name);
-    }
-    Files.createSymbolicLink(link, parent.relativize(chroot));
-  }
-
-  private static String replace(String text, String oldText, String newText) {
-    if (!text.contains(oldText)) {
-      throw new IllegalStateException(EXAMPLE + " does not contain " + oldText.strip());
-    }
-    return text.replace(oldText, newText);
   }
 
   /** Returns the process, for queries. They block while HAProxy is suspended. */
