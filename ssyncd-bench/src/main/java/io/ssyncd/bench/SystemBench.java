@@ -112,6 +112,10 @@ public final class SystemBench {
                 .run(configuredRoundCount(5), section.putObject(Integer.toString(entries)));
           }
         }
+        case "haproxy-reload" ->
+            passed &=
+                new HaproxyReloadBenchmark(directory, configuredWorkloadSizes("2000")[0])
+                    .run(configuredRoundCount(30), addResultSection("haproxyReload"));
         case "embed" ->
             MapBenchmark.run(directory, configuredRoundCount(5), addResultSection("embed"));
         case "parser" -> ParserBenchmarkRunner.run(addResultSection("parser"));
