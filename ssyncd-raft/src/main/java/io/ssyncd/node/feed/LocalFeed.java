@@ -7,6 +7,7 @@ import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.IngestQueueCounters;
+import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.table.TableView;
@@ -139,6 +140,14 @@ public final class LocalFeed {
    */
   public void invokeEndpoint(Consumer<Endpoint> action) {
     endpoint.runIfOpen(action);
+  }
+
+  /** Returns the endpoint if it is open and cooperates with other members, or null. */
+  public @Nullable ClusterAwareEndpoint clusterAwareEndpoint() {
+    return queryEndpoint(Optional::of, Optional.<Endpoint>empty()).orElse(null)
+            instanceof ClusterAwareEndpoint aware
+        ? aware
+        : null;
   }
 
   /** Returns a warning if Pound or the kernel would reject the replicated records, or null. */

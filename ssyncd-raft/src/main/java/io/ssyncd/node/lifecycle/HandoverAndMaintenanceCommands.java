@@ -3,6 +3,7 @@ package io.ssyncd.node.lifecycle;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.base.MaintenanceModeFlag;
+import io.ssyncd.node.leader.HandoverPreparation;
 import io.ssyncd.node.leader.LeadershipTransferCoordinator;
 import io.ssyncd.node.leader.LeadershipTransferDelayer;
 import java.io.IOException;
@@ -25,6 +26,7 @@ public final class HandoverAndMaintenanceCommands {
 
   private final NodeConfig config;
   private final LeadershipTransferDelayer transferDelay;
+  private final HandoverPreparation preparation;
   private final LeadershipTransferCoordinator transfers;
   private final MaintenanceModeFlag maintenanceMode;
   private final Runnable onMaintenanceModeSet;
@@ -32,11 +34,13 @@ public final class HandoverAndMaintenanceCommands {
   HandoverAndMaintenanceCommands(
       NodeConfig config,
       LeadershipTransferDelayer transferDelay,
+      HandoverPreparation preparation,
       LeadershipTransferCoordinator transfers,
       MaintenanceModeFlag maintenanceMode,
       Runnable onMaintenanceModeSet) {
     this.config = config;
     this.transferDelay = transferDelay;
+    this.preparation = preparation;
     this.transfers = transfers;
     this.maintenanceMode = maintenanceMode;
     this.onMaintenanceModeSet = onMaintenanceModeSet;
@@ -45,10 +49,12 @@ public final class HandoverAndMaintenanceCommands {
   /**
    * Transfers leadership to the named member, or to the best successor if the name is null; see
    * {@link SyncNode#transfer}. First waits briefly for any sessions that were created without a
-   * quorum to be committed; see {@link LeadershipTransferDelayer}.
+   * quorum to be committed; see {@link LeadershipTransferDelayer} and {@link HandoverPreparation}.
    */
   public CompletableFuture<Void> transferTo(@Nullable String member) {
-    CompletableFuture<Void> delay = transferDelay.whenTransferAllowed(member);
+    CompletableFuture<Void> delay =
+        CompletableFuture.allOf(
+            transferDelay.whenTransferAllowed(member), preparation.prepareLeader());
     return delay.isDone()
         ? transfers.transferTo(member)
         : delay.thenCompose(elapsed -> transfers.transferTo(member));
@@ -56,12 +62,15 @@ public final class HandoverAndMaintenanceCommands {
 
   /**
    * Turns maintenance mode on or off; see {@link SyncNode#takeOutOfService}. Blocks while the
-   * setting is written to disk.
+   * leader prepares its handover, and while the setting is written to disk.
    */
   public void setMaintenanceMode(boolean enabled) throws IOException {
     if (config.witness()) {
       throw new IllegalArgumentException(
           "A witness serves no clients, so it has no maintenance mode.");
+    }
+    if (enabled) {
+      preparation.prepareIfLeader().join();
     }
     maintenanceMode.setEnabled(enabled);
     log.info("{} is {} maintenance mode.", config.name(), enabled ? "now in" : "not in");

@@ -29,6 +29,7 @@ import io.ssyncd.node.base.ReplicaFreshness;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.clock.LeaderClockOffset;
 import io.ssyncd.node.diff.TableDiffs;
+import io.ssyncd.node.feed.EndpointRequestRouter;
 import io.ssyncd.node.feed.FollowerTrafficDetector;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
@@ -40,6 +41,7 @@ import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.leader.EmptyClusterCheck;
 import io.ssyncd.node.leader.HandoverPrecheck;
+import io.ssyncd.node.leader.HandoverPreparation;
 import io.ssyncd.node.leader.HandoverToVipHolder;
 import io.ssyncd.node.leader.LeaderLeaseRenewer;
 import io.ssyncd.node.leader.LeaderPromotion;
@@ -72,6 +74,7 @@ import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableView;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -128,6 +131,8 @@ public final class NodeComponents {
   final NodeStateChangeNotifier changes;
   public final StandbySyncScheduler standbySync;
   final RecordMergeCoordinator merge;
+  final EndpointRequestRouter endpointRequests;
+  final HandoverPreparation handoverPreparation;
   public final TableDiffs diffs;
   final LeaderClockOffset leaderClockOffset;
   public final LeaderChangeHistory leaders;
@@ -174,6 +179,9 @@ public final class NodeComponents {
             config.promotion().write(),
             endpoints,
             new FeedLifecycleListener());
+    this.endpointRequests = new EndpointRequestRouter(config.name(), raft, feeds);
+    this.handoverPreparation =
+        new HandoverPreparation(config.name(), raft, feeds, this::whenQueuedChangesCommitted);
     this.vipMonitor =
         new LocalVipMonitor(
             config, host, threads.vipPoller(), () -> loop.execute(this::onVipMoved));
@@ -254,7 +262,12 @@ public final class NodeComponents {
             config.name(), loop, raft, members, recovery::needsLeadershipToReplicateSessions);
     this.leadershipControl =
         new HandoverAndMaintenanceCommands(
-            config, transferDelay, transfers, maintenanceMode, this::onMaintenanceModeChanged);
+            config,
+            transferDelay,
+            handoverPreparation,
+            transfers,
+            maintenanceMode,
+            this::onMaintenanceModeChanged);
     this.unrestorableRecords = new UnrestorableRecordsCheck(config, table, feeds);
     this.readiness =
         new ReadinessMonitor(
@@ -421,6 +434,18 @@ public final class NodeComponents {
     return clears.canDetectReplayedClearCommands();
   }
 
+  private CompletableFuture<Void> whenQueuedChangesCommitted() {
+    return CompletableFuture.completedFuture(promotion)
+        .thenComposeAsync(
+            current -> {
+              LeaderFeeds leading = current.leaderFeedsOfCurrentTerm();
+              return leading == null
+                  ? CompletableFuture.completedFuture(null)
+                  : leading.whenPendingChangesCommitted();
+            },
+            threads.node());
+  }
+
   private void onVipMoved() {
     dispatcher.onVipMoved();
   }
@@ -475,6 +500,7 @@ public final class NodeComponents {
     @Override
     public void onOpened(LocalFeed feed) {
       merge.addForwarderIfSupported(feed);
+      endpointRequests.onOpened(feed);
       LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
       if (leading != null) {
         leading.add(feed);

@@ -85,7 +85,9 @@ public final class NodeEventDispatcher {
     components.table.onApplied(components.diffs.listener());
     components.raft.answer(
         components.services.createPeerRequestRouter(
-            components.merge.createMergeRequestHandler(components.diffs)));
+            components.merge.createMergeRequestHandler(
+                components.endpointRequests.createRequestHandler(
+                    components.handoverPreparation.createRequestHandler(components.diffs)))));
     components.services.start(
         components.raft,
         components.proposer,

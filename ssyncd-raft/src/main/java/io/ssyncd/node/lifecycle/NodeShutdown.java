@@ -44,6 +44,9 @@ public final class NodeShutdown {
    * acting as the leader.
    */
   public void commitPendingChangesAndStopLeading() {
+    if (components.successors.findBestSuccessor().isPresent()) {
+      components.handoverPreparation.prepareIfLeader().join();
+    }
     CompletableFuture<Void> committed = new CompletableFuture<>();
     NodeLoop loop = components.threads.node();
     loop.execute(

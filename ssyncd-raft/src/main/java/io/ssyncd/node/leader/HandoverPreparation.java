@@ -1,0 +1,122 @@
+package io.ssyncd.node.leader;
+
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.peer.ClusterAwareEndpoint;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Makes the leader commit the changes that its endpoints find only by polling, before a planned
+ * handover; see {@link ClusterAwareEndpoint#queuePendingChanges}. Thread-safe.
+ */
+public final class HandoverPreparation {
+  /** Stays below the 10 s timeout of {@code ssyncdctl switch}. */
+  private static final Duration TIMEOUT = Duration.ofSeconds(6);
+
+  /** The one byte of the request with which a standby asks the leader to prepare. */
+  private static final byte TAG = 125;
+
+  private static final Logger log = LoggerFactory.getLogger(HandoverPreparation.class);
+
+  private final String self;
+  private final ReplicatedLog raft;
+  private final LocalFeedRegistry feeds;
+  private final Supplier<CompletableFuture<Void>> whenQueuedChangesCommitted;
+
+  /**
+   * @param whenQueuedChangesCommitted may be called on any thread
+   */
+  public HandoverPreparation(
+      String self,
+      ReplicatedLog raft,
+      LocalFeedRegistry feeds,
+      Supplier<CompletableFuture<Void>> whenQueuedChangesCommitted) {
+    this.self = self;
+    this.raft = raft;
+    this.feeds = feeds;
+    this.whenQueuedChangesCommitted = whenQueuedChangesCommitted;
+  }
+
+  /** Returns a handler for other members' requests, which passes on those of other types. */
+  public ReplicatedLog.Questions createRequestHandler(ReplicatedLog.Questions next) {
+    return (from, request) ->
+        request.length == 1 && request[0] == TAG
+            ? prepareIfLeader().thenApply(done -> new byte[0])
+            : next.answer(from, request);
+  }
+
+  /** Prepares the current leader, which may be another member. The future never fails. */
+  public CompletableFuture<Void> prepareLeader() {
+    String leader = raft.status().leader();
+    if (leader == null || leader.equals(self) || endpoints().isEmpty()) {
+      return prepareIfLeader();
+    }
+    return withTimeout(raft.ask(leader, new byte[] {TAG}));
+  }
+
+  /** Prepares this member, and does nothing on a follower. The future never fails. */
+  public CompletableFuture<Void> prepareIfLeader() {
+    List<ClusterAwareEndpoint> endpoints = endpoints();
+    if (endpoints.isEmpty() || !self.equals(raft.status().leader())) {
+      return CompletableFuture.completedFuture(null);
+    }
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    Threads.startDaemon("ssyncd-handover-" + self, () -> commitPendingChanges(endpoints, done));
+    return withTimeout(done);
+  }
+
+  private void commitPendingChanges(
+      List<ClusterAwareEndpoint> endpoints, CompletableFuture<Void> done) {
+    try {
+      boolean complete = false;
+      while (!complete && !done.isDone()) {
+        complete = true;
+        for (ClusterAwareEndpoint endpoint : endpoints) {
+          complete &= endpoint.queuePendingChanges();
+        }
+        whenQueuedChangesCommitted.get().get(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+      }
+      done.complete(null);
+    } catch (IOException
+        | InterruptedException
+        | ExecutionException
+        | TimeoutException
+        | RuntimeException e) {
+      done.completeExceptionally(e);
+    }
+  }
+
+  private static CompletableFuture<Void> withTimeout(CompletableFuture<?> preparation) {
+    return preparation
+        .orTimeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+        .handle(
+            (done, error) -> {
+              if (error != null) {
+                log.warn(
+                    "The leader could not read its stick tables before the handover ({}). Entries"
+                        + " that were cleared since its last read may return.",
+                    error.toString());
+              }
+              return null;
+            });
+  }
+
+  private List<ClusterAwareEndpoint> endpoints() {
+    return feeds.allFeeds().stream()
+        .map(LocalFeed::clusterAwareEndpoint)
+        .filter(Objects::nonNull)
+        .toList();
+  }
+}

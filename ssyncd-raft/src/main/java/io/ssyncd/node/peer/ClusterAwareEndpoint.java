@@ -1,0 +1,21 @@
+package io.ssyncd.node.peer;
+
+import io.ssyncd.node.Endpoint;
+import java.io.IOException;
+
+/** An endpoint that compares its host with the other balancers, and prepares planned handovers. */
+public interface ClusterAwareEndpoint extends Endpoint {
+  /** Called once after the endpoint is opened. Never blocks. */
+  void setPeers(PeerEndpoints peers);
+
+  /** Responds to {@link PeerEndpoints#request}. Never blocks. */
+  byte[] respond(byte[] request);
+
+  /**
+   * Queues the local changes that the source has not noticed or has deferred. Called on the leader
+   * before a planned handover, on a thread of its own.
+   *
+   * @return false if the ingest queue was full, so that the call must be repeated after a commit
+   */
+  boolean queuePendingChanges() throws IOException, InterruptedException;
+}

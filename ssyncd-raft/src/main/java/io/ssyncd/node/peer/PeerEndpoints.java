@@ -1,0 +1,24 @@
+package io.ssyncd.node.peer;
+
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** Reaches the same record kind's endpoints on the other balancers. Thread-safe; never blocks. */
+public interface PeerEndpoints {
+  /** Returns the other members that are reachable and are not witnesses. */
+  Set<String> reachableBalancers();
+
+  /** Returns whether this member believes that it is the Raft leader. */
+  boolean isLeader();
+
+  /** Returns the leader's name, or null during an election. */
+  @Nullable String leader();
+
+  /**
+   * Sends a request to a member's {@link ClusterAwareEndpoint#respond}. The response is empty if
+   * that member does not replicate the record kind. The future fails if the member times out or
+   * runs a release before 1.2.0.
+   */
+  CompletableFuture<byte[]> request(String member, byte[] request);
+}
