@@ -55,7 +55,9 @@ final class HaproxyDemoBalancer {
         new HaproxyConfig(
             UnixDomainSocketAddress.of(DemoHaproxy.peerSocket(directory)),
             name,
+            /* adminSocket= */ null,
             new MapGlobs(List.of("shop")),
+            /* perHostAddresses= */ new MapGlobs(List.of()),
             Duration.ofSeconds(1),
             /* refreshPercent= */ 10,
             MAX_ENTRIES,

@@ -108,10 +108,14 @@ public final class HaproxyProcess implements AutoCloseable {
     return directory.resolve("peers.sock");
   }
 
-  /** Returns the line of ssyncd.conf that replicates the tables {@code shop*} of this HAProxy. */
+  public Path adminSocket() {
+    return directory.resolve("stats.sock");
+  }
+
+  /** Returns the line of ssyncd.conf that replicates this HAProxy's tables, as in the guide. */
   public String ssyncdSection() {
-    return "haproxy { enabled = true, peer = \"%s\", name = haproxy, tables = [\"shop*\"] }"
-        .formatted(peerSocket());
+    return "haproxy { enabled = true, peer = \"%s\", name = haproxy, admin-socket = \"%s\" }"
+        .formatted(peerSocket(), adminSocket());
   }
 
   /** Starts HAProxy, and waits until it responds. */

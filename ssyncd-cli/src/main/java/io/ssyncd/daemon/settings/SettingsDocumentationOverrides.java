@@ -41,6 +41,7 @@ final class SettingsDocumentationOverrides {
     documentAsRequiredKey("nft.from-recent.MAP.seconds", SECONDS);
     documentAsOptionalKey("nft.materialise", STANDBY_SYNC_MODES, "continuous");
     documentAsOptionalKey("haproxy.name", "peer name", "the host name");
+    documentAsOptionalKey("haproxy.admin-socket", "path or IP:PORT", "");
     documentAsOptionalKey("haproxy.materialise", STANDBY_SYNC_MODES, "continuous");
     documentAsOptionalKey(
         "follower.cpu-percent", "number, 1 to 100", SettingsFile.DEFAULT_CPU_LIMIT);

@@ -25,7 +25,7 @@ class HaproxySectionTest {
   @ParameterizedTest
   @CsvSource({"/run/p.sock, 0", "' unix@/run/p.sock ', 0", "127.0.0.1:1024, 1", "[::1]:1024, 1"})
   void acceptsPathsAndWarnsAboutTcpAddresses(String peer, int warnings) throws SettingsException {
-    Settings settings = parse("tables = [shop], peer = \"" + peer + "\"");
+    Settings settings = parse("peer = \"" + peer + "\"");
 
     assertThat(settings.kind(HaproxyEndpoints.class).objections()).hasSize(warnings);
     assertThat(settings.node().promotion().write()).contains(Kind.HAPROXY);
@@ -35,7 +35,10 @@ class HaproxySectionTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "name = lb | haproxy.tables must list the stick tables",
+        "tables = [] | remove it to replicate all tables",
+        "admin-socket = admin.sock | haproxy.admin-socket must be an absolute path",
+        "peer = /run/a.sock, admin-socket = /run/a.sock | not the address of haproxy.peer",
+        "per-host-addresses = [cache api] | without spaces",
         "tables = [shop api] | without spaces",
         "tables = [shop], name = my host | localpeer",
         "tables = [shop], peer = peers.sock | absolute path",

@@ -751,8 +751,8 @@ public enum WarningCatalogue {
       WarningPrivacy.PRIVATE,
       "The peer connection to HAProxy carried invalid data",
       "Check that haproxy.peer belongs to HAProxy 2.6 or later.",
-      "A message was malformed or exceeded a limit. ssyncd closes the connection and retries. No"
-          + " replicated entry is lost.",
+      "A message was malformed or exceeded a limit, or HAProxy keeps omitting a server's name."
+          + " ssyncd closes the connection and retries. No replicated entry is lost.",
       "Check which program listens on `haproxy.peer`. If it is HAProxy, report its version and the"
           + " message."),
   HAPROXY_TABLE_MISSING(
@@ -761,11 +761,72 @@ public enum WarningCatalogue {
       WarningPrivacy.PUBLIC,
       "A stick table is missing",
       "Check haproxy.tables, and the peers option of the stick-table line.",
-      "The cluster has entries for a stick table that the local HAProxy does not share or that"
-          + " `haproxy.tables` excludes. The warning also appears if a name in `haproxy.tables`"
-          + " matches no table.",
-      "Add `peers ssyncd` to the `stick-table` line, and reload HAProxy. If the table no longer"
-          + " exists, run `ssyncdctl clear haproxy TABLE`."),
+      "The leader, or every other balancer, replicates a stick table that the local HAProxy does"
+          + " not share or that `haproxy.tables` excludes. The member is not ready. The warning"
+          + " also appears if a name in `haproxy.tables` matches no table.",
+      "Add `peers ssyncd` to the `stick-table` line, and reload HAProxy. If you are removing the"
+          + " table, remove it from the other balancers and from `haproxy.tables` too."),
+  HAPROXY_TABLE_REMOVED(
+      WarningTopic.HAPROXY,
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "A removed stick table still has entries",
+      "Wait until they expire, or run ssyncdctl clear haproxy TABLE.",
+      "The cluster has entries for a stick table that neither this member nor the leader"
+          + " replicates. They are written again if the table returns.",
+      "Wait until the entries expire, or run `ssyncdctl clear haproxy TABLE`."),
+  HAPROXY_TABLE_EXCLUDED(
+      WarningTopic.HAPROXY,
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "haproxy.tables excludes a stick table",
+      "Remove haproxy.tables to replicate all tables of the peers section.",
+      "A stick table uses the `peers` section, but no pattern of `haproxy.tables` matches it. A"
+          + " failover loses its entries.",
+      "Remove `haproxy.tables`, or add the table to it. If the table should stay local, remove"
+          + " `peers` from its `stick-table` line."),
+  HAPROXY_ADMIN_SOCKET(
+      WarningTopic.HAPROXY,
+      Severity.DEGRADED,
+      WarningPrivacy.PRIVATE,
+      "HAProxy's admin socket is not usable",
+      "Set haproxy.admin-socket to a stats socket with level admin.",
+      "`haproxy.admin-socket` is set, but has failed for two seconds. Entries are still replicated."
+          + " Servers are not compared, so a standby is not ready. The hold lasts until its time"
+          + " limit.",
+      "Name a `stats socket` of the same HAProxy that has `level admin`, and that the daemon may"
+          + " open."),
+  HAPROXY_SERVERS_UNCHECKED(
+      WarningTopic.HAPROXY,
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "HAProxy's servers are not compared",
+      "Set haproxy.admin-socket on all balancers.",
+      "A balancer has no `haproxy.admin-socket`, or runs a release before 1.2.0. `status` then"
+          + " cannot tell whether its servers have the same names, addresses and health. That"
+          + " balancer also cannot end the hold, or restore server IDs for shared tables.",
+      "Set `haproxy.admin-socket` on all balancers. See [HAProxy](../guides/haproxy.md)."),
+  HAPROXY_SERVERS_DIFFER(
+      WarningTopic.HAPROXY,
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "Replicated entries would lead to other servers",
+      "Use the same servers on all balancers, or srvkey addr.",
+      "For three seconds, a server that entries refer to has been missing or down on this standby,"
+          + " or has had another address than on the leader. The standby is not ready.",
+      "Finish the rollout of `haproxy.cfg`, or find out why the server is down here. With"
+          + " `server-template`, add `srvkey addr` to the `stick-table` line. List backends whose"
+          + " addresses differ on purpose in `haproxy.per-host-addresses`."),
+  HAPROXY_BACKEND_DOWN(
+      WarningTopic.HAPROXY,
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A backend is down on this balancer only",
+      "Check this host's route to the servers, and HAProxy's health checks.",
+      "For five seconds, a backend has had no usable server on this member, while another"
+          + " balancer's health checks pass. The member counts as unable to serve clients.",
+      "Check the routes and firewall between this host and the servers. HAProxy's log says why"
+          + " their checks fail."),
   HAPROXY_TABLE_DIFFERS(
       WarningTopic.HAPROXY,
       Severity.DEGRADED,

@@ -1,12 +1,13 @@
 package io.ssyncd.sink.haproxy;
 
-import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.peer.ClusterAwareEndpoint;
+import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
@@ -25,18 +26,19 @@ import java.util.Set;
 import java.util.SortedMap;
 
 /** The source, the sink and the readiness check for the local HAProxy. */
-final class HaproxyEndpoint implements Endpoint {
+final class HaproxyEndpoint implements ClusterAwareEndpoint {
   private final HaproxyConfig config;
   private final HaproxyLink link;
+  private final BalancerMonitor monitor;
   private final HaproxySink sink;
   private final ReadinessPoller tableCheck;
 
   HaproxyEndpoint(HaproxyConfig config) {
     this.config = config;
     link = new HaproxyLink(config);
-    sink = new HaproxySink(config, link);
-    tableCheck =
-        new ReadinessPoller("the stick tables", ReadinessPoller.INTERVAL, sink::checkTables);
+    monitor = new BalancerMonitor(config, link);
+    sink = new HaproxySink(config, link, monitor);
+    tableCheck = new ReadinessPoller("the stick tables", ReadinessPoller.INTERVAL, monitor::check);
     link.open(sink::requestWriteIfNeeded);
   }
 
@@ -60,6 +62,12 @@ final class HaproxyEndpoint implements Endpoint {
     if (problem != null) {
       return Readiness.unavailable("HAProxy is not reachable (" + problem.code() + ")");
     }
+    if (link.hasUnknownServers()) {
+      return Readiness.notReplicating("HAProxy keeps omitting the name of a server");
+    }
+    if (link.isReloading()) {
+      return Readiness.READY;
+    }
     LocalTables tables = link.tables();
     if (tables == null) {
       return Readiness.catchingUp("ssyncd is connecting to HAProxy", 0, Duration.ZERO);
@@ -67,6 +75,21 @@ final class HaproxyEndpoint implements Endpoint {
     return sink.hasLostEntries(tables)
         ? Readiness.catchingUp("HAProxy has lost entries that must be restored", 0, Duration.ZERO)
         : Readiness.READY;
+  }
+
+  @Override
+  public void setPeers(PeerEndpoints peers) {
+    monitor.exchange.setPeers(peers);
+  }
+
+  @Override
+  public byte[] respond(byte[] request) {
+    return monitor.exchange.respond(request);
+  }
+
+  @Override
+  public boolean queuePendingChanges() throws IOException, InterruptedException {
+    return sink.queuePendingChanges();
   }
 
   @Override
@@ -111,7 +134,15 @@ final class HaproxyEndpoint implements Endpoint {
         Figure.gauge(
             "haproxy_entries_limit",
             "Maximum number of entries that ssyncd tracks in the local HAProxy.",
-            config.maxMirroredEntries()));
+            config.maxMirroredEntries()),
+        Figure.gauge(
+            "haproxy_inventory_bytes",
+            "Size of the list of tables and servers that this member sends to the other balancers.",
+            monitor.exchange.encodedBytes()),
+        Figure.gauge(
+            "haproxy_inventory_bytes_limit",
+            "Size above which the list of tables and servers is sent without the servers.",
+            InventoryExchange.MAX_ENCODED_BYTES));
   }
 
   @Override

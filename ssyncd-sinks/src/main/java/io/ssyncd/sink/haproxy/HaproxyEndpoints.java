@@ -17,13 +17,16 @@ import io.ssyncd.source.haproxy.StickEntry;
 import io.ssyncd.source.haproxy.StickEntryCodec;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
 import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Opens the endpoint for the local HAProxy, and defines how stick-table entries are displayed. */
 public final class HaproxyEndpoints implements EndpointFactory {
@@ -40,9 +43,6 @@ public final class HaproxyEndpoints implements EndpointFactory {
 
   @Override
   public Endpoint open(Feed feed) {
-    if (config.tables().toString().isEmpty()) {
-      throw new IllegalArgumentException("haproxy.tables " + HaproxySection.NO_TABLES);
-    }
     return new HaproxyEndpoint(config);
   }
 
@@ -58,14 +58,24 @@ public final class HaproxyEndpoints implements EndpointFactory {
 
   @Override
   public List<Warning> findMissingHostPrerequisites() {
-    return config.peer() instanceof UnixDomainSocketAddress socket
-            && Files.notExists(socket.getPath())
-        ? List.of(
-            WarningCatalogue.HAPROXY_UNREACHABLE.createWarning(
-                "The socket "
-                    + socket
-                    + " does not exist. Start HAProxy, or correct haproxy.peer."))
-        : List.of();
+    List<Warning> warnings = new ArrayList<>();
+    if (isAbsent(config.peer())) {
+      warnings.add(
+          WarningCatalogue.HAPROXY_UNREACHABLE.createWarning(
+              "The socket %s does not exist. Start HAProxy, or correct haproxy.peer."
+                  .formatted(config.peer())));
+    }
+    if (isAbsent(config.adminSocket())) {
+      warnings.add(
+          WarningCatalogue.HAPROXY_ADMIN_SOCKET.createWarning(
+              "The socket %s does not exist. Start HAProxy, or correct haproxy.admin-socket."
+                  .formatted(config.adminSocket())));
+    }
+    return warnings;
+  }
+
+  private static boolean isAbsent(@Nullable SocketAddress address) {
+    return address instanceof UnixDomainSocketAddress socket && Files.notExists(socket.getPath());
   }
 
   @Override

@@ -21,10 +21,6 @@ import java.util.regex.Pattern;
 
 /** Parses the {@code haproxy} section of the configuration. */
 public final class HaproxySection {
-  static final String NO_TABLES =
-      "must list the stick tables to replicate, for example tables = [\"shop*\"]; there is no"
-          + " default, because a table of rate limits changes with every request";
-
   private static final String DEFAULT_PEER = "/var/lib/haproxy/peers.sock";
   private static final Pattern NAME = Pattern.compile("\\p{Graph}{1,255}");
 
@@ -39,13 +35,19 @@ public final class HaproxySection {
 
   /** Reads the section, and records errors in it. */
   public static HaproxyEndpoints read(KindSettings section, int maxEntries) {
-    SocketAddress peer = readPeer(section);
-    List<String> tables = section.strings("tables", List.of());
-    if (tables.isEmpty() && section.bool("enabled", false)) {
-      section.wrong("tables", NO_TABLES);
+    SocketAddress peer = readAddress(section, "peer", section.string("peer", DEFAULT_PEER));
+    SocketAddress adminSocket =
+        section
+            .string("admin-socket")
+            .map(text -> readAddress(section, "admin-socket", text))
+            .orElse(null);
+    if (peer.equals(adminSocket) && section.has("peer")) {
+      section.wrong(
+          "admin-socket", "must be HAProxy's stats socket, not the address of haproxy.peer");
     }
-    if (!tables.stream().allMatch(NAME.asMatchPredicate())) {
-      section.wrong("tables", "must list each name or pattern separately, without spaces");
+    List<String> tables = readPatterns(section, "tables", List.of("*"));
+    if (tables.isEmpty() && section.bool("enabled", false)) {
+      section.wrong("tables", "must not be empty; remove it to replicate all tables");
     }
     Optional<String> name = section.string("name");
     if (name.isPresent() && !NAME.matcher(name.get()).matches()) {
@@ -54,8 +56,10 @@ public final class HaproxySection {
     return new HaproxyEndpoints(
         new HaproxyConfig(
             peer,
-            name.orElseGet(() -> tables.isEmpty() ? "" : readHostName(section)),
+            name.orElseGet(() -> section.present() ? readHostName(section) : ""),
+            adminSocket,
             new MapGlobs(tables),
+            new MapGlobs(readPatterns(section, "per-host-addresses", List.of())),
             section.duration(
                 "interval", Duration.ofSeconds(1), Duration.ofMillis(10), Duration.ofMinutes(1)),
             section.integer("refresh-percent", 10, 1, 50),
@@ -63,8 +67,17 @@ public final class HaproxySection {
             HostClock.system()));
   }
 
-  private static SocketAddress readPeer(KindSettings section) {
-    String text = section.string("peer", DEFAULT_PEER).strip().replaceFirst("^unix@", "");
+  private static List<String> readPatterns(
+      KindSettings section, String key, List<String> fallback) {
+    List<String> patterns = section.strings(key, fallback);
+    if (!patterns.stream().allMatch(NAME.asMatchPredicate())) {
+      section.wrong(key, "must list each name or pattern separately, without spaces");
+    }
+    return patterns;
+  }
+
+  private static SocketAddress readAddress(KindSettings section, String key, String value) {
+    String text = value.strip().replaceFirst("^(unix|ipv4|ipv6)@", "");
     Matcher tcp = TCP_ADDRESS.matcher(text);
     String cause = "";
     try {
@@ -79,7 +92,7 @@ public final class HaproxySection {
       cause = " (" + e.getMessage() + ")";
     }
     section.wrong(
-        "peer",
+        key,
         "must be an absolute path of at most %d bytes, or an address such as \"127.0.0.1:10000\"%s"
             .formatted(MAX_PATH_BYTES, cause));
     return UnixDomainSocketAddress.of(DEFAULT_PEER);

@@ -2,7 +2,6 @@ package io.ssyncd.sink.haproxy;
 
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.SessionSink;
@@ -25,6 +24,7 @@ import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -45,16 +45,20 @@ final class HaproxySink implements SessionSink {
   /** Up to this size a full read takes about 50 ms, so promotions and purges include one. */
   private static final int MAX_ENTRIES_FOR_QUICK_READ = 20_000;
 
+  /** A write that a reload interrupts starts again with the new process. */
+  private static final int MAX_ATTEMPTS = 5;
+
   private final HaproxyConfig config;
   private final HaproxyLink link;
+  private final BalancerMonitor monitor;
   private final ChangedKeys changed = new ChangedKeys();
   private final FullTables fullTables = new FullTables();
   private volatile @Nullable AtomicLong remaining;
-  private volatile @Nullable StickTableCheck lastCheck;
   private volatile Runnable writeRequestHandler = () -> {};
 
-  HaproxySink(HaproxyConfig config, HaproxyLink link) {
+  HaproxySink(HaproxyConfig config, HaproxyLink link, BalancerMonitor monitor) {
     this.config = config;
+    this.monitor = monitor;
     this.link = link;
   }
 
@@ -95,8 +99,25 @@ final class HaproxySink implements SessionSink {
   @Override
   public List<ScopeReport> write(WriteOrder order)
       throws IOException, InterruptedException, FencedException {
+    for (int attempt = 1; ; attempt++) {
+      try {
+        return writeToCurrentProcess(order);
+      } catch (PeerWriter.ConnectionClosedException e) {
+        if (attempt == MAX_ATTEMPTS) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private List<ScopeReport> writeToCurrentProcess(WriteOrder order)
+      throws IOException, InterruptedException, FencedException {
     try (PeerWriter haproxy = link.openWriter()) {
       LocalTables tables = haproxy.tables();
+      inspectIfNewProcess(haproxy, order.table());
+      if (!order.isStandbySync() || needsFullWrite(tables)) {
+        haproxy.awaitEndOfRead();
+      }
       boolean byOperator = !order.isStandbySync() && !order.promotion();
       if (order.dryRun()) {
         haproxy.refresh();
@@ -113,9 +134,18 @@ final class HaproxySink implements SessionSink {
               || needsFullWrite(tables)
               || (order.promotion() && !tables.tablesWithLostEntries().isEmpty());
       try {
+        Set<Scope> scopes = new HashSet<>();
+        if (keys == null || full) {
+          haproxy.awaitEndOfRead();
+          monitor.forgetEntriesWithoutId();
+        } else if (!order.scopes().isEmpty()) {
+          // The keys may be newer than the order. The node keeps the other tables' last reports.
+          scopes.addAll(order.scopes());
+          keys.forEach(key -> scopes.add(key.scope()));
+        }
         List<ScopeReport> reports =
             writeTables(
-                createContext(haproxy, order.withScopes(Set.of())),
+                createContext(haproxy, order.withScopes(scopes)),
                 keys == null ? Set.of() : keys,
                 full);
         if (full) {
@@ -131,18 +161,42 @@ final class HaproxySink implements SessionSink {
     }
   }
 
+  /** Learns a new process's server IDs and table sizes, and what was cleared before its reload. */
+  private void inspectIfNewProcess(PeerWriter haproxy, TableView state)
+      throws IOException, InterruptedException {
+    LocalTables tables = haproxy.tables();
+    if (!tables.isWritten()
+        && haproxy.runUnlocked(() -> monitor.inspectNewProcess(tables, state))) {
+      haproxy.deleteEntriesClearedBeforeReload();
+    }
+  }
+
+  /** See {@link io.ssyncd.node.peer.ClusterAwareEndpoint#queuePendingChanges}. */
+  boolean queuePendingChanges() throws IOException, InterruptedException {
+    TableView state = link.stateIfIngesting();
+    if (state == null || isDisconnected()) {
+      return true;
+    }
+    try (PeerWriter haproxy = link.openWriter()) {
+      inspectIfNewProcess(haproxy, state);
+      return haproxy.queuePendingChanges();
+    }
+  }
+
   private StickTableWrite.Context createContext(PeerWriter haproxy, WriteOrder order) {
     return new StickTableWrite.Context(
-        config, haproxy, order, link.isIngesting(), new AtomicLong());
+        config, haproxy, monitor, order, link.isIngesting(), new AtomicLong());
   }
 
   @Override
   public void writeForwardedRecords(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
     try (PeerWriter haproxy = link.openWriter()) {
+      inspectIfNewProcess(haproxy, order.table());
+      haproxy.awaitEndOfRead();
       writeTables(
           new StickTableWrite.Context(
-              config, haproxy, order, /* preferLocal= */ false, new AtomicLong()),
+              config, haproxy, monitor, order, /* preferLocal= */ false, new AtomicLong()),
           records.stream().map(record -> (OpaqueKey) record.key()).toList(),
           /* full= */ false);
     } finally {
@@ -170,7 +224,10 @@ final class HaproxySink implements SessionSink {
       TableLayout layout = tables.layout(scope);
       if (layout == null) {
         ScopeReport.Tally tally = new ScopeReport.Tally(scope);
-        reports.add(tally.refused(Reason.TABLE_MISSING, table.getValue(), scope.name()).report());
+        if (monitor.isRequired(scope)) {
+          tally.refused(Reason.TABLE_MISSING, table.getValue(), scope.name());
+        }
+        reports.add(tally.report());
         continue;
       }
       StickTableWrite write = new StickTableWrite(context, scope, layout);
@@ -178,11 +235,15 @@ final class HaproxySink implements SessionSink {
       if (full) {
         write.writeAll(keysByTable.getOrDefault(scope, List.of()));
       } else {
-        write.writeChanged(keysByTable.getOrDefault(scope, List.of()));
+        write.writeChanged(keysByTable.getOrDefault(scope, List.of()), table.getValue());
       }
     }
     context.haproxy().flush();
     context.remaining().set(0);
+    if (full && !order.dryRun() && order.scopes().isEmpty() && !tables.isWritten()) {
+      // Clients need not wait for the read-back. After a failure, the readiness check retries.
+      context.haproxy().runUnlocked(() -> monitor.admin.releaseHold(tables));
+    }
     readBack(context.haproxy(), writes);
     writes.forEach(write -> reports.add(write.report()));
     if (full && !order.dryRun()) {
@@ -195,7 +256,18 @@ final class HaproxySink implements SessionSink {
       throws IOException, InterruptedException, FencedException {
     if (writes.stream().anyMatch(StickTableWrite::needsReadBack)) {
       haproxy.readAll();
+      List<StickTableWrite> rewritten = new ArrayList<>();
       for (StickTableWrite write : writes) {
+        write.verify();
+        if (write.rewriteNewestIfDisplaced()) {
+          rewritten.add(write);
+        }
+      }
+      if (!rewritten.isEmpty()) {
+        haproxy.flush();
+        haproxy.readAll();
+      }
+      for (StickTableWrite write : rewritten) {
         write.verify();
       }
     }
@@ -224,6 +296,7 @@ final class HaproxySink implements SessionSink {
       return 0;
     }
     try (PeerWriter haproxy = link.openWriter()) {
+      haproxy.awaitEndOfRead();
       return erase(haproxy, keys.stream().map(OpaqueKey.class::cast).iterator());
     }
   }
@@ -273,20 +346,18 @@ final class HaproxySink implements SessionSink {
     return tables != null && !tables.isWritten();
   }
 
+  /** A table that the other balancers have removed too is no longer missing. */
   @Override
-  public List<Warning> warnings() {
-    StickTableCheck check = lastCheck;
-    return check == null || link.tables() == null
-        ? List.of()
-        : Stream.concat(check.warnings().stream(), fullTables.warnings().stream()).toList();
+  public boolean isOver(ScopeReport report) {
+    return report.reasons().containsKey(Reason.TABLE_MISSING)
+        && !monitor.isRequired(report.scope());
   }
 
-  /** Compares the table definitions with the replicated state, and updates the warnings. */
-  Readiness checkTables(TableView state) {
-    LocalTables tables = link.tables();
-    StickTableCheck check = tables == null ? null : new StickTableCheck(config, tables, state);
-    lastCheck = check;
-    return check == null ? Readiness.READY : check.readiness();
+  @Override
+  public List<Warning> warnings() {
+    return link.tables() == null && !link.isReloading()
+        ? List.of()
+        : Stream.concat(monitor.warnings().stream(), fullTables.warnings().stream()).toList();
   }
 
   NodeStatus.QueueStatus pendingWrites() {

@@ -28,6 +28,9 @@ import org.jspecify.annotations.Nullable;
 final class StickTableWrite {
   private static final int ENTRIES_PER_CHUNK = 1024;
 
+  /** Larger tables are sorted by whole seconds, which keeps most accesses sequential. */
+  private static final int MAX_RECORDS_FOR_EXACT_ORDER = 100_000;
+
   /**
    * The parameters that all tables of a write share.
    *
@@ -38,6 +41,7 @@ final class StickTableWrite {
   record Context(
       HaproxyConfig config,
       PeerWriter haproxy,
+      BalancerMonitor monitor,
       WriteOrder order,
       boolean preferLocal,
       AtomicLong remaining) {}
@@ -53,6 +57,16 @@ final class StickTableWrite {
   /** The indexes of the {@link #records} that were sent. */
   private final BitSet sent = new BitSet();
 
+  /** The indexes of the records for which the table is too small. */
+  private final BitSet skipped = new BitSet();
+
+  /** The indexes of the records that the last read-back did not show. */
+  private final BitSet missing = new BitSet();
+
+  /** The records' indexes in the lower 32 bits, least recently used first. */
+  private long[] oldestFirst = {};
+
+  private boolean checkedForEvictions;
   private long steps;
   private long nowMs;
 
@@ -65,8 +79,12 @@ final class StickTableWrite {
     this.tally = new ScopeReport.Tally(scope);
   }
 
-  /** Writes or erases the given keys, which the cluster has changed. */
-  void writeChanged(List<OpaqueKey> keys)
+  /**
+   * Writes or erases the given keys, which the cluster has changed.
+   *
+   * @param recordCount the number of the table's replicated records
+   */
+  void writeChanged(List<OpaqueKey> keys, int recordCount)
       throws IOException, InterruptedException, FencedException {
     long present = 0;
     for (OpaqueKey key : keys) {
@@ -76,40 +94,50 @@ final class StickTableWrite {
         eraseDeleted(key);
       } else {
         present++;
-        write(record);
+        write(record, /* fits= */ true);
       }
     }
-    tally.unchanged(Math.max(0, state.counts().getOrDefault(scope, 0) - present));
+    tally.unchanged(Math.max(0, recordCount - present));
   }
 
   /** Erases the local copy of a record that the cluster has deleted, unless it was used since. */
   private void eraseDeleted(OpaqueKey key) throws IOException, InterruptedException {
+    if (haproxy.get(key) != null && !checkedForEvictions && haproxy.mayHaveEvicted(scope)) {
+      // Erasing an entry that HAProxy has evicted would add it again, and evict another one.
+      checkedForEvictions = true;
+      haproxy.readAll();
+    }
     LocalEntry local = haproxy.get(key);
     if (local != null && local.entry().usedMs() <= state.droppedAtMs(key).orElse(Long.MAX_VALUE)) {
       erase(local);
     }
   }
 
-  /** Compares the whole table. The most recent clients come first, because they return first. */
+  /**
+   * Compares the whole table. A full table evicts entries in the order in which they were added, so
+   * the least recently used ones come first. Those that cannot fit are left out.
+   */
   void writeAll(List<OpaqueKey> changedKeys)
       throws IOException, InterruptedException, FencedException {
     Iterator<OpaqueKey> localKeys = haproxy.keys(scope);
     records = state.records(scope);
     long startMs = context.config().nowMs();
-    long[] ageAndIndex = new long[records.size()];
+    long unitMs = records.size() > MAX_RECORDS_FOR_EXACT_ORDER ? 1000 : 10;
+    oldestFirst = new long[records.size()];
     int count = 0;
     for (SessionRecord record : records) {
       step();
-      // Whole seconds keep most accesses to the packed records sequential.
-      long ageSeconds = Math.min(Math.max(0, startMs - record.usedMs()) / 1000, Integer.MAX_VALUE);
-      ageAndIndex[count] = (ageSeconds << Integer.SIZE) | count;
+      long age = Math.min(Math.max(0, startMs - record.usedMs()) / unitMs, Integer.MAX_VALUE);
+      oldestFirst[count] = (-age << Integer.SIZE) | count;
       count++;
     }
-    Arrays.sort(ageAndIndex);
-    for (long each : ageAndIndex) {
+    Arrays.sort(oldestFirst);
+    int firstThatFits = count - haproxy.tables().sizeLimit(scope);
+    for (int i = 0; i < count; i++) {
       step();
-      if (write(records.get((int) each))) {
-        sent.set((int) each);
+      int index = (int) oldestFirst[i];
+      if (write(records.get(index), i >= firstThatFits)) {
+        (i >= firstThatFits ? sent : skipped).set(index);
       }
     }
     for (OpaqueKey key : changedKeys) {
@@ -146,8 +174,9 @@ final class StickTableWrite {
     }
   }
 
-  /** Returns whether the record was sent. */
-  private boolean write(SessionRecord record) throws IOException, InterruptedException {
+  /** Returns whether the record was sent, or would have been if it fitted into the table. */
+  private boolean write(SessionRecord record, boolean fits)
+      throws IOException, InterruptedException {
     context.remaining().decrementAndGet();
     StickEntry replicated = StickEntryCodec.decode(record, layout);
     if (replicated != null && isExpiredAt(replicated, nowMs)) {
@@ -158,18 +187,53 @@ final class StickTableWrite {
       tally.refused(Reason.TYPE_DIFFERS, () -> describe(record.key()));
       return false;
     }
-    StickEntry needed = convertIfNeeded(replicated, /* replacePlaceholder= */ true);
-    if (needed == null) {
+    LocalEntry local = haproxy.get(replicated.key());
+    StickEntry needed = convertIfNeeded(replicated, local, /* replacePlaceholder= */ true);
+    if (needed == null && local != null && fits && lacksServerId(local)) {
+      needed = local.entry();
+    }
+    if (needed == null || (local == null && isDeleted(record))) {
       tally.unchanged(1);
       return false;
+    }
+    if (!fits) {
+      tally.refused(Reason.TABLE_FULL, () -> describe(record.key()));
+      return true;
     }
     tally.applied(1);
     if (context.order().dryRun()) {
       tally.planned("write", () -> describe(record.key()));
       return false;
     }
-    haproxy.put(needed, nowMs);
+    put(needed);
     return true;
+  }
+
+  /** Checks the queue first, because a deletion leaves it only after it was applied. */
+  private boolean isDeleted(SessionRecord record) {
+    return context.preferLocal()
+        && (haproxy.isBeingDeleted(record.key()) || state.get(record.key()) == null);
+  }
+
+  /** An ID that HAProxy has stored is never replaced, because its fallback may rely on it. */
+  private boolean lacksServerId(LocalEntry local) {
+    StickEntry entry = local.entry();
+    return entry.serverId() == 0
+        && entry.hasServer()
+        && !local.isLive()
+        && context.monitor().serverId(scope, entry.server()) != 0;
+  }
+
+  private void put(StickEntry entry) throws IOException, InterruptedException {
+    int id = entry.serverId();
+    LocalEntry local = haproxy.get(entry.key());
+    if (id == 0) {
+      id = context.monitor().serverId(scope, entry.server());
+    }
+    if (id == 0 && local != null && local.entry().server().equals(entry.server())) {
+      id = local.entry().serverId();
+    }
+    haproxy.put(entry.withServerId(id), nowMs);
   }
 
   private boolean isExpiredAt(StickEntry replicated, long timeMs) {
@@ -177,8 +241,8 @@ final class StickTableWrite {
   }
 
   /** Returns the entry in the local layout, or null if HAProxy has it or a newer version. */
-  private @Nullable StickEntry convertIfNeeded(StickEntry replicated, boolean replacePlaceholder) {
-    LocalEntry local = haproxy.get(replicated.key());
+  private @Nullable StickEntry convertIfNeeded(
+      StickEntry replicated, @Nullable LocalEntry local, boolean replacePlaceholder) {
     StickEntry converted = replicated.convertTo(layout, local == null ? null : local.entry());
     if (local == null
         || (replacePlaceholder && haproxy.tables().isPlaceholder(local.entry(), converted))) {
@@ -196,31 +260,78 @@ final class StickTableWrite {
   }
 
   /**
-   * Counts the records that HAProxy lacks after a read-back. A full table silently drops updates or
+   * Finds the records that HAProxy lacks after a read-back. A full table silently drops updates or
    * evicts other entries, so this includes the records that needed no write.
    */
-  void verify() throws InterruptedException, FencedException {
+  void verify() throws IOException, InterruptedException, FencedException {
+    missing.clear();
     int index = 0;
     for (SessionRecord record : records) {
       step();
-      StickEntry entry = StickEntryCodec.decode(record, layout);
+      StickEntry entry = decodeIfWritable(record);
       if (entry != null
-          && layout.accepts(entry)
-          && !isExpiredAt(entry, nowMs + 2 * LocalEntry.TIME_TOLERANCE_MS)
-          && convertIfNeeded(entry, /* replacePlaceholder= */ false) != null
+          && !skipped.get(index)
+          && convertIfNeeded(entry, haproxy.get(entry.key()), /* replacePlaceholder= */ false)
+              != null
+          && !haproxy.isBeingDeleted(record.key())
           && state.get(entry.key()) != null) {
-        tally.applied(sent.get(index) ? -1 : 0).unchanged(sent.get(index) ? 0 : -1);
-        tally.refused(Reason.TABLE_FULL, () -> describe(record.key()));
+        missing.set(index);
       }
       index++;
     }
   }
 
+  private @Nullable StickEntry decodeIfWritable(SessionRecord record) {
+    StickEntry entry = StickEntryCodec.decode(record, layout);
+    return entry != null
+            && layout.accepts(entry)
+            && !isExpiredAt(entry, nowMs + 2 * LocalEntry.TIME_TOLERANCE_MS)
+        ? entry
+        : null;
+  }
+
+  /**
+   * Writes the newest records again if older ones have displaced more than 1% of them, and returns
+   * whether it did. Entries that HAProxy still has are included, because it may evict them next.
+   */
+  boolean rewriteNewestIfDisplaced() throws IOException, InterruptedException, FencedException {
+    int first = Math.max(0, oldestFirst.length - haproxy.entryCount(scope));
+    long displaced =
+        Arrays.stream(oldestFirst, first, oldestFirst.length)
+            .filter(each -> missing.get((int) each))
+            .count();
+    if (displaced * 100 <= oldestFirst.length - first) {
+      return false;
+    }
+    for (int i = first; i < oldestFirst.length; i++) {
+      step();
+      SessionRecord record = state.get(records.get((int) oldestFirst[i]).key());
+      StickEntry entry = record == null || isDeleted(record) ? null : decodeIfWritable(record);
+      if (entry != null) {
+        LocalEntry local = haproxy.get(entry.key());
+        StickEntry needed = convertIfNeeded(entry, local, /* replacePlaceholder= */ true);
+        if (needed != null) {
+          put(needed);
+        } else if (local != null && !local.entry().hasUnknownServer()) {
+          put(local.entry());
+        }
+      }
+    }
+    return true;
+  }
+
+  /** Call once, after the last {@link #verify}. */
   ScopeReport report() {
+    missing.stream()
+        .forEach(
+            index -> {
+              tally.applied(sent.get(index) ? -1 : 0).unchanged(sent.get(index) ? 0 : -1);
+              tally.refused(Reason.TABLE_FULL, () -> describe(records.get(index).key()));
+            });
     return tally.report();
   }
 
-  private void step() throws InterruptedException, FencedException {
+  private void step() throws IOException, InterruptedException, FencedException {
     if (steps++ % ENTRIES_PER_CHUNK != 0) {
       return;
     }

@@ -186,11 +186,6 @@ class HaproxyConnectionTest extends HaproxyFixture {
     assertThat(jailed.haproxy.entryCount("shop")).isEqualTo(300);
   }
 
-  /** HAProxy transfers its entries at a reload only after its own resync has timed out. */
-  private static void awaitEndOfInitialResync(HaproxyProcess haproxy) {
-    await(() -> haproxy.command("show peers").contains("resync_timeout=<PAST>"));
-  }
-
   @Test
   @Tag("long")
   void readsUnderTrafficAndDuringReloadDeleteNothing() throws Exception {

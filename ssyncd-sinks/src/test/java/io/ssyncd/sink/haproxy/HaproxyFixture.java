@@ -47,6 +47,10 @@ abstract class HaproxyFixture {
   final AtomicLong clockStepMs = new AtomicLong();
   Duration counterInterval = Duration.ofSeconds(1);
   int maxEntries = 1_000_000;
+
+  /** Applies to the endpoints that are opened next. */
+  boolean useAdminSocket;
+
   @TempDir Path directory;
   private final Deque<AutoCloseable> resources = new ArrayDeque<>();
 
@@ -56,7 +60,13 @@ abstract class HaproxyFixture {
 
     Balancer(HaproxyProcess haproxy) {
       this.haproxy = haproxy;
-      this.endpoint = open(UnixDomainSocketAddress.of(haproxy.peerSocket()), "haproxy");
+      this.endpoint =
+          factory(
+                  UnixDomainSocketAddress.of(haproxy.peerSocket()),
+                  "haproxy",
+                  useAdminSocket ? UnixDomainSocketAddress.of(haproxy.adminSocket()) : null)
+              .open(HaproxyLink.FEED);
+      resources.push(endpoint);
     }
 
     HaproxyLink link() {
@@ -128,11 +138,24 @@ abstract class HaproxyFixture {
   }
 
   HaproxyEndpoints factory(SocketAddress peer, String name) {
+    return factory(peer, name, null);
+  }
+
+  private HaproxyEndpoints factory(SocketAddress peer, String name, SocketAddress adminSocket) {
     HostClock clock =
         new HostClock(() -> System.currentTimeMillis() + clockStepMs.get(), System::nanoTime);
     MapGlobs tables = new MapGlobs(List.of("*shop*"));
     return new HaproxyEndpoints(
-        new HaproxyConfig(peer, name, tables, counterInterval, 10, maxEntries, clock));
+        new HaproxyConfig(
+            peer,
+            name,
+            adminSocket,
+            tables,
+            new MapGlobs(List.of()),
+            counterInterval,
+            10,
+            maxEntries,
+            clock));
   }
 
   Endpoint open(SocketAddress peer, String name) {
@@ -146,6 +169,11 @@ abstract class HaproxyFixture {
     List<String> servers = leader.haproxy.visit(CLIENTS);
     awaitRecords(CLIENTS.size());
     return servers;
+  }
+
+  /** HAProxy transfers its entries at a reload only after its own resync has ended. */
+  static void awaitEndOfInitialResync(HaproxyProcess haproxy) {
+    await(() -> haproxy.command("show peers").contains("resync_timeout=<PAST>"));
   }
 
   int recordCount() {

@@ -5,6 +5,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.util.Collections;
@@ -35,7 +36,16 @@ final class ChangePublisher {
   private volatile @Nullable Intake leader;
   private @Nullable StandbyIntake standby;
   private long standbySinceMs;
-  private long readsWhileIngesting;
+  private boolean readStartedAsLeader;
+
+  /** Whether a whole read has run in this term, which has found what was lost on the standby. */
+  private boolean verifiedAsLeader;
+
+  /**
+   * The last use of each record that is missing in HAProxy and whose deletion is not applied yet.
+   * The ingest queue's limit bounds it.
+   */
+  private final Map<OpaqueKey, Long> pendingDeletions = new HashMap<>();
 
   ChangePublisher(HaproxyConfig config) {
     this.config = config;
@@ -48,7 +58,9 @@ final class ChangePublisher {
     leader = newLeader;
     standby = newStandby;
     standbySinceMs = sinceMs;
-    readsWhileIngesting = 0;
+    readStartedAsLeader = false;
+    verifiedAsLeader = false;
+    pendingDeletions.clear();
   }
 
   boolean isIngesting() {
@@ -95,7 +107,15 @@ final class ChangePublisher {
   }
 
   synchronized void onReadStarted() {
-    readsWhileIngesting++;
+    readStartedAsLeader = isIngesting();
+  }
+
+  synchronized void onReadCompleted() {
+    verifiedAsLeader |= readStartedAsLeader;
+  }
+
+  synchronized boolean isVerifiedAsLeader() {
+    return verifiedAsLeader;
   }
 
   /** Handles an entry of a full read, and returns whether the leader must overwrite it. */
@@ -144,13 +164,41 @@ final class ChangePublisher {
    */
   synchronized boolean mayDelete(LocalEntry missing) {
     Intake intake = leader;
-    if (intake == null || readsWhileIngesting < 2 || missing.origin() == LocalEntry.Origin.SENT) {
+    if (intake == null || !verifiedAsLeader || missing.origin() == LocalEntry.Origin.SENT) {
       return false;
     }
     SessionRecord replicated = intake.table().get(missing.entry().key());
     return replicated == null
         || !missing.hasTime()
         || replicated.usedMs() <= missing.entry().usedMs() + LocalEntry.TIME_TOLERANCE_MS;
+  }
+
+  /** Deletes an entry that HAProxy has lost, and returns whether the deletion was queued. */
+  synchronized boolean deleteMissing(OpaqueKey key) {
+    TableView state = state();
+    SessionRecord record = state == null ? null : state.get(key);
+    boolean queued = delete(key);
+    if (queued && record != null) {
+      pendingDeletions.put(key, record.usedMs());
+    }
+    return queued;
+  }
+
+  /** Returns whether a write must skip the record, because this leader is deleting it. */
+  synchronized boolean isBeingDeleted(SessionKey key) {
+    return !pendingDeletions.isEmpty() && pendingDeletions.containsKey(key);
+  }
+
+  /** Forgets the pending deletions that were applied or overtaken. */
+  synchronized void prunePendingDeletions() {
+    TableView state = state();
+    pendingDeletions
+        .entrySet()
+        .removeIf(
+            pending -> {
+              SessionRecord record = state == null ? null : state.get(pending.getKey());
+              return record == null || record.usedMs() != pending.getValue();
+            });
   }
 
   /** Returns whether the deletion was queued. */
@@ -166,6 +214,11 @@ final class ChangePublisher {
   }
 
   private void offer(StickEntry entry) {
+    if (entry.hasUnknownServer()) {
+      // A later read supplies the name; see UnknownServerRecovery.
+      return;
+    }
+    pendingDeletions.remove(entry.key());
     Intake intake = leader;
     if (intake != null) {
       // After an overflow, the node requests a resync, which finds the dropped change.

@@ -5,13 +5,16 @@ import io.ssyncd.source.nft.MapGlobs;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The settings of the {@code haproxy} section.
  *
  * @param peer the address to which HAProxy's {@code peers} section binds
  * @param name HAProxy's {@code localpeer}
+ * @param adminSocket the address of HAProxy's {@code stats socket}, or null if it is not used
  * @param tables selects the replicated tables by their names in the peers protocol
+ * @param perHostAddresses selects the backends whose servers' addresses are not compared
  * @param interval the minimum time between two commits of one entry's counters
  * @param refreshPercent how far an entry's last use must advance, as a percentage of the table's
  *     {@code expire}, before the new time alone is replicated
@@ -20,7 +23,9 @@ import java.time.Duration;
 public record HaproxyConfig(
     SocketAddress peer,
     String name,
+    @Nullable SocketAddress adminSocket,
     MapGlobs tables,
+    MapGlobs perHostAddresses,
     Duration interval,
     int refreshPercent,
     int maxEntries,
@@ -40,8 +45,13 @@ public record HaproxyConfig(
 
   /** Returns {@link #peer} for messages. */
   public String peerText() {
-    return peer instanceof InetSocketAddress tcp
+    return describe(peer);
+  }
+
+  /** Returns an address as it is written in the configuration. */
+  public static String describe(SocketAddress address) {
+    return address instanceof InetSocketAddress tcp
         ? tcp.getHostString() + ":" + tcp.getPort()
-        : peer.toString();
+        : address.toString();
   }
 }

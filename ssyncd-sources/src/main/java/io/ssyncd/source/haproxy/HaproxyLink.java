@@ -9,6 +9,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
+import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -31,10 +32,16 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   /** Short, because a restarted HAProxy serves clients before it has any entries. */
   private static final Duration REDIAL_DELAY = Duration.ofMillis(50);
 
+  /** After a reload, the new process already holds clients. */
+  private static final Duration REDIAL_DELAY_AFTER_LOSS = Duration.ofMillis(5);
+
   private static final Duration REDIAL_DELAY_AFTER_ERROR = Duration.ofMillis(500);
 
   /** A reload interrupts the connection, so a shorter interruption is no fault. */
   private static final Duration GRACE = Duration.ofSeconds(1);
+
+  /** How long a reload may take, including the first write, before it affects readiness. */
+  private static final Duration RELOAD_TIME = Duration.ofSeconds(2);
 
   private final HaproxyConfig config;
   private final ChangePublisher publisher;
@@ -44,8 +51,13 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   private volatile @Nullable PeerConnection connection;
   private volatile @Nullable Warning problem;
 
-  /** When a working connection was last lost. Confined to the link's thread. */
+  private volatile long reloadDeadlineNanos = System.nanoTime();
+  private final UnknownServerRecovery recovery = new UnknownServerRecovery();
+
+  // The following fields are confined to the link's thread.
   private long lostNanos = System.nanoTime();
+  private ServerDictionary dictionary = new ServerDictionary();
+  private @Nullable LocalTables previousTables;
 
   public HaproxyLink(HaproxyConfig config) {
     this.config = config;
@@ -78,11 +90,20 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   private Duration connectAndServe(Consumer<LocalTables> whileIdle) throws InterruptedException {
     try (PeerSocket socket = new PeerSocket(config.peer())) {
       socket.connect(config);
-      PeerConnection opened = new PeerConnection(config, socket, publisher);
+      LocalTables tables = new LocalTables(config, publisher, previousTables);
+      previousTables = tables;
+      PeerConnection opened =
+          new PeerConnection(
+              config, socket, publisher, new PeerSession(tables, recovery), dictionary);
       connections.incrementAndGet();
       log.debug("Connected to HAProxy at {}.", config.peerText());
       update(opened, problem);
       opened.run(() -> onIdle(opened, whileIdle));
+      log.info("HAProxy has withheld the name of a server. ssyncd reconnects to obtain it.");
+      dictionary.clearSlots();
+      onDisconnected();
+      update(null, problem);
+      return Duration.ZERO;
     } catch (MalformedMessageException e) {
       malformed.incrementAndGet();
       onFailure(
@@ -94,7 +115,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
       onFailure(unreachable(e.getMessage()), Duration.ZERO);
     } catch (IOException e) {
       onFailure(unreachable(e.getMessage()), GRACE);
-      return REDIAL_DELAY;
+      return problem == null ? REDIAL_DELAY_AFTER_LOSS : REDIAL_DELAY;
     } catch (RuntimeException e) {
       log.error("The connection to HAProxy failed with an internal error.", e);
       onFailure(unreachable("internal error; see the daemon's log"), Duration.ZERO);
@@ -119,16 +140,27 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   }
 
   private void onFailure(Warning warning, Duration grace) {
-    publisher.flushDeferred();
     if (connection != null && problem == null) {
       log.info("The connection to HAProxy has ended. ssyncd reconnects and compares all entries.");
-      lostNanos = System.nanoTime();
     }
+    dictionary = new ServerDictionary();
+    onDisconnected();
     boolean report = problem != null || System.nanoTime() - lostNanos >= grace.toNanos();
     if (report && !warning.equals(problem)) {
       log.warn(warning.text());
     }
     update(null, report ? warning : null);
+  }
+
+  private void onDisconnected() {
+    publisher.flushDeferred();
+    PeerConnection lost = connection;
+    if (lost != null && problem == null) {
+      lostNanos = System.nanoTime();
+      if (lost.session.tables.isWritten()) {
+        reloadDeadlineNanos = lostNanos + RELOAD_TIME.toNanos();
+      }
+    }
   }
 
   private synchronized void update(@Nullable PeerConnection current, @Nullable Warning warning) {
@@ -148,7 +180,24 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     return problem;
   }
 
-  /** Begins a write, waiting for a reload to finish. Only one writer may be open at a time. */
+  /**
+   * Returns whether a filled HAProxy was replaced a moment ago, and the new process has neither
+   * been written yet nor shown that it started empty.
+   */
+  public boolean isReloading() {
+    PeerConnection current = connection;
+    return problem == null
+        && System.nanoTime() - reloadDeadlineNanos < 0
+        && (current == null
+            || !(current.session.tables.isWritten() || current.session.tables.startedEmpty));
+  }
+
+  /** Returns whether entries are not replicated because HAProxy keeps withholding their servers. */
+  public boolean hasUnknownServers() {
+    return recovery.isFailing();
+  }
+
+  /** Begins a write, waiting for a reload and for any other writer to finish. */
   public PeerWriter openWriter() throws IOException, InterruptedException {
     return PeerWriter.open(awaitConnection());
   }
@@ -166,6 +215,11 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   /** Returns whether this member replicates HAProxy's changes as the leader. */
   public boolean isIngesting() {
     return publisher.isIngesting();
+  }
+
+  /** Returns the replicated state on the leader, and null on other members. */
+  public @Nullable TableView stateIfIngesting() {
+    return isIngesting() ? publisher.state() : null;
   }
 
   public long connectionCount() {
@@ -217,8 +271,19 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
 
   @Override
   public SourceStatus status() {
+    Warning warning = problem;
+    if (warning == null && hasUnknownServers()) {
+      warning =
+          WarningCatalogue.HAPROXY_MALFORMED.createWarning(
+              "HAProxy keeps omitting the name of a server, so that server's entries are not"
+                  + " replicated. ssyncd keeps reconnecting. Set tune.peers.max-updates-at-once 50"
+                  + " in haproxy.cfg, and report this.");
+    }
     return new SourceStatus(
-        connection != null, traffic(), malformed.get(), Stream.ofNullable(problem).toList());
+        connection != null || isReloading(),
+        traffic(),
+        malformed.get(),
+        Stream.ofNullable(warning).toList());
   }
 
   @Override

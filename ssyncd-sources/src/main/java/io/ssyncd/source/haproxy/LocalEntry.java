@@ -34,6 +34,10 @@ public record LocalEntry(StickEntry entry, Origin origin) {
    * times are too close to tell, the leader's HAProxy wins and a standby's loses.
    */
   boolean supersedes(StickEntry replicated, boolean ingesting) {
+    if (entry.hasUnknownServer() && entry.serverId() == 0) {
+      // Only ssyncd writes the ID 0, so no client has changed the server since.
+      return false;
+    }
     long leadMs = entry.usedMs() - replicated.usedMs();
     return switch (origin) {
       case SENT, VERIFIED -> false;

@@ -1,10 +1,13 @@
 package io.ssyncd.source.haproxy;
 
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
 import java.nio.ByteBuffer;
 import java.util.Collections;
+import java.util.HashSet;
+import java.util.Iterator;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -26,6 +29,11 @@ public final class LocalTables {
   /** Limits the wait for the first write, which never comes if the configuration disables it. */
   private static final long MAX_WITHHOLDING_NANOS = TimeUnit.SECONDS.toNanos(30);
 
+  /** After a longer interruption, the new process may not be the old one's direct successor. */
+  private static final long MAX_RELOAD_GAP_MS = 4000;
+
+  private static final long BUSY_TABLE_MS = 1000;
+
   private final HaproxyConfig config;
   private final ChangePublisher publisher;
   private final ByteBuffer scratch = ByteBuffer.allocate(PeerProtocol.MAX_MESSAGE_BYTES);
@@ -40,11 +48,27 @@ public final class LocalTables {
   private boolean overflowedSinceRead;
   private volatile boolean overflowed;
   private volatile boolean written;
+  private volatile boolean closed;
   private volatile boolean diverged;
   private final Set<Scope> tablesWithLostEntries = ConcurrentHashMap.newKeySet();
   private final long connectedNanos = System.nanoTime();
   private boolean withheldChanges;
   private boolean releasingChanges;
+  private boolean deletionsRefused;
+
+  /** The keys that ssyncd wrote during the current read, whose data in that read may be older. */
+  private final Set<OpaqueKey> writtenDuringRead = new HashSet<>();
+
+  private volatile Map<Scope, Integer> sizeLimits = Map.of();
+  private volatile Set<Scope> smallerThanElsewhere = Set.of();
+
+  /** The tables of the previous connection, until the first write. */
+  private @Nullable LocalTables predecessor;
+
+  /** When the connection ended, or null unless its mirrors were a leader's verified ones. */
+  private @Nullable Long closedAsLeaderMs;
+
+  private final long connectedMs;
 
   /**
    * Whether HAProxy has asked for a resync, which only a process without inherited entries does.
@@ -53,9 +77,105 @@ public final class LocalTables {
 
   boolean keepsExpired;
 
-  LocalTables(HaproxyConfig config, ChangePublisher publisher) {
+  LocalTables(HaproxyConfig config, ChangePublisher publisher, @Nullable LocalTables predecessor) {
     this.config = config;
     this.publisher = publisher;
+    this.predecessor = predecessor;
+    this.connectedMs = config.nowMs();
+  }
+
+  /** Returns whether the connection has ended, so that the tables describe a previous process. */
+  public boolean isClosed() {
+    return closed;
+  }
+
+  void onClosed() {
+    closed = true;
+    predecessor = null;
+    closedAsLeaderMs = written && publisher.isVerifiedAsLeader() ? config.nowMs() : null;
+  }
+
+  /** Releases what is no longer needed. Called twice a second. */
+  void onTick() {
+    publisher.prunePendingDeletions();
+    if (!isAwaitingFirstWrite()) {
+      predecessor = null;
+    }
+  }
+
+  /** Returns whether ssyncd can fill every table of a restarted HAProxy without a plain peer. */
+  boolean canReplacePlainPeers() {
+    TableView state = publisher.state();
+    return predecessor != null
+        && predecessor.written
+        && predecessor.sharedNames.size() == predecessor.mirrors.size()
+        && state != null
+        && state.count(Kind.HAPROXY) > 0;
+  }
+
+  /** Sets the {@code size} of the tables, which only the admin socket shows. */
+  public void setSizeLimits(Map<Scope, Integer> limits) {
+    sizeLimits = Map.copyOf(limits);
+  }
+
+  /** Returns the table's {@code size}, or {@link Integer#MAX_VALUE} if it is unknown. */
+  public int sizeLimit(Scope scope) {
+    return sizeLimits.getOrDefault(scope, Integer.MAX_VALUE);
+  }
+
+  /** Names the tables whose evictions are not replicated, because another balancer has room. */
+  public void setSmallerThanElsewhere(Set<Scope> scopes) {
+    smallerThanElsewhere = Set.copyOf(scopes);
+  }
+
+  /** Returns whether a table with this many entries may evict. HAProxy evicts in batches. */
+  boolean mayEvict(Scope scope, long entries) {
+    return entries >= sizeLimit(scope) * 0.9;
+  }
+
+  /**
+   * Adds the predecessor's entries that an operator may have cleared before the reload, so that the
+   * next read treats them as missing. Returns whether there are any.
+   */
+  boolean expectEntriesOfPredecessor() {
+    LocalTables old = predecessor;
+    Long closedMs = old == null ? null : old.closedAsLeaderMs;
+    if (old == null
+        || closedMs == null
+        || startedEmpty
+        || connectedMs - closedMs > MAX_RELOAD_GAP_MS) {
+      return false;
+    }
+    int before = size();
+    old.mirrors.forEach(
+        (scope, oldMirror) -> {
+          TableMirror mirror = mirrors.get(scope);
+          if (mirror != null
+              && mirror.definition.layout().equals(oldMirror.definition.layout())
+              && sizeLimit(scope) >= old.sizeLimit(scope)
+              && !mayEvict(scope, mirror.size())) {
+            expectEntries(oldMirror, mirror, closedMs - oldMirror.lastUseMs < BUSY_TABLE_MS);
+          }
+        });
+    return size() > before;
+  }
+
+  /**
+   * Even a complete transfer skips an entry whose first use in the old process falls into the
+   * transfer. In a busy table, a few missing entries that the old process never used are therefore
+   * restored if they have a server.
+   */
+  private void expectEntries(TableMirror old, TableMirror current, boolean busy) {
+    boolean mayHaveSkipped = busy && current.size() > old.size() / 2;
+    for (Iterator<OpaqueKey> keys = old.keys(); keys.hasNext(); ) {
+      OpaqueKey key = keys.next();
+      LocalEntry missing = current.get(key) == null ? old.get(key) : null;
+      if (missing != null
+          && !missing.entry().isExpiredAt(connectedMs)
+          && !(mayHaveSkipped && !missing.isLive() && missing.entry().hasServer())) {
+        put(current, missing);
+      }
+    }
   }
 
   /** Returns the names of all tables of the peers section, including those not selected. */
@@ -137,6 +257,12 @@ public final class LocalTables {
     diverged = false;
     tablesWithLostEntries.clear();
     written = true;
+    predecessor = null;
+  }
+
+  /** Makes the next write a full one. */
+  public void requestFullWrite() {
+    diverged = true;
   }
 
   void define(TableDefinition table) {
@@ -156,6 +282,19 @@ public final class LocalTables {
   @Nullable LocalEntry get(OpaqueKey key) {
     TableMirror mirror = mirrors.get(key.scope());
     return mirror == null ? null : mirror.get(key);
+  }
+
+  /** Returns the entry as this connection or the previous one last saw it. */
+  @Nullable StickEntry lastKnown(OpaqueKey key) {
+    LocalEntry local = get(key);
+    if ((local == null || !local.entry().hasServer()) && predecessor != null) {
+      local = predecessor.get(key);
+    }
+    return local == null ? null : local.entry();
+  }
+
+  void onWrittenDuringRead(OpaqueKey key) {
+    writtenDuringRead.add(key);
   }
 
   void put(TableMirror mirror, LocalEntry local) {
@@ -194,6 +333,7 @@ public final class LocalTables {
     if (mirror == null) {
       return;
     }
+    mirror.lastUseMs = entry.usedMs();
     LocalEntry before = mirror.get(entry.key());
     if (mayBeReplay && before != null && before.entry().hasSameDataAs(entry)) {
       LocalEntry replayed = new LocalEntry(before.entry(), LocalEntry.Origin.UNREPORTED);
@@ -214,20 +354,24 @@ public final class LocalTables {
     releasingChanges = withheldChanges;
     withheldChanges = false;
     overflowedSinceRead = false;
+    deletionsRefused = false;
     mirrors.values().forEach(TableMirror::markAllUnseen);
     publisher.onReadStarted();
   }
 
   void onReadEntry(StickEntry entry) {
     TableMirror mirror = mirrors.get(entry.key().scope());
-    if (mirror == null) {
+    if (mirror == null || writtenDuringRead.contains(entry.key())) {
       return;
     }
     LocalEntry before = mirror.get(entry.key());
     LocalEntry now;
     if (before != null && isConfirmedBy(before.entry(), entry)) {
       boolean sent = before.origin() == LocalEntry.Origin.SENT;
-      now = sent ? new LocalEntry(before.entry(), LocalEntry.Origin.VERIFIED) : before;
+      now =
+          new LocalEntry(
+              before.entry().withServerId(entry.serverId()),
+              sent ? LocalEntry.Origin.VERIFIED : before.origin());
     } else {
       boolean appeared = before == null && written && entry.usedMs() == StickEntry.UNKNOWN_TIME;
       now = new LocalEntry(entry, appeared ? LocalEntry.Origin.UNREPORTED : LocalEntry.Origin.READ);
@@ -277,22 +421,36 @@ public final class LocalTables {
    * @param mayDelete false if the entries must be restored even on the leader
    */
   void resolveMissing(boolean mayDelete) {
+    TableView state = publisher.state();
+    Set<Scope> evicting = new HashSet<>(smallerThanElsewhere);
+    evicting.removeIf(
+        scope -> !mirrors.containsKey(scope) || !mayEvict(scope, mirror(scope).size()));
     forEachUnseen(
         local -> {
           OpaqueKey key = local.entry().key();
-          if (!mayDelete || !publisher.mayDelete(local)) {
-            tablesWithLostEntries.add(key.scope());
+          if (!mayDelete || evicting.contains(key.scope()) || !publisher.mayDelete(local)) {
+            if (state == null || state.get(key) != null) {
+              tablesWithLostEntries.add(key.scope());
+            }
             remove(key);
-          } else if (publisher.delete(key)) {
+          } else if (publisher.deleteMissing(key)) {
             remove(key);
           } else {
             // The ingest queue is full. The read that follows its overflow finds the entry again.
             put(mirror(key.scope()), local);
+            deletionsRefused = true;
           }
         });
   }
 
+  /** Returns whether the last read found more missing entries than the ingest queue could take. */
+  boolean hasRefusedDeletions() {
+    return deletionsRefused;
+  }
+
   void onReadCompleted() {
+    writtenDuringRead.clear();
+    publisher.onReadCompleted();
     overflowed = overflowedSinceRead;
     oversizedKeys.values().removeIf(lastSeen -> lastSeen < readNumber);
   }

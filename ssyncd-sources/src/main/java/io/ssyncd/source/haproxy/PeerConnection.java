@@ -32,7 +32,7 @@ final class PeerConnection {
   final PeerSession session;
   final ChangePublisher publisher;
 
-  /** Whether a {@link PeerWriter} is open or waiting, which postpones periodic reads. */
+  /** Whether a {@link PeerWriter} is open, which postpones periodic reads. */
   boolean writing;
 
   private final Condition progress = lock.newCondition();
@@ -43,24 +43,31 @@ final class PeerConnection {
   private long nextTickNanos = System.nanoTime() + TICK_NANOS;
   private int silentTicks;
   private boolean closed;
+  private boolean reconnecting;
 
-  PeerConnection(HaproxyConfig config, PeerSocket socket, ChangePublisher publisher) {
+  PeerConnection(
+      HaproxyConfig config,
+      PeerSocket socket,
+      ChangePublisher publisher,
+      PeerSession session,
+      ServerDictionary dictionary) {
     this.config = config;
     this.socket = socket;
     this.publisher = publisher;
-    this.session = new PeerSession(new LocalTables(config, publisher));
-    this.decoder = new PeerDecoder(session);
+    this.session = session;
+    this.decoder = new PeerDecoder(session, dictionary);
   }
 
   /**
-   * Runs until the connection fails or the thread is interrupted.
+   * Runs until the connection fails or the thread is interrupted. Returns normally if {@link
+   * UnknownServerRecovery} needs a new connection.
    *
    * @param whileIdle called without a running write, after each full read and at each tick
    */
   void run(Runnable whileIdle) throws IOException, InterruptedException {
     ByteBuffer input = ByteBuffer.allocate(READ_BYTES);
     try {
-      while (true) {
+      while (!reconnecting) {
         int bytes = socket.read(input);
         exchangeAndWait(input, bytes, whileIdle);
       }
@@ -68,6 +75,7 @@ final class PeerConnection {
       lock.lock();
       try {
         closed = true;
+        session.tables.onClosed();
         progress.signalAll();
       } finally {
         lock.unlock();
@@ -99,7 +107,11 @@ final class PeerConnection {
       waitNanos = Math.min(nextTickNanos - now, publisher.flushDeferredIfDue(now));
       boolean idle = !writing && !session.isReading();
       if (idle) {
-        waitNanos = readRequested.get() ? 0 : Math.min(waitNanos, session.nanosUntilNextRead(now));
+        reconnecting = session.recovery.needsReconnect(now);
+        waitNanos =
+            readRequested.get() || reconnecting
+                ? 0
+                : Math.min(waitNanos, session.nanosUntilNextRead(now));
       }
       socket.send(session.encoder.pending());
       unsent = session.encoder.pending().position() > 0;
@@ -118,7 +130,7 @@ final class PeerConnection {
     if (!writing
         && !session.isReading()
         && (readRequested.getAndSet(false) || session.nanosUntilNextRead(System.nanoTime()) <= 0)) {
-      session.startRead(/* mayDelete= */ true);
+      session.startRead(/* mayDelete= */ session.isAbsenceDeletion());
     }
   }
 
@@ -131,6 +143,7 @@ final class PeerConnection {
     }
     session.encoder.control(PeerProtocol.HEARTBEAT);
     session.sendBarrier();
+    session.tables.onTick();
     // During a read, HAProxy holds back the live updates that could refresh an expiring record.
     if (session.isReady() && !session.isReading()) {
       StickEntryExpiry.sweep(config, publisher, session.tables);
@@ -157,8 +170,14 @@ final class PeerConnection {
     while (!closed && !condition.getAsBoolean()) {
       progress.await();
     }
+    requireOpen();
+  }
+
+  /** Needs the lock. The next connection reads a closed one's tables, so they must not change. */
+  void requireOpen() throws PeerWriter.ConnectionClosedException {
     if (closed) {
-      throw new IOException("the connection to HAProxy at " + config.peerText() + " was closed");
+      throw new PeerWriter.ConnectionClosedException(
+          "the connection to HAProxy at " + config.peerText() + " was closed");
     }
   }
 }

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 /** Decodes the messages of one peer connection after its handshake. Not thread-safe. */
 final class PeerDecoder {
   static final int MAX_TABLES = 4096;
-  private static final int DICTIONARY_SLOTS = 128;
+  private static final int NO_SLOT = -1;
   private static final Pattern TABLE_NAME = Pattern.compile("\\p{Graph}+");
 
   /** Receives messages. A message is passed on only after all of it has been validated. */
@@ -38,6 +38,14 @@ final class PeerDecoder {
 
     /** Called in place of {@link #onEntry} if the key does not fit into a record. */
     void onOversizedKey(TableDefinition table);
+
+    /** Returns the last known version of an entry, or null. */
+    @Nullable StickEntry knownEntry(OpaqueKey key);
+
+    /**
+     * Called before {@link #onEntry} if HAProxy has withheld the name of a server that it chose.
+     */
+    void onUnknownServer(TableDefinition table, int updateId);
   }
 
   private static final class TableState {
@@ -50,14 +58,23 @@ final class PeerDecoder {
     }
   }
 
+  /**
+   * An update's server.
+   *
+   * @param slot the dictionary slot, counted from 0, or {@link #NO_SLOT} if there is no server
+   * @param name null unless HAProxy has spelled it out
+   */
+  private record ServerField(int id, int slot, @Nullable Bytes name) {}
+
   private final Listener listener;
   private final Map<Integer, TableState> tables = new HashMap<>();
   private final Set<TableState> unacknowledged = new HashSet<>();
-  private final Map<Integer, Bytes> serverDictionary = new HashMap<>();
+  private final ServerDictionary dictionary;
   private @Nullable TableState current;
 
-  PeerDecoder(Listener listener) {
+  PeerDecoder(Listener listener, ServerDictionary dictionary) {
     this.listener = listener;
+    this.dictionary = dictionary;
   }
 
   /** Consumes all complete messages, and leaves an incomplete one in the buffer. */
@@ -152,7 +169,9 @@ final class PeerDecoder {
     int remainingMs = live ? expireMs : Math.min(expireMs, body.getInt());
     byte[] key = readKey(layout, body);
     long[] values = new long[layout.valueCount];
-    Bytes server = readData(layout, body, nowMs, values);
+    ServerField field = readData(layout, body, nowMs, values);
+    Scope scope = table.definition.scope();
+    Bytes server = lookUp(field, scope);
     if (live) {
       table.lastLiveUpdateId = table.lastUpdateId;
       unacknowledged.add(table);
@@ -161,19 +180,28 @@ final class PeerDecoder {
       listener.onOversizedKey(table.definition);
       return;
     }
+    OpaqueKey entryKey = new OpaqueKey(scope, Bytes.of(key));
+    if (server == null) {
+      server =
+          dictionary.infer(field.slot(), scope, field.id(), listener.knownEntry(entryKey), live);
+    }
     boolean wasDeleted = server.equals(PeerProtocol.NO_SERVER);
     StickEntry entry =
         new StickEntry(
-            new OpaqueKey(table.definition.scope(), Bytes.of(key)),
+            entryKey,
             layout,
             live ? nowMs : expireMs == 0 ? StickEntry.UNKNOWN_TIME : nowMs - expireMs + remainingMs,
             wasDeleted ? Bytes.EMPTY : server,
+            field.id(),
             values);
     if (expireMs != 0 && remainingMs <= PeerProtocol.DELETED_LIFETIME_MS) {
       if (!entry.isBlank()) {
         listener.onExpiredEntry(entry);
       }
     } else if (!wasDeleted || !entry.isBlank()) {
+      if (entry.hasUnknownServer() && entry.serverId() != 0) {
+        listener.onUnknownServer(table.definition, table.lastUpdateId);
+      }
       listener.onEntry(table.definition, entry, live);
     }
   }
@@ -193,11 +221,13 @@ final class PeerDecoder {
   }
 
   /** Fills {@code values}, and returns the server. */
-  private Bytes readData(TableLayout layout, ByteBuffer body, long nowMs, long[] values) {
-    Bytes server = Bytes.EMPTY;
+  private static ServerField readData(
+      TableLayout layout, ByteBuffer body, long nowMs, long[] values) {
+    ServerField server = new ServerField(0, NO_SLOT, null);
+    int serverId = 0;
     for (TableLayout.Field field : layout.fields) {
       if (field.type() == DataType.SERVER_KEY) {
-        server = readServer(body);
+        server = readServer(serverId, body);
       }
       for (int i = field.offset(); i < field.end(); i += field.type().width()) {
         long number = Varint.read(body);
@@ -206,27 +236,37 @@ final class PeerDecoder {
           StickEntryCodec.readRateCounts(nowMs - (int) number, body, values, i);
         } else if (StickEntry.isReplicated(field.type(), layout)) {
           values[i] = number;
+        } else if (field.type() == DataType.SERVER_ID) {
+          serverId = (int) number;
         }
       }
     }
     return server;
   }
 
-  private Bytes readServer(ByteBuffer body) {
+  private static ServerField readServer(int serverId, ByteBuffer body) {
     int length = Varint.read(body, 0, body.remaining(), "the length of server_key");
     if (length == 0) {
-      return Bytes.EMPTY;
+      return new ServerField(serverId, NO_SLOT, null);
     }
     int end = body.position() + length;
-    int slot = Varint.read(body, 1, DICTIONARY_SLOTS, "a dictionary slot");
-    if (body.position() < end) {
-      serverDictionary.put(slot, StickEntryCodec.readServer(body));
-    }
-    Bytes server = serverDictionary.get(slot);
-    if (server == null || body.position() != end) {
+    int slot = Varint.read(body, 1, ServerDictionary.SLOTS, "a dictionary slot");
+    Bytes name = body.position() < end ? StickEntryCodec.readServer(body) : null;
+    if (body.position() != end) {
       throw new IllegalArgumentException("dictionary slot " + slot + " has no valid server name");
     }
-    return server;
+    return new ServerField(serverId, slot - 1, name);
+  }
+
+  /** Returns the server's name, or null if the dictionary's slot is uncertain. */
+  private @Nullable Bytes lookUp(ServerField server, Scope table) {
+    if (server.name() != null) {
+      dictionary.define(server.slot(), server.name(), table, server.id());
+      return server.name();
+    }
+    return server.slot() == NO_SLOT
+        ? Bytes.EMPTY
+        : dictionary.getIfCertain(server.slot(), table, server.id());
   }
 
   /** Acknowledges the live updates, so that HAProxy does not repeat them after a full read. */

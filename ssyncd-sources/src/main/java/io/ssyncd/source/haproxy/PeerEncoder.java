@@ -72,6 +72,8 @@ final class PeerEncoder {
           Varint.write(Math.max(0, Math.min(nowMs - values[i], maxAgeMs)), body);
           Varint.write(values[i + 1], body);
           Varint.write(values[i + 2], body);
+        } else if (field.type() == DataType.SERVER_ID && layout.storesServer) {
+          Varint.write(entry.serverId(), body);
         } else {
           Varint.write(values[i], body);
         }

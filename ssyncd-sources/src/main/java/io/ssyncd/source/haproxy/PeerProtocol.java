@@ -32,6 +32,9 @@ final class PeerProtocol {
   /** The server of an entry that ssyncd has deleted. The protocol cannot remove a server's name. */
   static final Bytes NO_SERVER = Bytes.utf8("-");
 
+  /** Stands for a server whose name HAProxy has withheld. It is never replicated or written. */
+  static final Bytes UNKNOWN_SERVER = Bytes.utf8("?");
+
   /** The remaining lifetime of an entry that ssyncd has deleted. */
   static final int DELETED_LIFETIME_MS = 1;
 

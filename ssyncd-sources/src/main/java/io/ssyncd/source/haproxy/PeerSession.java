@@ -1,6 +1,8 @@
 package io.ssyncd.source.haproxy;
 
+import io.ssyncd.session.OpaqueKey;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The protocol state of one connection: full reads, barriers and the detection of a reload. Does no
@@ -17,7 +19,7 @@ final class PeerSession implements PeerDecoder.Listener {
   private static final long READ_INTERVAL_NANOS_PER_ENTRY = 250_000;
 
   private static final int EARLY_READ_DIVISOR = 10;
-  private static final long RELOAD_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+  private static final long RELOAD_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
   /**
    * After a reload, writes wait while the old process transfers its entries, which may be newer. If
@@ -33,6 +35,7 @@ final class PeerSession implements PeerDecoder.Listener {
 
   final PeerEncoder encoder = new PeerEncoder();
   final LocalTables tables;
+  final UnknownServerRecovery recovery;
 
   private ReadPhase phase = ReadPhase.IDLE;
   private boolean secondPass;
@@ -50,8 +53,14 @@ final class PeerSession implements PeerDecoder.Listener {
   private boolean mayBeReloading = true;
   private volatile boolean ready;
 
-  PeerSession(LocalTables tables) {
+  PeerSession(LocalTables tables, UnknownServerRecovery recovery) {
     this.tables = tables;
+    this.recovery = recovery;
+    UnknownServerRecovery.Position start = recovery.onReconnected(lastReadNanos);
+    if (start != null) {
+      // HAProxy starts a full read after the last acknowledged update.
+      encoder.acknowledge(start.table(), start.updateId());
+    }
   }
 
   /** Returns whether the mirrors describe HAProxy's tables, so that writes may begin. */
@@ -71,18 +80,26 @@ final class PeerSession implements PeerDecoder.Listener {
     long perEntry =
         READ_INTERVAL_NANOS_PER_ENTRY / (tables.isNearlyFull() ? EARLY_READ_DIVISOR : 1);
     long interval = MIN_READ_INTERVAL_NANOS + (mayBeReloading ? 0 : entriesInLastRead * perEntry);
-    return lastReadNanos
-        + (ready && !tables.hasChangesToRelease() ? interval : RELOAD_POLL_NANOS)
-        - nowNanos;
+    boolean urgent = !ready || tables.hasChangesToRelease() || recovery.needsRead();
+    return lastReadNanos + (urgent ? RELOAD_POLL_NANOS : interval) - nowNanos;
+  }
+
+  /** Returns false while a reload's transfer may still evict entries from a smaller table. */
+  boolean isAbsenceDeletion() {
+    return tables.isWritten() || !mayBeReloading;
+  }
+
+  long nanosSinceLastRead(long nowNanos) {
+    return nowNanos - lastReadNanos;
   }
 
   /**
-   * Requests all entries. No read may be running, and nothing may be written until this one ends.
+   * Requests all entries. No read may be running.
    *
    * @param mayDelete whether a leader may delete missing entries from the cluster
    */
   void startRead(boolean mayDelete) {
-    readMayDelete = mayDelete && !mayBeReloading;
+    readMayDelete = mayDelete;
     secondPass = false;
     tables.onReadStarted();
     startPass();
@@ -91,6 +108,7 @@ final class PeerSession implements PeerDecoder.Listener {
   private void startPass() {
     phase = ReadPhase.RECEIVING;
     entriesInPass = 0;
+    recovery.onPassStarted();
     encoder.control(PeerProtocol.RESYNC_REQUEST);
   }
 
@@ -99,7 +117,11 @@ final class PeerSession implements PeerDecoder.Listener {
    * pending updates. Acknowledgements cannot do this, because only accepted updates get one.
    */
   long sendBarrier() {
-    encoder.control(PeerProtocol.RESYNC_PARTIAL);
+    return sendBarrier(PeerProtocol.RESYNC_PARTIAL);
+  }
+
+  private long sendBarrier(int code) {
+    encoder.control(code);
     return ++barriersSent;
   }
 
@@ -110,10 +132,14 @@ final class PeerSession implements PeerDecoder.Listener {
   @Override
   public void onControl(int code) {
     if (code == PeerProtocol.RESYNC_REQUEST) {
-      // HAProxy reports nothing until it has a response. "Partial" lets it ask its other peers too.
+      // HAProxy reports nothing until it has a response. "Partial" lets it ask its other peers too,
+      // but a reload in the next five seconds then transfers no entries.
       mayBeReloading = false;
       tables.startedEmpty = true;
-      sendBarrier();
+      sendBarrier(
+          tables.canReplacePlainPeers()
+              ? PeerProtocol.RESYNC_FINISHED
+              : PeerProtocol.RESYNC_PARTIAL);
     } else if (code == PeerProtocol.RESYNC_CONFIRM) {
       barriersPassed = Math.min(barriersPassed + 1, barriersSent);
       if (phase == ReadPhase.AWAITING_BARRIER && hasPassed(readBarrier)) {
@@ -140,6 +166,7 @@ final class PeerSession implements PeerDecoder.Listener {
       tables.resolveMissing(readMayDelete);
     }
     tables.onReadCompleted();
+    recovery.onReadCompleted();
     phase = ReadPhase.IDLE;
     completedReads++;
     lastReadNanos = System.nanoTime();
@@ -182,5 +209,17 @@ final class PeerSession implements PeerDecoder.Listener {
   @Override
   public void onOversizedKey(TableDefinition table) {
     tables.onOversizedKey(table.scope());
+  }
+
+  @Override
+  public @Nullable StickEntry knownEntry(OpaqueKey key) {
+    return tables.lastKnown(key);
+  }
+
+  @Override
+  public void onUnknownServer(TableDefinition table, int updateId) {
+    if (tables.layout(table.scope()) != null) {
+      recovery.onUnknownServer(new UnknownServerRecovery.Position(table, updateId));
+    }
   }
 }

@@ -15,9 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
-/**
- * A non-blocking connection to HAProxy. Confined to the link's thread, except for {@link #wakeUp}.
- */
+/** A non-blocking connection to HAProxy. Confined to one thread, except for {@link #wakeUp}. */
 final class PeerSocket implements Closeable {
   /** The name under which haproxy.cfg must list ssyncd. */
   private static final String OWN_NAME = "ssyncd";
@@ -44,27 +42,36 @@ final class PeerSocket implements Closeable {
   /** Connects and completes the handshake. An exception's message names the setting to correct. */
   void connect(HaproxyConfig config) throws IOException, InterruptedException {
     long deadline = System.nanoTime() + HANDSHAKE_TIMEOUT.toNanos();
-    channel.configureBlocking(false);
-    if (config.peer() instanceof InetSocketAddress) {
-      channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-    }
-    channel.connect(config.peer());
-    while (!channel.finishConnect()) {
-      awaitBefore(SelectionKey.OP_CONNECT, deadline);
-    }
+    dial(config.peer(), deadline);
     String identity = OWN_NAME + " " + ProcessHandle.current().pid() + " 1";
     ByteBuffer hello =
         StandardCharsets.UTF_8.encode("HAProxyS 2.1\n" + config.name() + "\n" + identity + "\n");
-    while (hello.hasRemaining()) {
-      awaitBefore(SelectionKey.OP_WRITE, deadline);
-      channel.write(hello);
-    }
+    sendAll(hello, deadline);
     ByteBuffer status = ByteBuffer.allocate(STATUS_LINE_BYTES);
     while (status.hasRemaining()) {
       awaitBefore(SelectionKey.OP_READ, deadline);
       read(status);
     }
     requireAccepted(new String(status.array(), StandardCharsets.US_ASCII), config.name());
+  }
+
+  /** Connects without a handshake. Deadlines are values of {@link System#nanoTime}. */
+  void dial(SocketAddress address, long deadline) throws IOException, InterruptedException {
+    channel.configureBlocking(false);
+    if (address instanceof InetSocketAddress) {
+      channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
+    }
+    channel.connect(address);
+    while (!channel.finishConnect()) {
+      awaitBefore(SelectionKey.OP_CONNECT, deadline);
+    }
+  }
+
+  void sendAll(ByteBuffer bytes, long deadline) throws IOException, InterruptedException {
+    while (bytes.hasRemaining()) {
+      awaitBefore(SelectionKey.OP_WRITE, deadline);
+      channel.write(bytes);
+    }
   }
 
   private static void requireAccepted(String statusLine, String name) throws IOException {
@@ -94,7 +101,7 @@ final class PeerSocket implements Closeable {
     }
   }
 
-  private void awaitBefore(int operations, long deadline) throws IOException, InterruptedException {
+  void awaitBefore(int operations, long deadline) throws IOException, InterruptedException {
     long remainingNanos = deadline - System.nanoTime();
     if (remainingNanos <= 0) {
       throw new IOException("HAProxy does not respond");

@@ -2,8 +2,10 @@ package io.ssyncd.source.haproxy;
 
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
 import java.io.IOException;
 import java.util.Iterator;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,27 +14,42 @@ import org.jspecify.annotations.Nullable;
  * atomic. Confined to the thread that opened it.
  */
 public final class PeerWriter implements AutoCloseable {
+  private static final long RECENT_READ_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
   private final PeerConnection connection;
   private final PeerSession session;
+
+  /** HAProxy has closed the connection, for example because it is reloading. */
+  public static final class ConnectionClosedException extends IOException {
+    private static final long serialVersionUID = 1;
+
+    ConnectionClosedException(String message) {
+      super(message);
+    }
+  }
 
   private PeerWriter(PeerConnection connection) {
     this.connection = connection;
     this.session = connection.session;
   }
 
-  /** Waits until the connection is ready and no full read is running. */
+  /**
+   * Waits until the connection is ready and no other writer is open. A full read may be running.
+   */
   static PeerWriter open(PeerConnection connection) throws IOException, InterruptedException {
-    PeerWriter writer = new PeerWriter(connection);
     connection.lock.lockInterruptibly();
     try {
-      connection.await(connection.session::isReady);
-      connection.writing = true;
-      writer.awaitEndOfRead();
-      return writer;
+      connection.await(
+          () ->
+              connection.session.isReady()
+                  && !connection.writing
+                  && connection.session.encoder.hasSpace());
     } catch (IOException | InterruptedException e) {
-      writer.close();
+      connection.lock.unlock();
       throw e;
     }
+    connection.writing = true;
+    return new PeerWriter(connection);
   }
 
   public LocalTables tables() {
@@ -41,6 +58,22 @@ public final class PeerWriter implements AutoCloseable {
 
   public @Nullable LocalEntry get(OpaqueKey key) {
     return tables().get(key);
+  }
+
+  /** Returns how many entries a local table had at the last read, plus those added since. */
+  public int entryCount(Scope scope) {
+    return tables().mirror(scope).size();
+  }
+
+  /** Returns whether a table may have evicted entries that ssyncd still believes it to have. */
+  public boolean mayHaveEvicted(Scope scope) {
+    return entryCount(scope) >= tables().sizeLimit(scope)
+        && session.nanosSinceLastRead(System.nanoTime()) > RECENT_READ_NANOS;
+  }
+
+  /** Returns whether this leader has queued the deletion of a record that HAProxy has lost. */
+  public boolean isBeingDeleted(SessionKey key) {
+    return connection.publisher.isBeingDeleted(key);
   }
 
   /** Returns the keys that a local table has now. */
@@ -83,35 +116,86 @@ public final class PeerWriter implements AutoCloseable {
 
   private void afterChange(OpaqueKey key) throws IOException, InterruptedException {
     connection.publisher.discardDeferred(key);
+    if (session.isReading()) {
+      tables().onWrittenDuringRead(key);
+    }
     if (!session.encoder.hasSpace()) {
       connection.await(session.encoder::hasSpace);
     }
   }
 
   /** Lets the link handle live updates and heartbeats. Call every few milliseconds. */
-  public void yieldToLink() throws InterruptedException {
+  public void yieldToLink() throws IOException, InterruptedException {
+    runUnlocked(() -> true);
+  }
+
+  /** A task for {@link #runUnlocked}. */
+  @FunctionalInterface
+  public interface BlockingTask {
+    boolean run() throws InterruptedException;
+  }
+
+  /** Runs a task that may block and does not use this writer, while the link keeps working. */
+  public boolean runUnlocked(BlockingTask task) throws IOException, InterruptedException {
+    boolean result;
     connection.lock.unlock();
-    connection.lock.lock();
+    try {
+      result = task.run();
+    } finally {
+      connection.lock.lock();
+    }
     if (Thread.interrupted()) {
       throw new InterruptedException();
     }
+    connection.requireOpen();
+    return result;
   }
 
-  /** Waits until HAProxy has processed all changes. A full table may still have dropped some. */
+  /**
+   * Waits until HAProxy has processed all changes. A full table may still have dropped some. During
+   * a full read, HAProxy processes changes but confirms nothing, so this method does not wait.
+   */
   public void flush() throws IOException, InterruptedException {
-    long barrier = session.sendBarrier();
-    connection.await(() -> session.hasPassed(barrier));
+    if (!session.isReading()) {
+      long barrier = session.sendBarrier();
+      connection.await(() -> session.hasPassed(barrier));
+    }
   }
 
   /** Reads all entries from HAProxy, without deleting missing ones from the cluster. */
   public void readAll() throws IOException, InterruptedException {
-    session.startRead(/* mayDelete= */ false);
-    awaitEndOfRead();
+    read(/* mayDelete= */ false);
   }
 
   /** Runs the periodic read now. On the leader, missing entries count as deleted. */
   public void refresh() throws IOException, InterruptedException {
-    session.startRead(/* mayDelete= */ true);
+    read(/* mayDelete= */ session.isAbsenceDeletion());
+  }
+
+  /**
+   * Queues the deletions and counters that this leader has not replicated yet. Returns false if the
+   * ingest queue could not take all deletions.
+   */
+  public boolean queuePendingChanges() throws IOException, InterruptedException {
+    refresh();
+    connection.publisher.flushDeferred();
+    return !tables().hasRefusedDeletions();
+  }
+
+  /**
+   * Deletes the entries that the previous process lost after its last read. Call before the first
+   * write, once the tables' sizes are set and the reload's transfer is proven complete.
+   */
+  public void deleteEntriesClearedBeforeReload() throws IOException, InterruptedException {
+    awaitEndOfRead();
+    if (tables().expectEntriesOfPredecessor()) {
+      read(/* mayDelete= */ true);
+    }
+  }
+
+  private void read(boolean mayDelete) throws IOException, InterruptedException {
+    awaitEndOfRead();
+    session.startRead(mayDelete);
     awaitEndOfRead();
   }
 
@@ -125,7 +209,8 @@ public final class PeerWriter implements AutoCloseable {
     }
   }
 
-  private void awaitEndOfRead() throws IOException, InterruptedException {
+  /** Waits for a running full read, after which the mirrors are current. */
+  public void awaitEndOfRead() throws IOException, InterruptedException {
     connection.await(() -> !session.isReading() && session.encoder.hasSpace());
   }
 

@@ -15,6 +15,7 @@ public final class StickEntry {
   private final TableLayout layout;
   private final long usedMs;
   private final Bytes server;
+  private final int serverId;
 
   /**
    * The numbers of all fields, in the layout's order. A rate's period starts at an absolute time,
@@ -23,10 +24,16 @@ public final class StickEntry {
   final long[] values;
 
   StickEntry(OpaqueKey key, TableLayout layout, long usedMs, Bytes server, long[] values) {
+    this(key, layout, usedMs, server, 0, values);
+  }
+
+  StickEntry(
+      OpaqueKey key, TableLayout layout, long usedMs, Bytes server, int serverId, long[] values) {
     this.key = key;
     this.layout = layout;
     this.usedMs = usedMs;
     this.server = server;
+    this.serverId = serverId;
     this.values = values;
   }
 
@@ -48,6 +55,28 @@ public final class StickEntry {
     return server;
   }
 
+  /** Returns whether the entry names a server. */
+  public boolean hasServer() {
+    return server.length() > 0 && !hasUnknownServer();
+  }
+
+  /** Returns whether HAProxy has withheld the server's name; see {@link ServerDictionary}. */
+  public boolean hasUnknownServer() {
+    return server.equals(PeerProtocol.UNKNOWN_SERVER);
+  }
+
+  /**
+   * Returns the server's ID in the local HAProxy, or 0 for none. A backend falls back to the ID if
+   * it has no server of that name. The ID is neither replicated nor compared.
+   */
+  public int serverId() {
+    return serverId;
+  }
+
+  public StickEntry withServerId(int id) {
+    return id == serverId ? this : new StickEntry(key, layout, usedMs, server, id, values);
+  }
+
   public boolean isExpiredAt(long nowMs) {
     return layout.expireMs() != 0 && usedMs + layout.expireMs() <= nowMs;
   }
@@ -58,7 +87,7 @@ public final class StickEntry {
   }
 
   StickEntry withUsedMs(long newUsedMs) {
-    return new StickEntry(key, layout, newUsedMs, server, values);
+    return new StickEntry(key, layout, newUsedMs, server, serverId, values);
   }
 
   /**
@@ -150,7 +179,7 @@ public final class StickEntry {
 
   /**
    * Returns false for data that is valid on one host only: the number of open connections, and a
-   * server's position. HAProxy falls back to the position if it does not know the server's name.
+   * server's {@linkplain #serverId ID}.
    */
   static boolean isReplicated(DataType type, TableLayout layout) {
     return type != DataType.CONN_CUR && (type != DataType.SERVER_ID || !layout.storesServer);

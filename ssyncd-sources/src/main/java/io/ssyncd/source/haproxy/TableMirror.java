@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  * nor {@code clear table}, so each entry carries a mark that shows whether the current full read
  * has seen it. Guarded by the connection's lock.
  *
- * <p>An entry is packed as {@code n u8, key[n] | mark u8 | origin u8 | usedMs i64 | data}.
+ * <p>An entry is packed as {@code n u8, key[n] | mark u8 | origin u8 | usedMs i64 | serverId |
+ * data}.
  */
 final class TableMirror {
   private static final List<LocalEntry.Origin> ORIGINS = List.of(LocalEntry.Origin.values());
@@ -26,6 +27,9 @@ final class TableMirror {
   private final PackedMap entries = new PackedMap(0);
   private final ByteBuffer scratch;
   private byte mark;
+
+  /** When HAProxy last reported a use of one of the table's entries. */
+  long lastUseMs;
 
   TableMirror(TableDefinition definition, ByteBuffer scratch) {
     this.definition = definition;
@@ -45,6 +49,7 @@ final class TableMirror {
     StickEntry entry = local.entry();
     RecordCodec.writeKey(entry.key(), scratch.clear());
     scratch.put(mark).put((byte) ORIGINS.indexOf(local.origin())).putLong(entry.usedMs());
+    Varint.write(Integer.toUnsignedLong(entry.serverId()), scratch);
     StickEntryCodec.writeServer(entry.server(), scratch);
     StickEntryCodec.writeValues(entry, scratch);
     entries.put(scratch.array(), scratch.position(), PackedMap.RemovalListener.IGNORE);
@@ -91,6 +96,8 @@ final class TableMirror {
     ByteBuffer data = ByteBuffer.wrap(from, at + skipped, length - skipped);
     LocalEntry.Origin origin = ORIGINS.get(data.get());
     long usedMs = data.getLong();
-    return new LocalEntry(StickEntryCodec.readData(key, definition.layout(), usedMs, data), origin);
+    int serverId = (int) Varint.read(data);
+    StickEntry entry = StickEntryCodec.readData(key, definition.layout(), usedMs, data);
+    return new LocalEntry(entry.withServerId(serverId), origin);
   }
 }

@@ -2,6 +2,7 @@ package io.ssyncd.source.haproxy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -28,7 +29,7 @@ final class DecodedStream implements PeerDecoder.Listener {
   String error = "";
 
   DecodedStream(byte[] stream, int fragmentBytes) {
-    PeerDecoder decoder = new PeerDecoder(this);
+    PeerDecoder decoder = new PeerDecoder(this, new ServerDictionary());
     ByteBuffer input = ByteBuffer.allocate(fragmentBytes + PeerProtocol.MAX_MESSAGE_BYTES + 16);
     try {
       for (int at = 0; at < stream.length; at += fragmentBytes) {
@@ -91,5 +92,15 @@ final class DecodedStream implements PeerDecoder.Listener {
   @Override
   public void onOversizedKey(TableDefinition table) {
     otherMessages.add(table.scope());
+  }
+
+  @Override
+  public StickEntry knownEntry(OpaqueKey key) {
+    return null;
+  }
+
+  @Override
+  public void onUnknownServer(TableDefinition table, int updateId) {
+    otherMessages.add(updateId);
   }
 }

@@ -45,6 +45,15 @@ class PeerCodecTest {
   }
 
   @Test
+  void reportsAnEntryWhoseServerWasNeverSpelledOut() {
+    DecodedStream stream = decode(DecodedStream.SHOP + "0a8009000000070178010102");
+
+    assertThat(stream.error).isEmpty();
+    assertThat(stream.otherMessages).endsWith(7);
+    assertThat(StickEntryCodec.decode(stream.records.get(0), null).hasServer()).isFalse();
+  }
+
+  @Test
   void skipsUnknownMessagesAndDataTypes() {
     ByteBuffer bits = ByteBuffer.allocate(5);
     Varint.write((1L << 28) | (1L << DataType.GPC0.bit), bits);
@@ -58,7 +67,7 @@ class PeerCodecTest {
   @ParameterizedTest
   @CsvSource({
     "0a810701780103810161, a dictionary slot is 129",
-    "0a81050178010102, slot 2 has no valid server name",
+    "0a810801780102020161ff, slot 2 has no valid server name",
     "0a81022178, length is 33",
     "0a81020178, shorter than its contents",
     "0a820703017409040000, key type 9 is unknown",

@@ -1,0 +1,187 @@
+package io.ssyncd.sink.haproxy;
+
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.source.haproxy.AdminSocket;
+import io.ssyncd.source.haproxy.HaproxyConfig;
+import io.ssyncd.source.haproxy.LocalTables;
+import java.io.IOException;
+import java.net.SocketAddress;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Reads servers and table sizes through {@code haproxy.admin-socket}, and ends the hold. Does
+ * nothing if that setting is absent. A failure is reported by {@link #problem}, and never stops
+ * replication. Thread-safe; the synchronized methods block.
+ */
+final class AdminClient {
+  /** The variable for which the hold rule of the guide waits. */
+  private static final String RELEASE_HOLD = "set var proc.ssyncd_filled int(1)";
+
+  /** A reload can make single attempts fail. */
+  private static final Duration GRACE = Duration.ofSeconds(2);
+
+  /**
+   * The flag "the old process has sent all its entries" of {@code show peers}. HAProxy 3.0 moved it
+   * from the first bit to the second, and neither release uses the other's bit.
+   */
+  private static final long TRANSFER_COMPLETE_FLAGS = 0x100 | 0x1000000;
+
+  private static final Pattern SECTION =
+      Pattern.compile("^\\S+: \\[.*] id=(\\S+) .*\\bflags=0x(\\p{XDigit}{1,8})\\b");
+  private static final Pattern TABLE =
+      Pattern.compile("(?m)^# table: (\\S+), type: \\S+, size: ?(\\d{1,10}),");
+  private static final Logger log = LoggerFactory.getLogger(AdminClient.class);
+
+  private record PeersSection(String name, boolean transferComplete) {}
+
+  @FunctionalInterface
+  private interface Commands {
+    void run(AdminSocket socket) throws IOException, InterruptedException;
+  }
+
+  private final @Nullable SocketAddress address;
+  private volatile @Nullable List<Server> servers;
+  private volatile @Nullable String problem;
+  private @Nullable Long failingSinceNanos;
+  private boolean transferComplete;
+  private @Nullable LocalTables inspected;
+  private @Nullable LocalTables released;
+
+  AdminClient(HaproxyConfig config) {
+    this.address = config.adminSocket();
+  }
+
+  /** Returns the servers as last read, or null if they are unknown. */
+  @Nullable List<Server> servers() {
+    return servers;
+  }
+
+  /** Returns why the socket is unusable, or null. */
+  @Nullable String problem() {
+    return problem;
+  }
+
+  /**
+   * Reads a new process's servers and table sizes. Returns whether that process has provably
+   * received all entries of its predecessor.
+   */
+  synchronized boolean inspectNewProcess(LocalTables tables) throws InterruptedException {
+    boolean succeeded = attempt(socket -> inspect(socket, tables));
+    if (!succeeded) {
+      // The previous process may have had other IDs.
+      servers = null;
+    }
+    return succeeded && transferComplete;
+  }
+
+  /** Lets the clients of a process whose tables are filled proceed. Returns false on failure. */
+  synchronized boolean releaseHold(LocalTables tables) throws InterruptedException {
+    return attempt(socket -> release(socket, tables));
+  }
+
+  /** Reads the servers again, and repeats what has failed for the current process. */
+  synchronized void poll(LocalTables tables) throws InterruptedException {
+    boolean unused =
+        attempt(
+            socket -> {
+              if (inspected == tables) {
+                servers = Server.parseAll(socket.run("show servers state"));
+              } else {
+                inspect(socket, tables);
+              }
+              if (tables.isWritten() && released != tables) {
+                release(socket, tables);
+              }
+            });
+  }
+
+  private void inspect(AdminSocket socket, LocalTables tables)
+      throws IOException, InterruptedException {
+    PeersSection section = findConnectedSection(socket);
+    Map<Scope, Integer> sizes = new HashMap<>();
+    Set<String> shared = tables.sharedNames();
+    for (Matcher table = TABLE.matcher(socket.run("show table")); table.find(); ) {
+      String name = table.group(1).replaceFirst("^" + Pattern.quote(section.name()) + "/", "/");
+      if (shared.contains(name)) {
+        long size = Math.min(Long.parseLong(table.group(2)), Integer.MAX_VALUE);
+        sizes.put(new Scope(Kind.HAPROXY, name), (int) size);
+      }
+    }
+    servers = Server.parseAll(socket.run("show servers state"));
+    tables.setSizeLimits(sizes);
+    transferComplete = section.transferComplete();
+    inspected = tables;
+    released = released == tables ? tables : null;
+  }
+
+  private void release(AdminSocket socket, LocalTables tables)
+      throws IOException, InterruptedException {
+    findConnectedSection(socket);
+    if (tables.isClosed()) {
+      // The connected process is already the next one, whose tables are not filled yet.
+      return;
+    }
+    // HAProxy 2.6 needs this for "set var".
+    socket.run("experimental-mode on");
+    String error = socket.run(RELEASE_HOLD).strip();
+    if (!error.isEmpty()) {
+      throw new IOException("HAProxy refused \"" + RELEASE_HOLD + "\"");
+    }
+    released = tables;
+  }
+
+  /** Proves that the socket leads to the process with which ssyncd has its peer connection. */
+  private static PeersSection findConnectedSection(AdminSocket socket)
+      throws IOException, InterruptedException {
+    PeersSection section = null;
+    for (String line : socket.run("show peers").lines().toList()) {
+      Matcher head = SECTION.matcher(line);
+      if (head.find()) {
+        long flags = Long.parseLong(head.group(2), 16);
+        section = new PeersSection(head.group(1), (flags & TRANSFER_COMPLETE_FLAGS) != 0);
+      } else if (section != null
+          && line.contains(" id=ssyncd(remote,active)")
+          && line.contains(" last_status=ESTA")) {
+        return section;
+      }
+    }
+    throw new IOException("it belongs to another HAProxy process than haproxy.peer");
+  }
+
+  private boolean attempt(Commands commands) throws InterruptedException {
+    if (address == null) {
+      return false;
+    }
+    try (AdminSocket socket = AdminSocket.open(address)) {
+      commands.run(socket);
+    } catch (IOException e) {
+      long now = System.nanoTime();
+      failingSinceNanos = failingSinceNanos == null ? Long.valueOf(now) : failingSinceNanos;
+      if (now - failingSinceNanos >= GRACE.toNanos()) {
+        String text =
+            ("ssyncd cannot use HAProxy's admin socket %s (%s). Servers are not compared, and the"
+                    + " hold lasts until its time limit.")
+                .formatted(HaproxyConfig.describe(address), e.getMessage());
+        if (!text.equals(problem)) {
+          log.warn("{}", text);
+        }
+        problem = text;
+        servers = null;
+      }
+      return false;
+    }
+    failingSinceNanos = null;
+    problem = null;
+    return true;
+  }
+}

@@ -1,0 +1,223 @@
+package io.ssyncd.sink.haproxy;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.source.haproxy.HaproxyConfig;
+import io.ssyncd.source.haproxy.HaproxyLink;
+import io.ssyncd.source.haproxy.LocalTables;
+import io.ssyncd.source.haproxy.StickEntryCodec;
+import io.ssyncd.table.TableView;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Keeps track of the local HAProxy's tables and servers, compares them with the other balancers',
+ * and supplies the server IDs for writes. {@link #check} runs on the readiness thread, and the
+ * other methods are thread-safe.
+ */
+final class BalancerMonitor {
+  private static final long ADMIN_POLL_NANOS = Duration.ofMillis(750).toNanos();
+
+  final AdminClient admin;
+  final InventoryExchange exchange = new InventoryExchange();
+
+  private final HaproxyConfig config;
+  private final HaproxyLink link;
+  private final ServerComparison comparison;
+  private long lastPollNanos = System.nanoTime() - ADMIN_POLL_NANOS;
+  private volatile Findings findings = new Findings();
+  private volatile ServerLookup lookup = ServerLookup.EMPTY;
+
+  /**
+   * The last address of each server that any balancer has, or that entries still name. It lets a
+   * renamed server keep its clients. Guarded by this object's monitor.
+   */
+  private final SortedMap<String, Server> knownServers = new TreeMap<>();
+
+  private record TableAndServer(String table, String key) {}
+
+  /** The servers whose entries were written with the ID 0. */
+  private final Set<TableAndServer> writtenWithoutId = ConcurrentHashMap.newKeySet();
+
+  BalancerMonitor(HaproxyConfig config, HaproxyLink link) {
+    this.config = config;
+    this.link = link;
+    this.admin = new AdminClient(config);
+    this.comparison = new ServerComparison(config.perHostAddresses());
+  }
+
+  /** Returns the ID to write with an entry's server, or 0. */
+  int serverId(Scope table, Bytes server) {
+    if (config.adminSocket() == null || server.length() == 0) {
+      return 0;
+    }
+    String key = server.latin1();
+    int id = lookup.idOf(table.name(), key);
+    if (id == 0) {
+      writtenWithoutId.add(new TableAndServer(table.name(), key));
+    }
+    return id;
+  }
+
+  /** Like {@link AdminClient#inspectNewProcess}, but also updates the server IDs. */
+  boolean inspectNewProcess(LocalTables tables, TableView state) throws InterruptedException {
+    boolean transferComplete = admin.inspectNewProcess(tables);
+    if (config.adminSocket() != null) {
+      updateLookup(exchange.view(), findServerKeys(state));
+    }
+    return transferComplete;
+  }
+
+  /** Returns whether this member lacks a table that it should have. */
+  boolean isRequired(Scope missingTable) {
+    return exchange.view().requireTable(missingTable.name());
+  }
+
+  List<Warning> warnings() {
+    return findings.warnings();
+  }
+
+  /** Runs all checks. During a reload, the previous result stands. */
+  Readiness check(TableView state) throws InterruptedException {
+    exchange.poll();
+    LocalTables tables = link.tables();
+    if (tables != null) {
+      findings = check(tables, state);
+    } else if (!link.isReloading()) {
+      exchange.publish(null);
+      findings = new Findings();
+    }
+    return findings.readiness();
+  }
+
+  private Findings check(LocalTables tables, TableView state) throws InterruptedException {
+    if (System.nanoTime() - lastPollNanos >= ADMIN_POLL_NANOS) {
+      lastPollNanos = System.nanoTime();
+      admin.poll(tables);
+    }
+    OtherBalancers others = exchange.view();
+    Findings found = new Findings();
+    StickTableCheck.run(config, tables, state, others, found);
+    SortedMap<String, Integer> sizes = new TreeMap<>();
+    tables.scopes().forEach(scope -> sizes.put(scope.name(), tables.sizeLimit(scope)));
+    tables.setSmallerThanElsewhere(
+        tables.scopes().stream()
+            .filter(scope -> others.haveLargerTable(scope.name(), tables.sizeLimit(scope)))
+            .collect(Collectors.toSet()));
+
+    List<Server> servers = admin.servers();
+    Map<String, Set<String>> keys = servers == null ? Map.of() : findServerKeys(state);
+    exchange.publish(new Inventory(sizes, servers, updateLookup(others, keys)));
+    comparison.compare(
+        Objects.requireNonNullElse(servers, List.of()),
+        lookup,
+        others,
+        keys,
+        System.nanoTime(),
+        found);
+    if (servers != null) {
+      rewriteIfIdsAreKnownNow(tables, keys);
+    }
+    reportWhatIsNotChecked(others, found);
+    return found;
+  }
+
+  private void rewriteIfIdsAreKnownNow(LocalTables tables, Map<String, Set<String>> keys) {
+    writtenWithoutId.removeIf(
+        each -> !keys.getOrDefault(each.table(), Set.of()).contains(each.key()));
+    if (writtenWithoutId.stream().anyMatch(each -> lookup.idOf(each.table(), each.key()) != 0)) {
+      tables.requestFullWrite();
+    }
+  }
+
+  /** Call when a full write begins, because it visits all entries again. */
+  void forgetEntriesWithoutId() {
+    writtenWithoutId.clear();
+  }
+
+  private static Map<String, Set<String>> findServerKeys(TableView state) {
+    Map<String, Set<String>> keys = new HashMap<>();
+    for (Scope scope : state.counts().keySet()) {
+      if (scope.kind() == Kind.HAPROXY) {
+        keys.put(
+            scope.name(),
+            state.countsByTarget(scope).keySet().stream()
+                .flatMap(template -> StickEntryCodec.decodeHeader(template).stream())
+                .map(header -> header.server().latin1())
+                .filter(key -> !key.isEmpty())
+                .collect(Collectors.toSet()));
+      }
+    }
+    return keys;
+  }
+
+  /** Rebuilds the lookup, and returns the known servers that this balancer lacks. */
+  private synchronized List<Server> updateLookup(
+      OtherBalancers others, Map<String, Set<String>> keys) {
+    List<Server> servers = admin.servers();
+    if (servers == null) {
+      lookup = ServerLookup.EMPTY;
+      return List.of();
+    }
+    Set<String> named = keys.values().stream().flatMap(Set::stream).collect(Collectors.toSet());
+    for (Inventory other : others.inventories().values()) {
+      other.formerServers().forEach(server -> knownServers.putIfAbsent(server.fullName(), server));
+    }
+    knownServers.values().removeIf(server -> !named.contains(server.name()));
+    Stream.concat(
+            others.inventories().values().stream(), Stream.ofNullable(others.leaderInventory()))
+        .flatMap(inventory -> Stream.ofNullable(inventory.servers()).flatMap(List::stream))
+        .forEach(server -> knownServers.put(server.fullName(), server));
+    Map<String, Server> lacking = new TreeMap<>(knownServers);
+    for (Server server : servers) {
+      knownServers.put(server.fullName(), server);
+      lacking.remove(server.fullName());
+    }
+    lookup = new ServerLookup(servers, lacking.values(), keys);
+    return lacking.values().stream().filter(server -> named.contains(server.name())).toList();
+  }
+
+  private void reportWhatIsNotChecked(OtherBalancers others, Findings to) {
+    String problem = admin.problem();
+    if (config.adminSocket() == null) {
+      to.add(
+          WarningCatalogue.HAPROXY_SERVERS_UNCHECKED,
+          "haproxy.admin-socket is not set, so ssyncd cannot check that this balancer's servers"
+              + " have the same names, addresses and health as the others'. It also cannot restore"
+              + " server IDs, or end the hold if haproxy.cfg has one.",
+          Readiness.READY);
+    } else if (problem != null) {
+      to.add(
+          WarningCatalogue.HAPROXY_ADMIN_SOCKET,
+          problem,
+          others.leading()
+              ? Readiness.READY
+              : Readiness.notReady("HAProxy's admin socket is not usable (haproxy-admin-socket)"));
+    } else if (exchange.encodedBytes() > InventoryExchange.MAX_ENCODED_BYTES) {
+      to.add(
+          WarningCatalogue.HAPROXY_SERVERS_UNCHECKED,
+          "This balancer's list of servers has %d bytes, but the limit is %d. The other balancers cannot compare their servers with it."
+              .formatted(exchange.encodedBytes(), InventoryExchange.MAX_ENCODED_BYTES),
+          Readiness.READY);
+    } else if (!others.withoutServers().isEmpty()) {
+      to.add(
+          WarningCatalogue.HAPROXY_SERVERS_UNCHECKED,
+          "The names, addresses and health of HAProxy's servers on %s are unknown, so they are not compared."
+              .formatted(Findings.list(others.withoutServers())),
+          Readiness.READY);
+    }
+  }
+}

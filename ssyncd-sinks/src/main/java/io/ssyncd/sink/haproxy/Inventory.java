@@ -1,0 +1,100 @@
+package io.ssyncd.sink.haproxy;
+
+import java.io.BufferedOutputStream;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.zip.DeflaterOutputStream;
+import java.util.zip.InflaterInputStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What one balancer tells the others about its HAProxy. The encoding is compressed. A later release
+ * may append fields, which this one ignores.
+ *
+ * @param tableSizes the replicated tables, each with its {@code size} or {@link Integer#MAX_VALUE}
+ * @param servers null without a working admin socket
+ * @param formerServers servers that this balancer lacks, but that replicated entries still name
+ */
+record Inventory(
+    SortedMap<String, Integer> tableSizes,
+    @Nullable List<Server> servers,
+    List<Server> formerServers) {
+  private static final int MAX_DECODED_BYTES = 16 << 20;
+  private static final List<Server.Health> HEALTHS = List.of(Server.Health.values());
+
+  Inventory withoutServers() {
+    return new Inventory(tableSizes, null, List.of());
+  }
+
+  byte[] encode() {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try (DataOutputStream to =
+        new DataOutputStream(new BufferedOutputStream(new DeflaterOutputStream(bytes)))) {
+      to.writeInt(tableSizes.size());
+      for (Map.Entry<String, Integer> table : tableSizes.entrySet()) {
+        to.writeUTF(table.getKey());
+        to.writeInt(table.getValue());
+      }
+      to.writeBoolean(servers != null);
+      writeServers(servers == null ? List.of() : servers, to);
+      writeServers(formerServers, to);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return bytes.toByteArray();
+  }
+
+  private static void writeServers(List<Server> servers, DataOutputStream to) throws IOException {
+    to.writeInt(servers.size());
+    for (Server server : servers) {
+      to.writeUTF(server.backend());
+      to.writeUTF(server.name());
+      to.writeInt(server.id());
+      to.writeUTF(server.address());
+      to.writeByte(HEALTHS.indexOf(server.health()));
+    }
+  }
+
+  static Inventory decode(byte[] encoded) throws IOException {
+    DataInputStream from;
+    try (InputStream inflated = new InflaterInputStream(new ByteArrayInputStream(encoded))) {
+      from = new DataInputStream(new ByteArrayInputStream(inflated.readNBytes(MAX_DECODED_BYTES)));
+    }
+    SortedMap<String, Integer> tableSizes = new TreeMap<>();
+    for (int left = from.readInt(); left > 0; left--) {
+      tableSizes.put(from.readUTF(), from.readInt());
+    }
+    boolean hasServers = from.readBoolean();
+    List<Server> servers = readServers(from);
+    return new Inventory(tableSizes, hasServers ? servers : null, readServers(from));
+  }
+
+  private static List<Server> readServers(DataInputStream from) throws IOException {
+    List<Server> servers = new ArrayList<>();
+    for (int left = from.readInt(); left > 0; left--) {
+      String backend = from.readUTF();
+      String name = from.readUTF();
+      int id = from.readInt();
+      String address = from.readUTF();
+      int health = from.readUnsignedByte();
+      servers.add(
+          new Server(
+              backend,
+              name,
+              id,
+              address,
+              health < HEALTHS.size() ? HEALTHS.get(health) : Server.Health.UNCONFIRMED));
+    }
+    return servers;
+  }
+}

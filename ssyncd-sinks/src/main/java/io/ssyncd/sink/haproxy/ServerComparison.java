@@ -1,0 +1,191 @@
+package io.ssyncd.sink.haproxy;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.source.nft.MapGlobs;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Compares this balancer's servers with those of the others, and reports lasting differences. It
+ * uses no clock or I/O. Not thread-safe.
+ *
+ * <p>The leader's servers are the reference, so differing names and addresses never make the leader
+ * unready. Only a backend that is down on the leader and up elsewhere can move leadership.
+ */
+final class ServerComparison {
+  /** Lets a reload or a DNS change reach all balancers before it is reported. */
+  static final Duration DIFFERENCE_DELAY = Duration.ofSeconds(3);
+
+  /** Exceeds the time by which two balancers' health checks differ with HAProxy's defaults. */
+  static final Duration OUTAGE_DELAY = Duration.ofSeconds(5);
+
+  private final MapGlobs perHostAddresses;
+  private final Map<String, Long> differentSinceNanos = new HashMap<>();
+  private final Map<String, Long> downSinceNanos = new HashMap<>();
+
+  /** How a server of the leader differs here, and whether {@code srvkey addr} would help. */
+  private record Difference(String text, boolean sameAddressExists) {}
+
+  ServerComparison(MapGlobs perHostAddresses) {
+    this.perHostAddresses = perHostAddresses;
+  }
+
+  /**
+   * Adds the differences that have lasted long enough to the findings. Call about once a second.
+   *
+   * @param keysByTable the server keys that each table's replicated entries have
+   */
+  void compare(
+      List<Server> servers,
+      ServerLookup lookup,
+      OtherBalancers others,
+      Map<String, Set<String>> keysByTable,
+      long nowNanos,
+      Findings to) {
+    SortedMap<String, String> down = findBackendsDownOnlyHere(servers, others);
+    retainLasting(down, downSinceNanos, OUTAGE_DELAY, nowNanos);
+    if (!down.isEmpty()) {
+      to.add(
+          WarningCatalogue.HAPROXY_BACKEND_DOWN,
+          "These backends have no usable server on this host, so their clients would get errors: %s."
+              .formatted(Findings.list(down.values())),
+          Readiness.unavailable(
+              "HAProxy backends are down here but up elsewhere: " + Findings.list(down.keySet())));
+    }
+    SortedMap<String, Difference> differences = findDifferences(lookup, others, keysByTable);
+    retainLasting(differences, differentSinceNanos, DIFFERENCE_DELAY, nowNanos);
+    if (!differences.isEmpty()) {
+      boolean srvkeyHelps = differences.values().stream().anyMatch(Difference::sameAddressExists);
+      to.add(
+          WarningCatalogue.HAPROXY_SERVERS_DIFFER,
+          "After a failover from %s to this host, clients would reach other servers: %s.%s"
+              .formatted(
+                  others.leader(),
+                  Findings.list(differences.values().stream().map(Difference::text).toList()),
+                  srvkeyHelps
+                      ? " The same addresses exist here under other names. Add \"srvkey addr\" to"
+                          + " the stick-table line on all balancers."
+                      : ""),
+          Readiness.notReady(
+              "HAProxy servers are missing, down or at other addresses than on the leader%s: %s"
+                  .formatted(
+                      srvkeyHelps ? " (use srvkey addr)" : "",
+                      Findings.list(differences.keySet()))));
+    }
+  }
+
+  private static void retainLasting(
+      Map<String, ?> current, Map<String, Long> sinceNanos, Duration delay, long nowNanos) {
+    sinceNanos.keySet().retainAll(current.keySet());
+    current
+        .keySet()
+        .removeIf(
+            key -> nowNanos - sinceNanos.computeIfAbsent(key, k -> nowNanos) < delay.toNanos());
+  }
+
+  private static SortedMap<String, String> findBackendsDownOnlyHere(
+      List<Server> servers, OtherBalancers others) {
+    Map<String, List<Server>> downHere =
+        new HashMap<>(servers.stream().collect(Collectors.groupingBy(Server::backend)));
+    downHere.values().removeIf(backend -> !backend.stream().allMatch(Server::staysDown));
+    SortedMap<String, String> found = new TreeMap<>();
+    others
+        .inventories()
+        .forEach(
+            (member, inventory) -> {
+              for (Server theirs :
+                  Objects.requireNonNullElse(inventory.servers(), List.<Server>of())) {
+                List<Server> ours = downHere.get(theirs.backend());
+                if (ours != null
+                    && theirs.health() == Server.Health.UP
+                    && !(others.leading() && isDisabled(theirs, ours))) {
+                  found.putIfAbsent(
+                      theirs.backend(),
+                      "%s (%s is up on %s)".formatted(theirs.backend(), theirs.name(), member));
+                }
+              }
+            });
+    return found;
+  }
+
+  /** A handover must not undo the maintenance that an operator has set on the leader. */
+  private static boolean isDisabled(Server theirs, List<Server> ours) {
+    return ours.stream()
+        .anyMatch(
+            server ->
+                server.health() == Server.Health.DISABLED
+                    && (server.name().equals(theirs.name()) || haveSameAddress(server, theirs)));
+  }
+
+  private SortedMap<String, Difference> findDifferences(
+      ServerLookup ours, OtherBalancers others, Map<String, Set<String>> keysByTable) {
+    SortedMap<String, Difference> found = new TreeMap<>();
+    Inventory leader = others.leaderInventory();
+    List<Server> leaderServers = leader == null ? null : leader.servers();
+    if (leader == null || leaderServers == null) {
+      return found;
+    }
+    ServerLookup theirs = new ServerLookup(leaderServers, leader.formerServers(), keysByTable);
+    SortedSet<String> tables = new TreeSet<>(keysByTable.keySet());
+    tables.retainAll(leader.tableSizes().keySet());
+    for (String table : tables) {
+      for (String backend : theirs.backendsOf(table)) {
+        for (String key : keysByTable.getOrDefault(table, Set.of())) {
+          Server there = theirs.route(table, key, backend);
+          if (there != null && there.receivesClients()) {
+            Difference difference = compare(there, ours.route(table, key, backend), key, ours);
+            if (difference != null) {
+              found.putIfAbsent(there.fullName(), difference);
+            }
+          }
+        }
+      }
+    }
+    return found;
+  }
+
+  private @Nullable Difference compare(
+      Server there, @Nullable Server here, String key, ServerLookup ours) {
+    String text;
+    if (here == null) {
+      text = "is missing here";
+    } else if (!isSameMachine(there, here)) {
+      text =
+          there.hasComparableAddress() && here.hasComparableAddress()
+              ? "is %s on the leader but %s here".formatted(there.address(), here.address())
+              : "is replaced by " + here.name() + " here";
+    } else if (here.staysDown() && there.health() == Server.Health.UP) {
+      text = here.health() == Server.Health.DISABLED ? "is in maintenance here" : "is down here";
+    } else {
+      return null;
+    }
+    boolean srvkeyHelps =
+        key.equals(there.name())
+            && ours.hasAddress(there.backend(), there.address())
+            && (here == null || !haveSameAddress(here, there));
+    return new Difference(there.fullName() + " " + text, srvkeyHelps);
+  }
+
+  private boolean isSameMachine(Server there, Server here) {
+    boolean compareAddresses =
+        there.hasComparableAddress()
+            && here.hasComparableAddress()
+            && !perHostAddresses.match(there.backend());
+    return haveSameAddress(there, here) || (!compareAddresses && there.name().equals(here.name()));
+  }
+
+  private static boolean haveSameAddress(Server one, Server other) {
+    return !one.address().isEmpty() && one.address().equals(other.address());
+  }
+}

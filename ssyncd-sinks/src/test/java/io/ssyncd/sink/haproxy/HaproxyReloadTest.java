@@ -1,0 +1,167 @@
+package io.ssyncd.sink.haproxy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.Reason;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.peer.ClusterAwareEndpoint;
+import io.ssyncd.session.Mutation;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Checks which entries survive reloads, handovers and smaller tables, with real HAProxys. */
+class HaproxyReloadTest extends HaproxyFixture {
+  private static final String CLEARED = CLIENTS.get(0);
+
+  /** Returns a leader whose HAProxy transfers its entries, because ssyncd has ended its resync. */
+  private Balancer startFilledLeader() throws Exception {
+    useAdminSocket = true;
+    Balancer leader = start(STICKY).lead();
+    populate(leader);
+    restart(leader);
+    leader.sync();
+    leader.haproxy.visit(CLIENTS);
+    leader.readAll();
+    return leader;
+  }
+
+  private static void restart(Balancer balancer) throws Exception {
+    balancer.haproxy.close();
+    await(() -> balancer.link().tables() == null);
+    balancer.haproxy.start();
+  }
+
+  @Test
+  void clearedEntryDoesNotReturnAtACompleteReload() throws Exception {
+    Balancer leader = startFilledLeader();
+    leader.haproxy.command("clear table shop key " + CLEARED);
+    leader.reload();
+
+    assertThat(leader.sync().applied()).isZero();
+    assertThat(recordCount()).isEqualTo(299);
+    assertThat(replicatedData(CLEARED)).isEmpty();
+    assertThat(leader.haproxy.entryCount("shop")).isEqualTo(299);
+  }
+
+  @Test
+  void clearedEntryIsDeletedBeforeAPlannedHandover() throws Exception {
+    Balancer leader = startFilledLeader();
+    leader.haproxy.command("clear table shop key " + CLEARED);
+
+    assertThat(((ClusterAwareEndpoint) leader.endpoint).queuePendingChanges()).isTrue();
+    assertThat(recordCount()).isEqualTo(299);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"restart", "failed transfer", "smaller table", "other key"})
+  void absenceAfterAnyOtherChangeOfProcessDeletesNothing(String change) throws Exception {
+    Balancer leader = startFilledLeader();
+    cluster.clearAcceptedMutations();
+    switch (change) {
+      case "restart" -> restart(leader);
+      case "failed transfer" -> {
+        // A process in a chroot cannot reach the peer socket of its successor.
+        assumeTrue("root".equals(System.getProperty("user.name")), "chroot needs root");
+        leader.haproxy.configure(STICKY + "global\nchroot $DIR");
+        leader.reload();
+        leader.sync();
+        leader.readAll();
+        leader.reload();
+      }
+      case "smaller table" -> {
+        leader.haproxy.configure(STICKY.replace("size 2m", "size 100"));
+        leader.reload();
+      }
+      default -> {
+        leader.haproxy.configure(STICKY.replace("len 32", "len 40"));
+        leader.reload();
+      }
+    }
+
+    ScopeReport report = leader.sync();
+    leader.readAll();
+
+    assertThat(report.applied() + report.refused()).isPositive();
+    assertThat(cluster.acceptedMutations()).noneMatch(Mutation.Delete.class::isInstance);
+    assertThat(recordCount()).isEqualTo(300);
+  }
+
+  @Test
+  void staysReadyDuringAReloadButNotAfterARestart() throws Exception {
+    Balancer leader = startFilledLeader();
+    await(() -> leader.endpoint.readiness(cluster.table()).orElseThrow().equals(Readiness.READY));
+    leader.haproxy.close();
+    await(() -> leader.link().tables() == null);
+
+    // A slow host may already have reported the outage, but nothing else in between.
+    assertThat(leader.endpoint.readiness(cluster.table()).orElseThrow().impact())
+        .isIn(Readiness.Impact.NONE, Readiness.Impact.OUTAGE);
+    leader.haproxy.start();
+    await(() -> leader.link().tables() != null);
+    assertThat(leader.link().isReloading()).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "true, false, ''",
+    "true, false, ' nopurge'",
+    "false, false, ''",
+    "false, true, ''",
+    "true, true, ''"
+  })
+  void tableThatIsTooSmallKeepsTheNewestEntries(boolean admin, boolean reload, String option)
+      throws Exception {
+    Balancer leader = start(STICKY).lead();
+    populate(leader);
+    leader.endpoint.close();
+    for (int i = 0; i < CLIENTS.size(); i++) {
+      cluster.offer(
+          new Mutation.Put(cluster.table().get(key(CLIENTS.get(i))).later((i - 300) * 1000L)));
+    }
+    useAdminSocket = admin;
+    String small = sticky("type string len 32 size 100 expire 30m" + option);
+    Balancer standby = start(reload ? STICKY : small);
+    if (reload) {
+      standby.link().start(cluster);
+      standby.sync();
+      restart(standby);
+      standby.sync();
+      standby.link().stop();
+      standby.haproxy.configure(small);
+      standby.reload();
+    }
+
+    assertThat(standby.sync().reasons().get(Reason.TABLE_FULL)).isBetween(200L, 202L);
+    List<String> newest = CLIENTS.subList(202, 300);
+    assertThat(standby.haproxy.command("show table shop")).contains(newest);
+  }
+
+  @Test
+  void replicatedEvictionsDoNotDisplaceTheEntriesOfAFullStandby() throws Exception {
+    useAdminSocket = true;
+    String small = sticky("type string len 32 size 100 expire 30m");
+    Balancer leader = start(small).lead();
+    Balancer standby = start(small);
+    standby.sync();
+    for (int from = 0; from < 300; from += 50) {
+      List<String> group = CLIENTS.subList(from, from + 50);
+      leader.haproxy.visit(group);
+      await(() -> !replicatedData(group.get(49)).isEmpty());
+      standby.endpoint.sink().changed(cluster.acceptedMutations());
+      cluster.clearAcceptedMutations();
+      standby.sync();
+    }
+    await(() -> recordCount() <= 100);
+    standby.endpoint.sink().changed(cluster.acceptedMutations());
+    standby.sync();
+
+    // A full HAProxy drops a few updates from any peer, if it finds no entry to evict at once.
+    String kept = standby.haproxy.command("show table shop");
+    assertThat(CLIENTS.subList(200, 300)).filteredOn(kept::contains).hasSizeGreaterThan(80);
+  }
+}

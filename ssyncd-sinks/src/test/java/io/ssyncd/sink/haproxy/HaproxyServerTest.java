@@ -1,0 +1,198 @@
+package io.ssyncd.sink.haproxy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.testkit.HaproxyProcess;
+import io.ssyncd.testkit.Host;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Checks with real HAProxy processes that every entry keeps its own server. */
+class HaproxyServerTest extends HaproxyFixture {
+  /** Returns a backend whose servers all respond with the name under which they were chosen. */
+  private static String backend(String name, String stick, List<String> servers) {
+    StringBuilder text = new StringBuilder("backend " + name + "\nbalance roundrobin\n");
+    text.append(stick).append("\nhttp-response set-header backend %s\n");
+    servers.forEach(server -> text.append("server " + server + " $DIR/origin.sock\n"));
+    return text.toString();
+  }
+
+  private static String shop(String table, List<String> servers) {
+    return "frontend origin\nbind $DIR/origin.sock\nhttp-request return status 200\n"
+        + backend(
+            "shop", "stick-table " + table + " peers ssyncd\nstick on req.cook(SID)", servers);
+  }
+
+  private static List<String> names(String prefix, int count) {
+    return IntStream.rangeClosed(1, count).mapToObj(i -> prefix + i).toList();
+  }
+
+  private static void edit(HaproxyProcess haproxy, String from, String to) throws IOException {
+    Files.writeString(
+        haproxy.configFile(), Files.readString(haproxy.configFile()).replace(from, to));
+  }
+
+  /** Each row fills HAProxy's output buffer when a server first appears, or reappears. */
+  @ParameterizedTest
+  @CsvSource({
+    "200, 100, random",
+    "120, 127, roundrobin",
+    "128, 250, roundrobin",
+    "500, 250, roundrobin"
+  })
+  void replicatesTheRightServersAlthoughHaproxyOmitsNames(int count, int length, String balance)
+      throws Exception {
+    String config =
+        shop("type string len 254 size 10k expire 30m", names("web", count))
+            .replace("roundrobin", balance);
+    List<String> cookies =
+        IntStream.range(0, 1500).mapToObj(i -> ("%0" + length + "d").formatted(i)).toList();
+    HaproxyProcess haproxy = configure(config).start();
+    List<String> servers = haproxy.visit(cookies);
+    Balancer leader = new Balancer(haproxy).lead();
+    awaitRecords(cookies.size());
+    await(() -> leader.link().tables() != null);
+    cluster.clearAcceptedMutations();
+    leader.readAll();
+    leader.readAll();
+    Balancer standby = start(config);
+
+    assertThat(cluster.acceptedMutations()).isEmpty();
+    assertThat(cookies.stream().map(this::replicatedData))
+        .isEqualTo(servers.stream().map(server -> "server=" + server).toList());
+    assertThat(standby.sync().complete()).isTrue();
+    assertThat(standby.link().connectionCount()).isEqualTo(1);
+    assertThat(standby.haproxy.visit(cookies)).isEqualTo(servers);
+    assertThat(leader.link().status().malformed()).isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"shop, tls, web, tls", "tls, shop, tls, web"})
+  void backendsThatShareATableFallBackToTheServersId(
+      String first, String second, String firstPrefix, String secondPrefix) throws Exception {
+    useAdminSocket = true;
+    String config =
+        shop(HaproxyProcess.DEFAULT_TABLE, names("web", 3))
+            + backend("tls", "stick on req.cook(SID) table shop", names("tls", 3))
+            + backend("unrelated", "", List.of("other", "tls1"));
+    HaproxyProcess serving = configure(config);
+    edit(serving, "default_backend shop", "default_backend " + first);
+    List<String> servers = populate(new Balancer(serving.start()).lead());
+    HaproxyProcess next = configure(config);
+    edit(next, "default_backend shop", "default_backend " + second);
+    new Balancer(next.start()).sync();
+
+    assertThat(next.visit(CLIENTS.subList(1, 300)))
+        .isEqualTo(
+            servers.stream().skip(1).map(each -> each.replace(firstPrefix, secondPrefix)).toList());
+  }
+
+  @Test
+  void sendsTheLocalIdOrZeroAndCorrectsItWhenTheServerAppears() throws Exception {
+    useAdminSocket = true;
+    populate(start(shop(HaproxyProcess.DEFAULT_TABLE, names("web", 3))).lead());
+    Balancer standby =
+        start(
+            shop(HaproxyProcess.DEFAULT_TABLE, List.of("web2", "web1"))
+                + backend("unrelated", "", names("web", 3)));
+    standby.sync();
+
+    assertThat(standby.haproxy.command("show table shop"))
+        .contains("server_id=2 server_key=web1", "server_id=1 server_key=web2")
+        .contains("server_id=0 server_key=web3");
+    standby.haproxy.command("add server shop/web3 127.0.0.1:1 id 7");
+    await(
+        () -> {
+          standby.endpoint.readiness(cluster.table());
+          return standby.link().tables().needsFullWrite();
+        });
+    assertThat(standby.sync().applied()).isEqualTo(100);
+    assertThat(standby.haproxy.command("show table shop")).doesNotContain("server_id=0");
+  }
+
+  @Test
+  void renamedServersKeepTheirClientsAfterARestart() throws Exception {
+    useAdminSocket = true;
+    String host = Host.createLoopbackHosts(1).get(0).address();
+    configure(
+            "backend shop\nfrontend web\nbind %s:8081-8082\n".formatted(host)
+                + "http-request return content-type text/plain string . hdr backend %[dst_port]")
+        .start();
+    String table = HaproxyProcess.stickyBackend(HaproxyProcess.DEFAULT_TABLE);
+    Balancer leader =
+        start(table + "server a %1$s:8081\nserver b %1$s:8082".formatted(host)).lead();
+    List<String> servers = populate(leader);
+    leader.haproxy.close();
+    await(() -> leader.link().tables() == null);
+    leader
+        .haproxy
+        .configure(table + "server y %1$s:8082\nserver x %1$s:8081".formatted(host))
+        .start();
+    leader.sync();
+
+    assertThat(leader.haproxy.visit(CLIENTS)).contains("8081", "8082").isEqualTo(servers);
+  }
+
+  @Test
+  void endsTheHoldOfEachProcessOnlyAfterItsFirstWrite() throws Exception {
+    useAdminSocket = true;
+    String query = "get var proc.ssyncd_filled";
+    Balancer standby = start(STICKY);
+    for (int process = 0; process < 2; process++) {
+      await(
+          () -> standby.endpoint.readiness(cluster.table()).orElseThrow().equals(Readiness.READY));
+      assertThat(standby.haproxy.command(query)).contains("not found");
+      standby.sync();
+      assertThat(standby.haproxy.command(query)).contains("value=<1>");
+      standby.reload();
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"level admin, level operator, level admin", "stats.sock, moved.sock, stats.sock"})
+  void keepsReplicatingAndWarnsIfTheAdminSocketIsUnusable(String from, String to, String message)
+      throws Exception {
+    useAdminSocket = true;
+    List<String> servers = populate(start(STICKY).lead());
+    HaproxyProcess haproxy = configure(STICKY).start();
+    if (from.endsWith(".sock")) {
+      Files.move(haproxy.adminSocket(), haproxy.adminSocket().resolveSibling(to));
+    } else {
+      edit(haproxy, from, to);
+      haproxy.reload();
+    }
+    Balancer standby = new Balancer(haproxy);
+    standby.sync();
+
+    standby.awaitWarning("haproxy-admin-socket", message, Readiness.State.NOT_READY);
+    assertThat(haproxy.visit(CLIENTS)).isEqualTo(servers);
+  }
+
+  @Test
+  void doesNotUseTheAdminSocketOfAnotherProcess() throws Exception {
+    useAdminSocket = true;
+    HaproxyProcess other = configure(STICKY).start();
+    HaproxyProcess haproxy = configure(STICKY).start();
+    Files.delete(haproxy.adminSocket());
+    Files.createSymbolicLink(haproxy.adminSocket(), other.adminSocket());
+    Balancer standby = new Balancer(haproxy);
+    standby.sync();
+
+    standby.awaitWarning("haproxy-admin-socket", "another HAProxy", Readiness.State.NOT_READY);
+    assertThat(other.command("get var proc.ssyncd_filled")).contains("not found");
+  }
+
+  @Test
+  void saysWhatItCannotCheckAndWhichTablesItExcludes() throws Exception {
+    Balancer standby = start("table rates type ip size 1\n" + STICKY);
+
+    standby.awaitWarning("haproxy-servers-unchecked", "end the hold", Readiness.State.READY);
+    standby.awaitWarning("haproxy-table-excluded", "/rates", Readiness.State.READY);
+  }
+}
