@@ -1,13 +1,16 @@
 package io.ssyncd.bench;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -26,6 +29,9 @@ import java.util.concurrent.TimeUnit;
  *       handles one HTTP request per record.
  *   <li>{@code loss}: the same load, with the {@link LossWindowProbe}.
  * </ol>
+ *
+ * <p>If the property {@code ssyncd.bench.from} names an earlier release, that release replaces the
+ * other products. It gets one cluster per size, such as {@code ssyncd25000Baseline}.
  *
  * <p>The load enlarges the tables, so the quiet phases come first. The field {@code sessions} is
  * the table's size at the start of a {@code busy} or {@code loss} round.
@@ -48,6 +54,9 @@ final class CostBenchmark {
 
   private static final List<String> PHASES = List.of("slow", "idle", "busy", "loss");
 
+  private final Optional<UnpackedDistribution> baseline =
+      Optional.ofNullable(System.getProperty("ssyncd.bench.from"))
+          .map(home -> UnpackedDistribution.fromDirectory(Path.of(home)));
   private final int[] sizes =
       Arrays.stream(SystemBench.configuredWorkloadSizes("25000,500000"))
           .sorted()
@@ -100,7 +109,7 @@ final class CostBenchmark {
     } finally {
       clusters.values().forEach(MeasuredCluster::close);
     }
-    List<String> names = List.copyOf(ssyncdClusters.keySet());
+    List<String> names = Arrays.stream(sizes).mapToObj(CostBenchmark::clusterName).toList();
     lateLoads.forEach(out.putArray("lateLoads")::add);
     out.put("settings", SsyncdCluster.SETTINGS);
     out.put("busySeconds", BUSY_SECONDS).put("quietSeconds", QUIET_SECONDS);
@@ -113,11 +122,13 @@ final class CostBenchmark {
 
   private void startClusters() throws IOException, InterruptedException {
     for (int size : sizes) {
-      String name = "ssyncd" + size;
-      SsyncdCluster cluster = new SsyncdCluster(directory.resolve(name));
-      ssyncdClusters.put(name, cluster);
-      addAndFill(name, cluster, size);
-      cluster.awaitStandbyPounds();
+      startSsyncd(clusterName(size), UnpackedDistribution.currentBuild(), size);
+      if (baseline.isPresent()) {
+        startSsyncd(clusterName(size) + CostSummary.BASELINE, baseline.get(), size);
+      }
+    }
+    if (baseline.isPresent()) {
+      return;
     }
     if (MeasuredProcess.isInstalled("etcd")) {
       addAndFill("etcd", new EtcdCluster(directory.resolve("etcd")), sizes[0]);
@@ -125,6 +136,27 @@ final class CostBenchmark {
     if (MeasuredProcess.isInstalled("haproxy")) {
       addAndFill("haproxy", new HaproxyPeers(directory.resolve("haproxy")), sizes[0]);
     }
+  }
+
+  private static String clusterName(int size) {
+    return "ssyncd" + size;
+  }
+
+  private void startSsyncd(String name, UnpackedDistribution release, int size)
+      throws IOException, InterruptedException {
+    SsyncdCluster cluster = new SsyncdCluster(directory.resolve(name), release);
+    ssyncdClusters.put(name, cluster);
+    addAndFill(name, cluster, size);
+    cluster.awaitStandbyPounds();
+  }
+
+  /** Reverses every second round of a comparison, so that neither release always runs first. */
+  private <T> List<Map.Entry<String, T>> inOrderOfRound(Map<String, T> measured, int round) {
+    List<Map.Entry<String, T>> order = new ArrayList<>(measured.entrySet());
+    if (baseline.isPresent() && round % 2 == 0) {
+      Collections.reverse(order);
+    }
+    return order;
   }
 
   /** Creates the last records at the busy rate, to warm up the code that runs once per batch. */
@@ -176,7 +208,7 @@ final class CostBenchmark {
       announce("busy", round);
       ssyncdClusters.forEach(
           (name, cluster) -> results.add(name + ".busy.sessions", cluster.sessionCount()));
-      for (Map.Entry<String, MeasuredCluster> entry : clusters.entrySet()) {
+      for (Map.Entry<String, MeasuredCluster> entry : inOrderOfRound(clusters, round)) {
         MeasuredCluster cluster = entry.getValue();
         int seconds = cluster instanceof HaproxyPeers ? SHORT_SECONDS : BUSY_SECONDS;
         // The first second is not measured, because the standbys write to Pound up to 1 s later.
@@ -193,7 +225,7 @@ final class CostBenchmark {
     for (int round = 1; round <= rounds; round++) {
       announce("loss", round);
       SessionKeyGenerator keys = SessionKeyGenerator.withPaddedPrefix("loss" + round);
-      for (Map.Entry<String, SsyncdCluster> entry : ssyncdClusters.entrySet()) {
+      for (Map.Entry<String, SsyncdCluster> entry : inOrderOfRound(ssyncdClusters, round)) {
         String prefix = entry.getKey() + ".loss.";
         results.add(prefix + "sessions", entry.getValue().sessionCount());
         LatencySamples samples =

@@ -7,12 +7,16 @@ import java.util.function.ToDoubleFunction;
 /**
  * The headline figures of the {@link CostBenchmark} for each ssyncd cluster. A field that ends in
  * {@code ToEtcd} is divided by the same figure of etcd's member in the same role. A field that ends
- * in {@code ToSmallest} is divided by that of the ssyncd cluster with the fewest sessions. A figure
- * that was not measured is omitted.
+ * in {@code ToSmallest} is divided by that of the ssyncd cluster with the fewest sessions. The
+ * object {@code toBaseline} holds the ratios to an earlier release. A figure that was not measured
+ * is omitted.
  *
  * @param statistic returns the median or the mean of the named measurement, or NaN
  */
 record CostSummary(ToDoubleFunction<String> statistic) {
+  /** Ends the name of the earlier release's cluster. */
+  static final String BASELINE = "Baseline";
+
   /** Writes one object per cluster. The first cluster must be the smallest. */
   void write(List<String> clusters, ObjectNode out) {
     String smallest = clusters.get(0);
@@ -29,6 +33,25 @@ record CostSummary(ToDoubleFunction<String> statistic) {
       if (!cluster.equals(smallest)) {
         put(to, "slowLeaderCpuToSmallest", ratio(cluster, smallest, "slow.leaderCpuPercent"));
       }
+      writeRatiosToBaseline(cluster, to);
+    }
+  }
+
+  private void writeRatiosToBaseline(String cluster, ObjectNode to) {
+    ObjectNode ratios = to.objectNode();
+    for (String phase : List.of("idle", "slow", "busy")) {
+      for (String role : List.of("leader", "follower")) {
+        for (String figure : List.of("CpuPercent", "WakeUpsPerSecond", "DiskMbPerDay")) {
+          String field = phase + "." + role + figure;
+          put(ratios, field, ratio(cluster, cluster + BASELINE, field));
+        }
+      }
+    }
+    for (String field : List.of("loss.p50Ms", "loss.p99Ms")) {
+      put(ratios, field, ratio(cluster, cluster + BASELINE, field));
+    }
+    if (!ratios.isEmpty()) {
+      to.set("toBaseline", ratios);
     }
   }
 

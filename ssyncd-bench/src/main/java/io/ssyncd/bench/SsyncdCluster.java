@@ -7,6 +7,7 @@ import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.RestartablePoundSimulator;
 import io.ssyncd.testkit.TestClusterMember;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -39,14 +40,16 @@ final class SsyncdCluster implements MeasuredCluster {
 
   /** Starts the Pounds and the daemons, and waits until the leader replicates sessions. */
   SsyncdCluster(Path directory) throws IOException {
+    this(directory, UnpackedDistribution.currentBuild());
+  }
+
+  SsyncdCluster(Path directory, UnpackedDistribution release) throws IOException {
     ClusterSpec spec = SystemBench.threeMemberSpec(directory);
-    Stream.of(SETTINGS.split(";", -1))
-        .map(String::strip)
-        .filter(line -> !line.isEmpty())
-        .forEach(spec::addConfigLine);
+    addConfiguredSettings(spec);
     cluster = spec.build();
     try {
       for (TestClusterMember member : cluster.members()) {
+        member.setInstalledDistribution(release);
         restoreDefaults(member);
         member.replaceInConfigFile(
             member.keepalivedTrackFile().toString(),
@@ -61,8 +64,15 @@ final class SsyncdCluster implements MeasuredCluster {
     }
   }
 
+  static void addConfiguredSettings(ClusterSpec spec) {
+    Stream.of(SETTINGS.split(";", -1))
+        .map(String::strip)
+        .filter(line -> !line.isEmpty())
+        .forEach(spec::addConfigLine);
+  }
+
   /** Removes the test kit's Raft timers, and enables the metrics listener that it turns off. */
-  private static void restoreDefaults(TestClusterMember member) throws IOException {
+  static void restoreDefaults(TestClusterMember member) throws IOException {
     Path file = member.configFile();
     Files.writeString(
         file, Files.readString(file).replaceAll("(?m)^ +(election-timeout|heartbeat) = .*\n", ""));
@@ -82,7 +92,7 @@ final class SsyncdCluster implements MeasuredCluster {
     pound(member).process().restartWorker();
   }
 
-  private static long readTerm(TestClusterMember member) {
+  static long readTerm(TestClusterMember member) {
     return member
         .status()
         .orElseThrow(() -> new IllegalStateException(member.describeStatusAndLogTail()))

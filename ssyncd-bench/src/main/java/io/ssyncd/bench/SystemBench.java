@@ -118,6 +118,10 @@ public final class SystemBench {
                     .run(configuredRoundCount(30), addResultSection("haproxyReload"));
         case "embed" ->
             MapBenchmark.run(directory, configuredRoundCount(5), addResultSection("embed"));
+        case "haproxy-lag" ->
+            passed &=
+                new StandbyLagBenchmark(directory)
+                    .run(configuredRoundCount(3), addResultSection("haproxyLag"));
         case "parser" -> ParserBenchmarkRunner.run(addResultSection("parser"));
         case "recent-sink" -> XtRecentWriteBenchmark.run(addResultSection("recentSink"));
         case "new-clients" ->

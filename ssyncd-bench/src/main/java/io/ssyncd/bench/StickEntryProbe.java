@@ -1,0 +1,81 @@
+package io.ssyncd.bench;
+
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.testkit.HaproxyProcess;
+import java.io.EOFException;
+import java.io.IOException;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/**
+ * Finds out when entries arrive in the table {@code shop} of one HAProxy. It polls the runtime
+ * socket once a millisecond for the oldest missing entry, so each result is an upper bound.
+ * Thread-safe.
+ */
+final class StickEntryProbe implements AutoCloseable {
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
+  private static final String PROMPT = "> ";
+
+  private final SocketChannel socket;
+  private final ByteBuffer input = ByteBuffer.allocate(4096);
+  private final ExecutorService poller =
+      Executors.newSingleThreadExecutor(Threads.daemonFactory("probe"));
+  private final Map<String, Future<Long>> arrivals = new ConcurrentHashMap<>();
+
+  StickEntryProbe(HaproxyProcess haproxy) throws IOException {
+    socket =
+        SocketChannel.open(
+            UnixDomainSocketAddress.of(haproxy.configFile().resolveSibling("stats.sock")));
+    String unused = request("prompt");
+  }
+
+  void watch(String key) {
+    arrivals.put(key, poller.submit(() -> pollUntilPresent(key)));
+  }
+
+  /** Returns the {@link System#nanoTime} at which a watched entry was first seen. */
+  long awaitArrivalNanos(String key) throws IOException, InterruptedException {
+    try {
+      return Objects.requireNonNull(arrivals.get(key)).get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
+    } catch (ExecutionException | TimeoutException e) {
+      throw new IOException("The entry " + key + " was not found in a standby's HAProxy.", e);
+    }
+  }
+
+  private long pollUntilPresent(String key) throws IOException, InterruptedException {
+    while (!request("show table shop key " + key).contains("key=" + key)) {
+      TimeUnit.MILLISECONDS.sleep(1);
+    }
+    return System.nanoTime();
+  }
+
+  private String request(String command) throws IOException {
+    socket.write(StandardCharsets.US_ASCII.encode(command + "\n"));
+    StringBuilder response = new StringBuilder();
+    while (!response.toString().endsWith(PROMPT)) {
+      if (socket.read(input.clear()) < 0) {
+        throw new EOFException("HAProxy closed its runtime socket.");
+      }
+      response.append(StandardCharsets.US_ASCII.decode(input.flip()));
+    }
+    return response.toString();
+  }
+
+  @Override
+  public void close() throws IOException {
+    poller.shutdownNow();
+    socket.close();
+  }
+}

@@ -1,0 +1,77 @@
+package io.ssyncd.bench;
+
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.testkit.HaproxyProcess;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.function.Consumer;
+
+/**
+ * Sends requests with new cookies to one HAProxy, in 200 groups a second. Each group is pipelined
+ * on its own connection, and its last client serves as a sample.
+ */
+final class StickyClientLoad {
+  private static final int GROUPS_PER_SECOND = 200;
+  private static final int CONNECTIONS = 8;
+
+  /** A sampled client, and the {@link System#nanoTime} of its response. */
+  record Response(String cookie, long nanos) {}
+
+  private final HaproxyProcess haproxy;
+  private int clients;
+  private double lastRate;
+
+  StickyClientLoad(HaproxyProcess haproxy) {
+    this.haproxy = haproxy;
+  }
+
+  /**
+   * Runs the load, and returns the samples.
+   *
+   * @param perSecond a multiple of 200
+   * @param onResponse receives each sample's cookie right after its response, on any thread
+   */
+  List<Response> run(int perSecond, int seconds, Consumer<String> onResponse)
+      throws IOException, InterruptedException {
+    ExecutorService senders =
+        Executors.newFixedThreadPool(CONNECTIONS, Threads.daemonFactory("client"));
+    try {
+      List<Future<Response>> pending = new ArrayList<>();
+      Schedule schedule = Schedule.perSecond(GROUPS_PER_SECOND);
+      for (int group = 0; group < GROUPS_PER_SECOND * seconds; group++) {
+        List<String> cookies =
+            HaproxyProcess.cookies(clients, clients + perSecond / GROUPS_PER_SECOND);
+        clients += cookies.size();
+        schedule.awaitDue(group);
+        pending.add(senders.submit(() -> send(cookies, onResponse)));
+      }
+      List<Response> responses = new ArrayList<>();
+      for (Future<Response> response : pending) {
+        responses.add(response.get());
+      }
+      lastRate = 1e9 * perSecond * seconds / (System.nanoTime() - schedule.startNanos());
+      return responses;
+    } catch (ExecutionException e) {
+      throw new IOException("A client's request failed.", e);
+    } finally {
+      senders.shutdownNow();
+    }
+  }
+
+  private Response send(List<String> cookies, Consumer<String> onResponse) throws IOException {
+    haproxy.visitPipelined(cookies);
+    Response response = new Response(cookies.get(cookies.size() - 1), System.nanoTime());
+    onResponse.accept(response.cookie());
+    return response;
+  }
+
+  /** Returns the new clients per second that the last run reached. */
+  double lastRate() {
+    return lastRate;
+  }
+}
