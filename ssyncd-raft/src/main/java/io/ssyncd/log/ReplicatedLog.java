@@ -93,6 +93,13 @@ public interface ReplicatedLog extends AutoCloseable {
   }
 
   /**
+   * Chooses whether this member, as a busy leader, sends each commit index to the followers at once
+   * instead of with its next entries. That costs one more request per commit and follower. An
+   * implementation may ignore the call. Never blocks.
+   */
+  default void setAnnounceEveryCommit(boolean enabled) {}
+
+  /**
    * Adds a member, or changes a member's address. May be called on any member. The new member may
    * start before or after this call; it copies the log and votes once it has caught up. Only one
    * membership change can be in progress.

@@ -210,6 +210,14 @@ public final class AtomixLog implements ReplicatedLog {
   }
 
   @Override
+  public void setAnnounceEveryCommit(boolean enabled) {
+    LocalRaftMember member = localMember;
+    if (member != null) {
+      member.raftServer.setAnnounceEveryCommit(enabled);
+    }
+  }
+
+  @Override
   public boolean wasElectedByFailover() {
     LocalRaftMember member = localMember;
     return member != null && !member.raftServer.hasRecentlyRequestedLeadership();

@@ -88,6 +88,7 @@ final class EmbeddedRaftServer {
   private final SnapshotTaker snapshots;
   private final ClusterJoiner joinState;
   private final ElectionEligibility eligibility;
+  private final CommitIndexNotifier commitNotifier;
   private final RaftConfigurationReconciler reconfiguration;
   private final MemberChangeValidator changeValidator;
   private final Consumer<RaftRoleLeaderAndTerm> onViewChanged;
@@ -168,8 +169,7 @@ final class EmbeddedRaftServer {
     context.setSessionTimeout(tuning.sessionTimeout());
     thread = new RaftThreadExecutor(context);
     RaftConfigurationTracker configurations = new RaftConfigurationTracker(config, context);
-    CommitIndexNotifier commitNotifier =
-        new CommitIndexNotifier(context, protocol::sendAppendWithoutLogSync);
+    commitNotifier = new CommitIndexNotifier(context, protocol::sendAppendWithoutLogSync);
     eligibility =
         new ElectionEligibility(
             context,
@@ -264,6 +264,10 @@ final class EmbeddedRaftServer {
           commits.recordCommitProgress();
           ticker.onEvent();
         });
+  }
+
+  void setAnnounceEveryCommit(boolean enabled) {
+    commitNotifier.setAnnounceEveryCommit(enabled);
   }
 
   /**

@@ -190,6 +190,13 @@ public final class StandbySyncScheduler implements TableListener {
     }
   }
 
+  /** Returns whether these settings make a follower write any feed as soon as entries commit. */
+  public boolean writesAnyFeedOnCommit() {
+    return feeds.allFeeds().stream()
+        .map(LocalFeed::feed)
+        .anyMatch(feed -> config.keeps(feed) && config.pause(feed.kind()).isZero());
+  }
+
   private boolean isWrittenOnCommit(StandbySyncTracker feed) {
     return config.pause(feed.feed().kind()).isZero();
   }

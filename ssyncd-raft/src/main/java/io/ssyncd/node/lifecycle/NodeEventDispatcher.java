@@ -328,6 +328,8 @@ public final class NodeEventDispatcher {
     components.freshness.markUpToDateIfCaughtUp(now, components.table.appliedIndex());
     components.merge.tick(components.feeds.allFeeds());
     components.standbySync.tick(now, promotion.stateSnapshot().state());
+    // A leader assumes that its followers have the same standby sync settings.
+    components.raft.setAnnounceEveryCommit(components.standbySync.writesAnyFeedOnCommit());
     components.changes.tick(now);
     updateLeaderChangeHistory(now);
     components.track.recomputeTrackFileValue();

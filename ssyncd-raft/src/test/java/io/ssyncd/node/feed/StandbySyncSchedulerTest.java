@@ -154,6 +154,19 @@ class StandbySyncSchedulerTest {
   }
 
   @Test
+  void needsPromptCommitIndexOnlyWhileAFeedHasNoInterval() {
+    start(DEFAULTS);
+    assertThat(scheduler.writesAnyFeedOnCommit()).isTrue();
+
+    runOnLoop(() -> scheduler.reconfigure(HOURLY));
+    assertThat(scheduler.writesAnyFeedOnCommit()).isFalse();
+
+    runOnLoop(() -> scheduler.reconfigure(DEFAULTS));
+    runOnLoop(() -> feeds.applyReloadedConfiguration(List.of(CUSTOM), List.of(), feed -> false));
+    assertThat(scheduler.writesAnyFeedOnCommit()).isFalse();
+  }
+
+  @Test
   void commitsDuringWriteFormOneFurtherWrite() {
     start(DEFAULTS);
     CountDownLatch gate = startBlockedWrite();

@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * indexes.
  *
  * <p>A busy leader omits these requests, because its next entries carry the commit index. The
- * exception is a follower that waits for its own proposal.
+ * exceptions are a follower that waits for its own proposal, and {@link #setAnnounceEveryCommit}.
  *
  * <p>At most one such request per member is in flight. A failed request is not retried, because the
  * next heartbeat carries the commit index.
@@ -53,6 +53,7 @@ public final class CommitIndexNotifier {
   private final Set<MemberId> membersInFlight = ConcurrentHashMap.newKeySet();
   private final Set<MemberId> proposingFollowers = ConcurrentHashMap.newKeySet();
   private volatile long latestCommitIndex;
+  private volatile boolean announceEveryCommit;
 
   // The following fields are confined to the Raft thread.
   private long lastCommitNanos = System.nanoTime() - BUSY_INTERVAL.toNanos();
@@ -69,6 +70,11 @@ public final class CommitIndexNotifier {
       BiFunction<MemberId, AppendRequest, CompletableFuture<AppendResponse>> send) {
     this.context = context;
     this.send = send;
+  }
+
+  /** Chooses whether a busy leader also notifies all followers at once. Thread-safe. */
+  public void setAnnounceEveryCommit(boolean enabled) {
+    announceEveryCommit = enabled;
   }
 
   /** Records the commit index of an append request that is being sent to a member. */
@@ -89,7 +95,7 @@ public final class CommitIndexNotifier {
       delayedSend.cancel();
       delayedSend = null;
     }
-    if (busy) {
+    if (busy && !announceEveryCommit) {
       if (!proposingFollowers.isEmpty()) {
         sendCommitIndexTo(proposingFollowers::contains);
       }

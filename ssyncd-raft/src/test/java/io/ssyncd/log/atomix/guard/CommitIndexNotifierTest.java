@@ -87,6 +87,39 @@ class CommitIndexNotifierTest {
   }
 
   @Test
+  void busyLeaderNotifiesAllFollowersAtOnceIfAskedTo() throws Exception {
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      becomeLeader(server);
+      await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getCommitIndex() == 1);
+      List<MemberId> followers = List.of(MemberId.from("A"), MemberId.from("B"));
+      List<MemberId> notified = new ArrayList<>();
+      CommitIndexNotifier notifier =
+          new CommitIndexNotifier(
+              server.context,
+              (member, request) -> {
+                notified.add(member);
+                return CompletableFuture.completedFuture(appendSuccess(1));
+              });
+      notifier.setAnnounceEveryCommit(true);
+      List<MemberId> notifiedAtOnce = new CopyOnWriteArrayList<>();
+
+      new RaftThreadExecutor(server.context)
+          .runAndWait(
+              () -> {
+                notifier.onCommit();
+                notifier.onCommit();
+                notified.clear();
+                followers.forEach(follower -> notifier.recordSentCommitIndex(follower, 0));
+                notifier.onCommit();
+                notifiedAtOnce.addAll(notified);
+              },
+              LogCluster.TIMEOUT);
+
+      assertThat(notifiedAtOnce).containsExactlyInAnyOrderElementsOf(followers);
+    }
+  }
+
+  @Test
   void sendsCommitIndexToFollowersWithoutWaitingForHeartbeat() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       server.context.setHeartbeatInterval(NEVER);
