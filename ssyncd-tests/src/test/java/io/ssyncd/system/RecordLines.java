@@ -5,15 +5,23 @@ import static java.util.stream.Collectors.joining;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.haproxy.KeyType;
+import io.ssyncd.source.haproxy.StickEntry;
+import io.ssyncd.source.haproxy.StickEntryCodec;
 import io.ssyncd.source.nft.NftEntry;
 import io.ssyncd.testkit.release.LocalRecordStore;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Stream;
 
 /**
@@ -41,6 +49,11 @@ public final class RecordLines {
               fields(item, "ttl"),
               item.path("stampsMs").toString().replace(",", ", "));
       case "nft" -> fields(item, "kind", "scope", "key", "data", "usedMs", "lifeMs");
+      case "haproxy" ->
+          line(
+              fields(item, "kind", "scope", "key", "usedMs"),
+              item.path("data").asText(),
+              item.path("lifeMs").asLong());
       default -> throw new IllegalArgumentException("unknown kind: " + item);
     };
   }
@@ -56,6 +69,15 @@ public final class RecordLines {
       return line(
           scope, address(entry.key().address()), entry.ttl(), Arrays.toString(entry.stampsMs()));
     }
+    if (record.key().kind() == Kind.HAPROXY) {
+      StickEntry entry = Objects.requireNonNull(StickEntryCodec.decode(record, null));
+      return line(
+          scope,
+          stickTableKey(entry.key()),
+          entry.usedMs(),
+          entry.server().latin1(),
+          entry.layout().expireMs());
+    }
     NftEntry element = NftEntry.of(record).orElseThrow();
     return line(
         scope,
@@ -63,6 +85,17 @@ public final class RecordLines {
         element.dataType().text(element.data()),
         element.usedMs(),
         element.lifeMs());
+  }
+
+  /** Formats the bytes that follow the code of the key's type. */
+  private static String stickTableKey(OpaqueKey key) {
+    byte[] bytes = Arrays.copyOfRange(key.key().toArray(), 1, key.key().length());
+    return switch (KeyType.of(key).orElseThrow()) {
+      case INTEGER -> Integer.toUnsignedString(ByteBuffer.wrap(bytes).getInt());
+      case IP, IPV6 -> address(Bytes.of(bytes));
+      case STRING -> Bytes.of(bytes).latin1();
+      case BINARY -> HexFormat.of().withUpperCase().formatHex(bytes);
+    };
   }
 
   private static String address(Bytes bytes) {

@@ -53,6 +53,21 @@ class ReleasedSettingsTest {
   private static final String RECORDED =
       "io.ssyncd.testkit.release.EarlierReleases#releasesWithRecordedTestData";
   private static final Feed MAPS = new Feed(Kind.NFT, Feed.ALL_TABLES);
+  private static final Feed STICK_TABLES = new Feed(Kind.HAPROXY, Feed.ALL_TABLES);
+  private static final String SINCE_1_1_0 =
+      "io.ssyncd.testkit.release.EarlierReleases#releasesWithStickTablesAndMaps";
+
+  /**
+   * The keys whose defaults may differ from those of 1.1.0. A value that a file sets must not
+   * change.
+   *
+   * <ul>
+   *   <li>{@code haproxy.tables} was required, so its default had no effect.
+   *   <li>{@code haproxy.materialise-interval} only delays the writes to a standby.
+   * </ul>
+   */
+  private static final List<String> KEYS_WITH_CHANGEABLE_DEFAULTS =
+      List.of("haproxy.tables", "haproxy.materialise-interval");
 
   @TempDir static Path etc;
   private static ReleasedConfigs configs;
@@ -115,7 +130,14 @@ class ReleasedSettingsTest {
       if (values.contains("promotion.write = [http, recent, nft, haproxy]")) {
         values.add("promotion.write = [http, recent, nft]");
       }
-      assertThat(Files.readAllLines(ReleasedConfigs.valuesFile(config)))
+      List<String> recorded =
+          new ArrayList<>(Files.readAllLines(ReleasedConfigs.valuesFile(config)));
+      for (String key : KEYS_WITH_CHANGEABLE_DEFAULTS) {
+        if (!ConfigFactory.parseFile(config.toFile()).resolve().hasPath("ssyncd." + key)) {
+          recorded.removeIf(line -> line.startsWith(key + " ="));
+        }
+      }
+      assertThat(recorded)
           .as("values that the release read from %s", config)
           .isNotEmpty()
           .isSubsetOf(values);
@@ -131,6 +153,9 @@ class ReleasedSettingsTest {
     List<Feed> feeds = new ArrayList<>(List.of(Feed.farm("shop"), Feed.farm("api"), Feed.RECENT));
     if (!release.equals(EarlierReleases.FIRST)) {
       feeds.add(MAPS);
+    }
+    if (EarlierReleases.releasesWithStickTablesAndMaps().contains(release)) {
+      feeds.add(STICK_TABLES);
     }
     assertThat(node.feeds()).containsExactlyInAnyOrderElementsOf(feeds);
     assertThat(node.limits().maxHttpSessions()).isEqualTo(12_345);
@@ -276,6 +301,25 @@ class ReleasedSettingsTest {
   }
 
   @ParameterizedTest
+  @MethodSource(SINCE_1_1_0)
+  void readsStickTableSettings(String release) throws Exception {
+    NodeConfig node = read(release).node();
+    assertThat(node.limits().others()).containsEntry(Kind.HAPROXY, 34_567);
+    assertThat(node.materialise().keeps(STICK_TABLES)).isFalse();
+    assertThat(node.materialise().pauses()).containsEntry(Kind.HAPROXY, Duration.ofSeconds(4));
+  }
+
+  @ParameterizedTest
+  @MethodSource(SINCE_1_1_0)
+  void readsTimersAndFileSetFilter(String release) throws Exception {
+    assertThat(read(release).node().commitInterval()).isEqualTo(Duration.ofMillis(25));
+    Settings settings = configs.read(baseline(release).resolve("plain-text.conf"));
+    assertThat(settings.node().log().electionTimeout()).isEqualTo(Duration.ofMillis(150));
+    assertThat(settings.node().log().heartbeat()).isEqualTo(Duration.ofMillis(30));
+    assertThat(settings.files().orElseThrow()).flatMap(FileSet::only).containsExactly("*.pem");
+  }
+
+  @ParameterizedTest
   @MethodSource(RECORDED)
   void readsFileSetsAndDatasets(String release) throws Exception {
     Settings settings = read(release);
@@ -291,6 +335,7 @@ class ReleasedSettingsTest {
                 List.of("*.state", "cache/"),
                 Duration.ofMillis(230),
                 13));
+    List<String> unreplicated = release.equals("1.0.0") ? List.of() : List.of("cache");
     assertThat(settings.data())
         .contains(
             new DatasetReplicationConfig(
@@ -303,7 +348,12 @@ class ReleasedSettingsTest {
                 3,
                 List.of(
                     new Dataset("www", Dataset.FileSystem.ZFS, "tank/www", "tank/ssyncd"),
-                    new Dataset("acme", Dataset.FileSystem.BTRFS, "/srv/acme", "/srv/.ssyncd"))));
+                    new Dataset(
+                        "acme",
+                        Dataset.FileSystem.BTRFS,
+                        "/srv/acme",
+                        "/srv/.ssyncd",
+                        unreplicated))));
   }
 
   @ParameterizedTest

@@ -27,11 +27,11 @@ class ReleasedBytesTest {
   private static final String OLD_CONFIGURATION_FIELD = "05" + "0005" + "02" + "6631" + "6162";
 
   /**
-   * The same list as the testkit's {@code EarlierReleases.all()}, which this module cannot depend
-   * on.
+   * The same list as the testkit's {@code EarlierReleases.allVersions()}, which this module cannot
+   * depend on.
    */
   static List<String> releases() {
-    return List.of(WireSamples.FIRST_RELEASE, "1.0.0");
+    return List.of(WireSamples.FIRST_RELEASE, "1.0.0", "1.1.0");
   }
 
   private static Properties recorded(String release) throws IOException {

@@ -1,12 +1,15 @@
 package io.ssyncd.node.members;
 
+import io.ssyncd.embed.internal.MapWireSamples;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.Entry.Operation;
 import io.ssyncd.log.Entry.RestoreStep;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.StateMachine;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpKey;
@@ -25,6 +28,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
@@ -44,6 +48,7 @@ public final class WireSamples {
 
   private static final long AT_MS = 1_795_230_816_000L;
   private static final Scope MAP = new Scope(Kind.NFT, "inet shop clients");
+  private static final Scope STICK_TABLE = new Scope(Kind.HAPROXY, "shop");
   private static final int SERVICE = 200;
 
   /** The digest of the records in the sample restore. */
@@ -51,9 +56,13 @@ public final class WireSamples {
 
   private final boolean firstRelease;
 
+  /** Release 1.1.0 added stick tables, replicated maps and three fields of the status message. */
+  private final boolean since110;
+
   /** Creates the samples that the given release supports. */
   WireSamples(String release) {
     firstRelease = release.equals(FIRST_RELEASE);
+    since110 = !firstRelease && !release.equals("1.0.0");
   }
 
   /**
@@ -79,6 +88,10 @@ public final class WireSamples {
     encodings.put("buckets-table", buckets(table, Scope.table("T1")));
     if (!firstRelease) {
       encodings.put("buckets-map", buckets(table, MAP));
+    }
+    if (since110) {
+      encodings.put("buckets-stick-table", buckets(table, STICK_TABLE));
+      encodings.putAll(MapWireSamples.encodings());
     }
     encodings.put("snapshot", hex.formatHex(snapshot(table)));
     notices()
@@ -135,7 +148,36 @@ public final class WireSamples {
       notices.put("notice-" + state, minimalNotice(NodeState.valueOf(state)));
     }
     notices.put("notice", fullNotice());
+    if (since110) {
+      notices.put("notice-readiness", noticeWithReadiness());
+    }
     return notices;
+  }
+
+  /** Returns a status message with each failover impact, a host feature and a release. */
+  private static MemberStatusMessage noticeWithReadiness() {
+    return new MemberStatusMessage(
+        16,
+        NodeState.FOLLOWER,
+        false,
+        false,
+        AT_MS,
+        FarmHealth.GOOD,
+        new TreeMap<>(),
+        0,
+        null,
+        Set.of(Kind.HAPROXY.code()),
+        new TreeMap<>(),
+        new TreeMap<>(),
+        MemberReadiness.of(
+            Map.of(
+                "http f1", Readiness.READY,
+                "http f2", Readiness.catchingUp("behind", 5_000, Duration.ofSeconds(2)),
+                "haproxy", Readiness.notReady("no table"),
+                "nft", Readiness.notReplicating("stopped").markedAsIntentional(),
+                "vip", Readiness.unavailable("no keepalived"))),
+        Set.of("source NAT"),
+        "1.1.0");
   }
 
   private static MemberStatusMessage minimalNotice(NodeState state) {
@@ -201,6 +243,11 @@ public final class WireSamples {
       entries.put("batch-opaque", new Entry.Batch("lb1", 11, 2, opaqueMutations()));
       entries.put("service", new Entry.Service(SERVICE, Bytes.utf8("state of a service")));
     }
+    if (since110) {
+      entries.put("start-stick-tables", command(13, new Operation.StartFeed(Feed.of(STICK_TABLE))));
+      entries.put("clear-stick-table", command(14, new Operation.Clear(Kind.HAPROXY, STICK_TABLE)));
+      entries.put("batch-stick-table", new Entry.Batch("lb1", 11, 3, stickTableMutations()));
+    }
     return entries;
   }
 
@@ -243,6 +290,19 @@ public final class WireSamples {
         new Mutation.Put(opaque(MAP, "deleted")),
         new Mutation.Delete(opaque(MAP, "deleted").key()),
         new Mutation.Put(opaque(new Scope(Kind.CUSTOM, "lines"), "kept")));
+  }
+
+  private static List<Mutation> stickTableMutations() {
+    return List.of(
+        new Mutation.Put(stickEntry("kept")),
+        new Mutation.Put(stickEntry("deleted")),
+        new Mutation.Delete(stickEntry("deleted").key()));
+  }
+
+  /** This module reads only the length of the value's {@linkplain Kind#hasTargetHeader header}. */
+  private static OpaqueRecord stickEntry(String key) {
+    return new OpaqueRecord(
+        new OpaqueKey(STICK_TABLE, Bytes.utf8(key)), AT_MS, Bytes.utf8("\0\6header, numbers"));
   }
 
   private static OpaqueRecord opaque(Scope scope, String key) {

@@ -1,6 +1,8 @@
 package io.ssyncd.testkit.release;
 
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -17,7 +19,27 @@ public final class EarlierReleases {
    * Returns the releases whose data was recorded by {@code scripts/record-baseline}, oldest first.
    */
   public static List<String> releasesWithRecordedTestData() {
-    return List.of("1.0.0");
+    return Stream.concat(Stream.of("1.0.0"), releasesWithStickTablesAndMaps().stream()).toList();
+  }
+
+  /** Returns the releases since 1.1.0, which added stick tables and replicated maps. */
+  public static List<String> releasesWithStickTablesAndMaps() {
+    return List.of("1.1.0");
+  }
+
+  /** Returns the most recent release. */
+  public static String latest() {
+    List<String> releases = allVersions();
+    return releases.get(releases.size() - 1);
+  }
+
+  /** Returns the features whose data is in the baseline of a release. */
+  public static Set<OptionalReplicationFeature> recordedFeatures(String release) {
+    Set<OptionalReplicationFeature> features = EnumSet.allOf(OptionalReplicationFeature.class);
+    if (!releasesWithStickTablesAndMaps().contains(release)) {
+      features.remove(OptionalReplicationFeature.STICK_TABLES);
+    }
+    return features;
   }
 
   /** Returns all releases, oldest first. */

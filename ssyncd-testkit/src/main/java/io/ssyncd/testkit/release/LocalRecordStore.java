@@ -7,9 +7,9 @@ import java.net.UnknownHostException;
 import java.util.Set;
 
 /**
- * Gives access to one kind of records in a balancer's Pound or kernel. Each record is represented
- * as one line of text with its key and value, so that the local records can be compared with the
- * replicated state.
+ * Gives access to one kind of records in a balancer's Pound, HAProxy or kernel. Each record is
+ * represented as one line of text with its key and value, so that the local records can be compared
+ * with the replicated state.
  */
 public interface LocalRecordStore {
   /** Returns the name of the record kind as used on the command line, such as {@code http}. */

@@ -1,6 +1,7 @@
 package io.ssyncd.testkit.release;
 
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -11,6 +12,7 @@ import java.util.Optional;
 public enum OptionalReplicationFeature {
   RECENT("xt_recent tables", "ip", "iptables-legacy", "ip6tables-legacy"),
   NFT("nftables maps", "ip", "nft"),
+  STICK_TABLES("stick tables", "ip"),
   FILE_SET("the file set"),
   DATASET("the dataset", "mkfs.btrfs", "btrfs", "btrfstune");
 
@@ -34,6 +36,9 @@ public enum OptionalReplicationFeature {
     }
     if (this == DATASET && !Files.exists(Path.of("/dev/loop-control"))) {
       return Optional.of("this machine has no loop devices");
+    }
+    if (this == STICK_TABLES && !HaproxyProcess.isInstalled()) {
+      return Optional.of("HAProxy is not installed (scripts/install-packages long-tests)");
     }
     return programs.stream()
         .filter(program -> ExternalCommand.findExecutable(program).isEmpty())

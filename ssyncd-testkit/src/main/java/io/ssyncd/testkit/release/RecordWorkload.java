@@ -9,8 +9,8 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * A test workload that adds sessions, xt_recent entries or nftables map elements on the leader, and
- * verifies that all members have replicated them.
+ * A test workload that adds sessions, xt_recent entries, nftables map elements or stick-table
+ * entries on the leader, and verifies that all members have replicated them.
  */
 final class RecordWorkload implements Workload {
   private final DaemonCluster cluster;

@@ -18,6 +18,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -26,8 +27,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A cluster for release compatibility tests: three balancers with a Pound farm and the requested
- * {@link OptionalReplicationFeature features}. Kernel features run in one network namespace per
- * balancer, and the dataset on one btrfs loop device per balancer.
+ * {@link OptionalReplicationFeature features}. Kernel features and HAProxy run in one network
+ * namespace per balancer, and the dataset on one btrfs loop device per balancer.
  *
  * <p>The data recorded from earlier releases contains the names of the cluster, members, farm, file
  * set and dataset, and the members' addresses. These values must therefore never change.
@@ -50,6 +51,7 @@ public final class ReleaseTestbed implements AutoCloseable {
       new ArrayList<>(List.of(new PoundSessionRecordStore()));
   private final Map<String, SimulatedDatasetHost> disks = new HashMap<>();
   private @Nullable BalancerNetwork network;
+  private @Nullable StickTableRecordStore stickTables;
   private @Nullable DaemonCluster cluster;
 
   private ReleaseTestbed(Path directory) {
@@ -67,15 +69,19 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   /**
-   * Creates a testbed from the state that {@link #moveDataOfAllMembersTo} saved, with every {@link
-   * OptionalReplicationFeature} enabled. Starts no daemon and no Pound.
+   * Creates a testbed from the state that {@link #moveDataOfAllMembersTo} saved. Starts no daemon
+   * and no Pound.
    *
    * @param savedStateDirectory the directory with the saved state, whose contents are moved into
    *     the testbed
+   * @param features the features with which the state was saved
    * @param settings lines for all configuration files, as for {@link ClusterSpec#addConfigLine}
    */
   public static ReleaseTestbed createFromSavedState(
-      Path directory, Path savedStateDirectory, String... settings)
+      Path directory,
+      Path savedStateDirectory,
+      Set<OptionalReplicationFeature> features,
+      String... settings)
       throws IOException, InterruptedException {
     for (String member : MEMBERS) {
       Path memberDirectory = Files.createDirectories(directory.resolve(member));
@@ -84,7 +90,7 @@ public final class ReleaseTestbed implements AutoCloseable {
     }
     return create(
         directory,
-        Set.of(OptionalReplicationFeature.values()),
+        features,
         member ->
             SimulatedDatasetHost.createFromBtrfsImage(
                 diskDirectory(directory, member), savedStateDirectory.resolve(member + ".btrfs")),
@@ -137,7 +143,8 @@ public final class ReleaseTestbed implements AutoCloseable {
     List<Host> hosts =
         features.contains(OptionalReplicationFeature.RECENT)
                 || features.contains(OptionalReplicationFeature.NFT)
-            ? createHostsWithKernelTables(spec, features)
+                || features.contains(OptionalReplicationFeature.STICK_TABLES)
+            ? createHostsInNamespaces(spec, features)
             : Host.createLoopbackHosts(MEMBERS.size());
     if (features.contains(OptionalReplicationFeature.FILE_SET)) {
       setUpFileSet(spec);
@@ -148,7 +155,7 @@ public final class ReleaseTestbed implements AutoCloseable {
             : hosts);
   }
 
-  private List<Host> createHostsWithKernelTables(
+  private List<Host> createHostsInNamespaces(
       ClusterSpec spec, Set<OptionalReplicationFeature> features)
       throws IOException, InterruptedException {
     BalancerNetwork balancers = BalancerNetwork.createWithBalancers(MEMBERS.size());
@@ -161,6 +168,16 @@ public final class ReleaseTestbed implements AutoCloseable {
       stores.add(new NftMapRecordStore(balancers.hosts()));
       spec.addConfigLine(
           "nft { enabled = true, interval = 100 ms, maps = [\"" + NftMapRecordStore.MAPS + "\"] }");
+    }
+    if (features.contains(OptionalReplicationFeature.STICK_TABLES)) {
+      StickTableRecordStore tables = new StickTableRecordStore();
+      stickTables = tables;
+      stores.add(tables);
+      for (int i = 0; i < MEMBERS.size(); i++) {
+        String member = MEMBERS.get(i);
+        tables.startHaproxy(
+            spec, member, balancers.namespaces().get(i), directory.resolve(member + ".haproxy"));
+      }
     }
     return balancers.hosts();
   }
@@ -230,10 +247,15 @@ public final class ReleaseTestbed implements AutoCloseable {
 
   /**
    * Returns one accessor for each kind of record that this testbed replicates: Pound sessions, and
-   * optionally xt_recent entries and nftables map elements.
+   * optionally xt_recent entries, nftables map elements and stick-table entries.
    */
   public List<LocalRecordStore> recordStores() {
     return List.copyOf(stores);
+  }
+
+  /** Returns the balancers' HAProxy processes, if this testbed replicates stick tables. */
+  public Optional<StickTableRecordStore> stickTables() {
+    return Optional.ofNullable(stickTables);
   }
 
   /**
@@ -352,6 +374,7 @@ public final class ReleaseTestbed implements AutoCloseable {
     if (cluster != null) {
       cluster.close();
     }
+    stickTables().ifPresent(StickTableRecordStore::close);
     disks.values().forEach(SimulatedDatasetHost::close);
     if (network != null) {
       network.close();

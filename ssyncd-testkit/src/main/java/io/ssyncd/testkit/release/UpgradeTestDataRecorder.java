@@ -15,6 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 
 /**
@@ -92,6 +93,7 @@ public final class UpgradeTestDataRecorder {
     TestClusterMember leader = transferLeadershipAndRunWorkloads("lb2");
 
     addXtRecentEntryToBePurged(leader);
+    awaitEqualStickTables(leader);
     expected.set("savedRecords", fetchRecordsWithoutVolatileFields(leader));
     leader.runCtl("snapshot", "save", snapshotFile.toString()).assertSuccess();
     // Purge an entry to force log compaction: the purge command makes every member take a Raft
@@ -101,6 +103,7 @@ public final class UpgradeTestDataRecorder {
     transferLeadershipAndRunWorkloads("lb3");
     leader = transferLeadershipAndRunWorkloads("lb1");
 
+    expected.set("stickTables", JSON.valueToTree(awaitEqualStickTables(leader)));
     expected.set("records", fetchRecordsWithoutVolatileFields(leader));
     expected.set("fileVersions", ControlSocketRequests.fetchFileSetVersions(leader));
     expected.set("fileTrees", JSON.valueToTree(fileSet.expectedTreesByVersion()));
@@ -127,6 +130,20 @@ public final class UpgradeTestDataRecorder {
     cluster.awaitReplicatedStateConvergence();
     workloads.forEach(workload -> workload.verifyAcknowledgedChangesAreOnAllMembers(leader));
     return leader;
+  }
+
+  /**
+   * Waits until the counters in the leader's HAProxy have reached every other HAProxy, which proves
+   * that they are committed. Returns the entries that never expire.
+   */
+  private Map<String, String> awaitEqualStickTables(TestClusterMember leader) {
+    StickTableRecordStore tables = testbed.stickTables().orElseThrow();
+    Map<String, String> entries = tables.readPermanentEntries(leader);
+    cluster.awaitThat(
+        "every HAProxy holds " + entries,
+        () ->
+            cluster.members().stream().map(tables::readPermanentEntries).allMatch(entries::equals));
+    return entries;
   }
 
   private void addXtRecentEntryToBePurged(TestClusterMember leader) {

@@ -21,6 +21,7 @@ import io.ssyncd.testkit.release.EarlierReleases;
 import io.ssyncd.testkit.release.LocalRecordStore;
 import io.ssyncd.testkit.release.OptionalReplicationFeature;
 import io.ssyncd.testkit.release.ReleaseTestbed;
+import io.ssyncd.testkit.release.StickTableRecordStore;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,6 +34,7 @@ import java.util.SortedMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.StreamSupport;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -79,23 +81,43 @@ class ReleasedClusterTest {
     }
   }
 
-  @ParameterizedTest
-  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesWithRecordedTestData")
+  @Test
   @Timeout(value = 6, unit = TimeUnit.MINUTES)
-  void currentBuildServesAllDataStoredByAnEarlierRelease(String release) throws Exception {
-    for (OptionalReplicationFeature feature : OptionalReplicationFeature.values()) {
+  void currentBuildServesAllDataStoredByTheLatestRelease() throws Exception {
+    assertServesAllDataStoredBy(EarlierReleases.latest());
+  }
+
+  /** {@code ReleasedLogTest} decodes the data of these releases in every run. */
+  @ParameterizedTest
+  @MethodSource("olderReleases")
+  @Tag("share-6")
+  @Timeout(value = 6, unit = TimeUnit.MINUTES)
+  void currentBuildServesAllDataStoredByAnOlderRelease(String release) throws Exception {
+    assertServesAllDataStoredBy(release);
+  }
+
+  static List<String> olderReleases() {
+    return EarlierReleases.releasesWithRecordedTestData().stream()
+        .filter(release -> !release.equals(EarlierReleases.latest()))
+        .toList();
+  }
+
+  private void assertServesAllDataStoredBy(String release) throws Exception {
+    Set<OptionalReplicationFeature> features = EarlierReleases.recordedFeatures(release);
+    for (OptionalReplicationFeature feature : features) {
       Optional<String> obstacle = feature.findMissingPrerequisite();
       assumeTrue(obstacle.isEmpty(), () -> feature + ": " + obstacle.orElseThrow());
     }
     ReleasedDataArchive released = ReleasedDataArchive.unpack(release, dir);
     JsonNode expected = released.expected();
     try (ReleaseTestbed testbed =
-        ReleaseTestbed.createFromSavedState(dir, released.directory(), WITHOUT_TRAFFIC)) {
+        ReleaseTestbed.createFromSavedState(dir, released.directory(), features, WITHOUT_TRAFFIC)) {
       DaemonCluster cluster = testbed.cluster().startPounds().start();
       TestClusterMember leader = awaitPromotion(cluster);
 
       assertRecords(testbed, expected.required("records"));
       assertWrittenToPoundAndKernel(testbed, leader, expected.required("records"));
+      assertStickTablesOfAllMembers(testbed, expected.path("stickTables"));
       assertDataset(testbed, leader, expected);
       assertFileHistory(testbed, leader, expected);
       ControlSocketRequests.sendExpectingSuccess(leader, newRequest("digest"));
@@ -139,6 +161,7 @@ class ReleasedClusterTest {
         List<JsonNode> records = ofKind(expected, store);
         assertThat(ControlSocketRequests.fetchReplicatedRecords(member, store.recordKind()))
             .as("%s records on %s", store.recordKind(), member.name())
+            .filteredOn(item -> !mayHaveExpired(item))
             .map(item -> withFieldsOf(records, item))
             .containsExactlyInAnyOrderElementsOf(records);
       }
@@ -150,9 +173,31 @@ class ReleasedClusterTest {
     for (LocalRecordStore store : testbed.recordStores()) {
       assertThat(store.readRecordsFromPoundOrKernel(leader))
           .as("%s records that the leader %s wrote", store.recordKind(), leader.name())
+          .filteredOn(line -> !line.startsWith(StickTableRecordStore.EXPIRING_TABLE + " "))
           .containsExactlyInAnyOrderElementsOf(
               ofKind(expected, store).stream().map(store::formatRecord).toList());
     }
+  }
+
+  /** Waits until every HAProxy holds the recorded servers, tags and counters. */
+  private static void assertStickTablesOfAllMembers(ReleaseTestbed testbed, JsonNode expected) {
+    if (testbed.stickTables().isEmpty()) {
+      return;
+    }
+    StickTableRecordStore tables = testbed.stickTables().orElseThrow();
+    Map<String, String> entries = JSON.convertValue(expected, new TypeReference<>() {});
+    assertThat(entries).as("recorded stick-table entries").isNotEmpty();
+    for (TestClusterMember member : testbed.cluster().members()) {
+      Awaitility.await("the stick tables of " + member.name())
+          .atMost(DaemonCluster.TIMEOUT)
+          .untilAsserted(() -> assertThat(tables.readPermanentEntries(member)).isEqualTo(entries));
+    }
+  }
+
+  /** Returns whether a record's presence depends on the date. {@code ReleasedLogTest} checks it. */
+  private static boolean mayHaveExpired(JsonNode item) {
+    return item.path("kind").asText().equals("haproxy")
+        && item.path("scope").asText().equals(StickTableRecordStore.EXPIRING_TABLE);
   }
 
   /** Checks every stored dataset snapshot, then replicates a new snapshot on top of them. */
@@ -241,6 +286,7 @@ class ReleasedClusterTest {
     List<JsonNode> ofKind =
         list(records).stream()
             .filter(item -> item.path("kind").asText().equals(store.recordKind()))
+            .filter(item -> !mayHaveExpired(item))
             .toList();
     assertThat(ofKind).as("recorded %s records", store.recordKind()).isNotEmpty();
     return ofKind;

@@ -26,11 +26,16 @@ public record ReleasedDataArchive(Path directory, JsonNode expected) {
   /** Unpacks a release's data into a new directory below {@code parent}. */
   public static ReleasedDataArchive unpack(String release, Path parent) throws IOException {
     Path directory = Files.createDirectory(parent.resolve(release));
-    String archive = resource(release, "stored.tgz").toString();
-    ExternalCommand.run(List.of("tar", "-xzf", archive, "-C", directory.toString()))
-        .assertSuccess();
+    extract(release, "stored.tgz", directory);
     return new ReleasedDataArchive(
         directory, new ObjectMapper().readTree(resource(release, "expected.json").toFile()));
+  }
+
+  /** Extracts one of a release's archives into an existing directory. */
+  static void extract(String release, String file, Path directory) {
+    String archive = resource(release, file).toString();
+    ExternalCommand.run(List.of("tar", "-xzf", archive, "-C", directory.toString()))
+        .assertSuccess();
   }
 
   /** A member's data directory. */

@@ -1,0 +1,57 @@
+package io.ssyncd.embed.internal;
+
+import io.ssyncd.embed.internal.MapCommand.Type;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.session.Bytes;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** The part of {@code WireSamples} that covers replicated maps. The samples must not change. */
+public final class MapWireSamples {
+  private static final long AT_MS = 1_795_230_816_000L;
+
+  private MapWireSamples() {}
+
+  /**
+   * Returns a batch with every operation, and the resulting snapshot and digest, in hexadecimal.
+   * Only one entry remains, because the order of entries in a snapshot is unspecified.
+   */
+  public static Map<String, String> encodings() throws IOException {
+    List<MapCommand> commands =
+        List.of(
+            command(Type.PUT, "kept", "", "first", 0),
+            command(Type.PUT_IF_ABSENT, "kept", "", "refused", 0),
+            command(Type.REPLACE, "kept", "first", "second", 60_000),
+            command(Type.REMOVE_IF_EQUAL, "kept", "first", "", 0),
+            command(Type.PUT_IF_ABSENT, "removed", "", "value", 0),
+            command(Type.REMOVE, "removed", "", "", 0),
+            command(Type.READ, "kept", "", "", 0));
+    Bytes batch =
+        new MapBatch(7, 1, AT_MS, /* sweep= */ true, new MapLimits(10, 4096), commands).encode();
+    MapService service = new MapService(state -> {});
+    Outcome outcome = service.apply(1, batch.toArray());
+    if (outcome != Outcome.APPLIED) {
+      throw new AssertionError("the outcome of the map batch is " + outcome);
+    }
+    ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
+    service.writeSnapshot(snapshot);
+
+    HexFormat hex = HexFormat.of();
+    Map<String, String> encodings = new TreeMap<>();
+    encodings.put("maps-code", hex.toHexDigits((byte) service.code()));
+    encodings.put("maps-batch", batch.hex());
+    encodings.put("maps-digest", hex.toHexDigits(service.stateDigest()));
+    encodings.put("maps-snapshot", hex.formatHex(snapshot.toByteArray()));
+    return encodings;
+  }
+
+  private static MapCommand command(
+      Type type, String key, String expected, String value, long ttlMs) {
+    return new MapCommand(
+        type, Bytes.utf8("flags"), Bytes.utf8(key), Bytes.utf8(expected), Bytes.utf8(value), ttlMs);
+  }
+}
