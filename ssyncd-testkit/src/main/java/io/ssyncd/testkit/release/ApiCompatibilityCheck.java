@@ -18,13 +18,18 @@ final class ApiCompatibilityCheck {
    * The name of the sample program that embeds a cluster member. It was written against the first
    * release (commit fdf1d37).
    */
-  private static final String EMBEDDING = "EmbeddingProgram";
+  static final String EMBEDDING = "EmbeddingProgram";
 
   /**
    * The name of the sample plug-in that adds a record kind and a service to the daemon. It was
    * written against release 1.0.0.
    */
-  private static final String PLUG_IN = "PlugInProgram";
+  static final String PLUG_IN = "PlugInProgram";
+
+  /**
+   * The name of the sample program that uses replicated maps. It was written against release 1.1.0.
+   */
+  static final String MAPS = "MapProgram";
 
   private final Path directory;
   private final List<String> programs;
@@ -38,19 +43,18 @@ final class ApiCompatibilityCheck {
    * Compiles the sample programs against the old and the new release, and runs both builds with the
    * new release.
    *
-   * @param oldReleaseSupportsPlugIns whether the old release supports plug-ins
+   * @param programNames the programs whose API the old release has
    * @throws AssertionError with the output of the compiler or program that failed
    */
   static void checkSampleProgramsRunOnNewRelease(
       Path directory,
       UnpackedDistribution oldRelease,
       UnpackedDistribution newRelease,
-      boolean oldReleaseSupportsPlugIns)
+      List<String> programNames)
       throws IOException {
     ApiCompatibilityCheck programs =
         new ApiCompatibilityCheck(
-            Files.createDirectories(directory.resolve("embedding")),
-            oldReleaseSupportsPlugIns ? List.of(EMBEDDING, PLUG_IN) : List.of(EMBEDDING));
+            Files.createDirectories(directory.resolve("embedding")), programNames);
     programs.assertProgramsSucceedOnRelease(
         programs.compileProgramsAgainst(oldRelease, "old"), newRelease);
     programs.assertProgramsSucceedOnRelease(

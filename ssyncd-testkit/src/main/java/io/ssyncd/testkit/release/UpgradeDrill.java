@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * Tests a rolling upgrade of three members under client traffic, including a rollback of one
@@ -93,10 +94,22 @@ public final class UpgradeDrill implements AutoCloseable {
     System.setProperty(UnpackedDistribution.PROPERTY, old.home().toString());
     Path directory = Files.createTempDirectory("upgrade");
     try {
-      boolean fromFirstRelease = isFirstSsyncdRelease(old, directory);
-      ApiCompatibilityCheck.checkSampleProgramsRunOnNewRelease(
-          directory, old, next, !fromFirstRelease);
-      Set<OptionalReplicationFeature> features = findTestableFeatures(fromFirstRelease);
+      Set<OptionalReplicationFeature> supported = EnumSet.of(OptionalReplicationFeature.RECENT);
+      List<String> programs = new ArrayList<>(List.of(ApiCompatibilityCheck.EMBEDDING));
+      List<String> unknownSections = findUnknownSections(old, directory);
+      // Release 1.0.0 added the section nft, and release 1.1.0 added the section haproxy.
+      if (!unknownSections.contains("nft")) {
+        supported.add(OptionalReplicationFeature.NFT);
+        supported.add(OptionalReplicationFeature.FILE_SET);
+        supported.add(OptionalReplicationFeature.DATASET);
+        programs.add(ApiCompatibilityCheck.PLUG_IN);
+      }
+      if (!unknownSections.contains("haproxy")) {
+        supported.add(OptionalReplicationFeature.STICK_TABLES);
+        programs.add(ApiCompatibilityCheck.MAPS);
+      }
+      ApiCompatibilityCheck.checkSampleProgramsRunOnNewRelease(directory, old, next, programs);
+      Set<OptionalReplicationFeature> features = findTestableFeatures(supported);
       try (ReleaseTestbed testbed = ReleaseTestbed.create(directory, features);
           UpgradeDrill drill = new UpgradeDrill(testbed, features, old, next)) {
         drill.runRollingUpgradeAndDowngrade(directory.resolve("saved.table"));
@@ -110,16 +123,19 @@ public final class UpgradeDrill implements AutoCloseable {
   }
 
   /**
-   * Returns whether the distribution is the first release, which is the only one that rejects the
-   * configuration section {@code nft} as unknown.
+   * Returns which of the configuration sections {@code nft} and {@code haproxy} a release rejects.
    */
-  private static boolean isFirstSsyncdRelease(UnpackedDistribution release, Path directory)
+  private static List<String> findUnknownSections(UnpackedDistribution release, Path directory)
       throws IOException {
-    Path config = Files.writeString(directory.resolve("probe.conf"), "ssyncd { nft {} }");
+    Path config =
+        Files.writeString(directory.resolve("probe.conf"), "ssyncd { nft {}, haproxy {} }");
     ExternalCommand.ExitCodeAndOutput check =
         ExternalCommand.run(
             List.of(release.ssyncdPath().toString(), "--check", "--config", config.toString()));
-    return (check.stdout() + check.stderr()).contains("ssyncd.nft is unknown");
+    String output = check.stdout() + check.stderr();
+    return Stream.of("nft", "haproxy")
+        .filter(section -> output.contains("ssyncd." + section + " is unknown"))
+        .toList();
   }
 
   /**
@@ -127,10 +143,10 @@ public final class UpgradeDrill implements AutoCloseable {
    * each omitted feature.
    */
   private static Set<OptionalReplicationFeature> findTestableFeatures(
-      boolean upgradingFromFirstRelease) {
+      Set<OptionalReplicationFeature> supportedByOldRelease) {
     Set<OptionalReplicationFeature> features = EnumSet.noneOf(OptionalReplicationFeature.class);
     for (OptionalReplicationFeature feature : OptionalReplicationFeature.values()) {
-      if (upgradingFromFirstRelease && feature != OptionalReplicationFeature.RECENT) {
+      if (!supportedByOldRelease.contains(feature)) {
         System.out.println("upgrade-drill: the old release does not support " + feature);
         continue;
       }
@@ -256,6 +272,7 @@ public final class UpgradeDrill implements AutoCloseable {
       TestClusterMember leader, String completedStepDescription) {
     cluster.awaitReplicatedStateConvergence();
     workloads.forEach(workload -> workload.verifyAcknowledgedChangesAreOnAllMembers(leader));
+    testbed.stickTables().ifPresent(tables -> tables.verifyClientsKeepTheirServers(leader));
     ControlSocketClient.Reply digests =
         cluster.await(
             "all members report their digests",
