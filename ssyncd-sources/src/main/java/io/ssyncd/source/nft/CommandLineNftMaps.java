@@ -71,6 +71,17 @@ final class CommandLineNftMaps implements NftMaps {
     return Optional.of(text.summarizeActiveRules());
   }
 
+  @Override
+  public Optional<Set<Bytes>> listBackendsInChain(String chain, FieldType type) throws IOException {
+    List<String> lines = new ArrayList<>();
+    try {
+      throwOnError(chain, nft.runQuery(List.of("-t", "list chain " + chain), lines::add));
+    } catch (NoSuchFileException e) {
+      return Optional.of(Set.of());
+    }
+    return Optional.of(NftRuleTextParser.parseBackends(String.join("\n", lines), type));
+  }
+
   private List<MapShape> listMapDeclarations(String nftListArguments, String name)
       throws IOException {
     NftDeclarationParser text = new NftDeclarationParser();

@@ -6,11 +6,13 @@ import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.function.Consumer;
 import jnr.constants.platform.Errno;
 
@@ -48,7 +50,7 @@ final class NetlinkNftMaps implements NftMaps {
   private static final int LOOKUP_BATCH_SIZE = 64;
 
   /**
-   * The maximum number of attempts to read the map declarations while the ruleset keeps changing.
+   * The maximum number of attempts to read declarations or rules while the ruleset keeps changing.
    */
   private static final int MAX_ATTEMPTS = 20;
 
@@ -131,6 +133,39 @@ final class NetlinkNftMaps implements NftMaps {
     return Optional.of(messages.summarizeActiveRules());
   }
 
+  @Override
+  public Optional<Set<Bytes>> listBackendsInChain(String chain, FieldType type) throws IOException {
+    MapName name = MapName.parse(chain).orElseThrow(() -> new NoSuchFileException(chain));
+    for (int i = 0; i < MAX_ATTEMPTS; i++) {
+      Set<String> inlineMaps = readNamesOfInlineMaps(name);
+      Set<Bytes> backends = new HashSet<>();
+      try {
+        for (String map : inlineMaps) {
+          list(
+              new MapName(name.family(), name.table(), map),
+              each -> backends.add(type == FieldType.MARK ? each.key() : each.data()));
+        }
+      } catch (NoSuchFileException e) {
+        continue; // A reload has replaced the rule and its inline map.
+      }
+      // The kernel reuses the names of inline maps, so after a reload they may be another chain's.
+      if (inlineMaps.equals(readNamesOfInlineMaps(name))) {
+        backends.removeIf(each -> each.length() != type.bytes());
+        return Optional.of(backends);
+      }
+    }
+    throw new IOException(chain + ": the ruleset changed during every attempt to read it");
+  }
+
+  private Set<String> readNamesOfInlineMaps(MapName chain) throws IOException {
+    NetlinkRuleParser rules = new NetlinkRuleParser(chain.family(), chain.table());
+    out.clear().beginMessage(GET_RULE, NetlinkRequestBuilder.DUMP, chain.family(), 0);
+    out.putString(NetlinkRuleParser.TABLE, chain.table());
+    out.putString(NetlinkRuleParser.RULE_CHAIN, chain.map()).endMessage();
+    tryReadConsistentDump(chain.toString(), rules::parseRuleMessage);
+    return rules.namesOfInlineMaps(chain.map());
+  }
+
   /** Queries map declarations, and returns false if the ruleset changed during the query. */
   private interface DeclarationQuery {
     boolean run(NetlinkSocket.NetlinkMessageHandler responseHandler) throws IOException;
@@ -163,10 +198,14 @@ final class NetlinkNftMaps implements NftMaps {
 
   @Override
   public void list(MapShape map, Consumer<Element> each) throws IOException {
+    list(MapName.of(map), each);
+  }
+
+  private void list(MapName map, Consumer<Element> each) throws IOException {
     out.clear();
-    beginElementMessage(GET_ELEMENTS, NetlinkRequestBuilder.DUMP, MapName.of(map)).endMessage();
+    beginElementMessage(GET_ELEMENTS, NetlinkRequestBuilder.DUMP, map).endMessage();
     tryReadConsistentDump(
-        map.name(),
+        map.toString(),
         message ->
             NftElementCodec.readElements(
                 message.attributes(), socket.lastDatagramCreationTimeMs(), each));

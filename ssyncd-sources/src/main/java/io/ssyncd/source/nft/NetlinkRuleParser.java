@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,7 +33,7 @@ final class NetlinkRuleParser {
   private static final int CHAIN_TYPE = 7;
   private static final int HOOK_NUMBER = 1;
   private static final int PREROUTING = 0;
-  private static final int RULE_CHAIN = 2;
+  static final int RULE_CHAIN = 2;
   private static final int RULE_EXPRESSIONS = 4;
   private static final int EXPRESSION_NAME = 1;
   private static final int EXPRESSION_DATA = 2;
@@ -219,6 +220,13 @@ final class NetlinkRuleParser {
    */
   Set<String> namesOfMapsToFetch() {
     return elementReaders.keySet();
+  }
+
+  /** Returns the kernel's names for the inline maps in the chain's rules. */
+  Set<String> namesOfInlineMaps(String chain) {
+    return graph.getOrCreateChain(chain).maps.stream()
+        .filter(map -> map.startsWith(ANONYMOUS_MAP))
+        .collect(Collectors.toSet());
   }
 
   /**

@@ -7,6 +7,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.function.Consumer;
 
 /**
@@ -61,6 +62,19 @@ public interface NftMaps extends Closeable {
    * @return empty if this implementation cannot read rules
    */
   default Optional<NftTableRuleSummary> summarizeActiveRules(String table) throws IOException {
+    return Optional.empty();
+  }
+
+  /**
+   * Returns the backends that a chain's rules list in inline maps, in the kernel's byte layout.
+   * Marks are read from the keys, as in {@code dnat to ct mark map {...}}. Addresses are read from
+   * the values, as in {@code numgen inc mod 2 map {...}}. A missing chain has no backends.
+   *
+   * @param chain {@code FAMILY TABLE CHAIN}
+   * @return empty if this implementation cannot read rules
+   */
+  default Optional<Set<Bytes>> listBackendsInChain(String chain, FieldType type)
+      throws IOException {
     return Optional.empty();
   }
 

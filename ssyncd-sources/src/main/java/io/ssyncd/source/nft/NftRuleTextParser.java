@@ -1,7 +1,11 @@
 package io.ssyncd.source.nft;
 
+import io.ssyncd.session.Bytes;
+import java.util.List;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Reads the chains and rules in the output of {@code nft -t list table}, line by line. */
@@ -14,6 +18,8 @@ final class NftRuleTextParser {
   private static final Pattern SNAT =
       Pattern.compile("(?<![\\w@-]|status |jump |goto )(snat|masquerade)(\\s|$)");
   private static final Pattern QUOTED = Pattern.compile("\"[^\"]*\"");
+  private static final Pattern INLINE_MAP = Pattern.compile("\\bmap \\{([^}]*)}");
+  private static final Pattern KEY_AND_VALUE = Pattern.compile("([^\\s,]+) : ([^\\s,]+)");
 
   private final String family;
   private final NftChainGraph graph = new NftChainGraph();
@@ -22,6 +28,18 @@ final class NftRuleTextParser {
   /** Creates a parser for a table of the given family, such as {@code inet}. */
   NftRuleTextParser(String family) {
     this.family = family;
+  }
+
+  /** Parses the listing of one chain; see {@link NftMaps#listBackendsInChain}. */
+  static Set<Bytes> parseBackends(String rules, FieldType type) {
+    FieldTypes types = new FieldTypes(List.of(type));
+    return INLINE_MAP
+        .matcher(rules)
+        .results()
+        .flatMap(map -> KEY_AND_VALUE.matcher(map.group(1)).results())
+        .flatMap(each -> types.bytes(List.of(each.group(type == FieldType.MARK ? 1 : 2))).stream())
+        .map(types::swapMarks)
+        .collect(Collectors.toSet());
   }
 
   void parseLine(String line) {

@@ -8,6 +8,8 @@ import java.net.InetAddress;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 class NftTableRuleSummaryTest {
   @Test
@@ -47,5 +49,48 @@ class NftTableRuleSummaryTest {
         assertThat(maps.summarizeActiveRules("inet shop").orElseThrow().usedMaps()).isEmpty();
       }
     }
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void listsTheBackendsInTheInlineMapsOfOneChain(NftAccessMethod method) throws Exception {
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
+    try (NetworkNamespace host = NetworkNamespace.create();
+        NftMaps maps = method.open(host)) {
+      host.run(
+          "nft",
+          """
+          table ip lb {
+            chain marks {
+              ct mark != { 1, 2 } accept
+              ip protocol tcp dnat ip to ct mark map { 0x80000200 : 10.1.0.11 . 80, 0x201 : 10.1.0.12 . 80 }
+            }
+            chain other { dnat to ct mark map { 0x300 : 10.1.0.13 }; }
+            chain empty { }
+          }
+          table netdev lb {
+            chain weighted {
+              ip6 daddr set numgen inc mod 5 map { 0-2 : 2001:db8::11, 3-4 : 2001:db8::12 }
+              ether daddr set ip6 daddr map { 2001:db8::11 : 02:00:00:00:00:11 }
+            }
+          }
+          """);
+      assertThat(backends(maps, "ip lb marks", FieldType.MARK)).containsOnly("0x80000200", "0x201");
+      assertThat(backends(maps, "netdev lb weighted", FieldType.IPV6_ADDR))
+          .containsOnly("2001:db8:0:0:0:0:0:11", "2001:db8:0:0:0:0:0:12");
+      assertThat(backends(maps, "netdev lb weighted", FieldType.ETHER_ADDR))
+          .containsOnly("02:00:00:00:00:11");
+      for (String chain : List.of("ip lb empty", "ip lb absent", "ip absent marks")) {
+        assertThat(backends(maps, chain, FieldType.MARK)).as(chain).isEmpty();
+      }
+    }
+  }
+
+  private static List<String> backends(NftMaps maps, String chain, FieldType type)
+      throws Exception {
+    FieldTypes types = new FieldTypes(List.of(type));
+    return maps.listBackendsInChain(chain, type).orElseThrow().stream()
+        .map(each -> types.text(types.swapMarks(each)))
+        .toList();
   }
 }
