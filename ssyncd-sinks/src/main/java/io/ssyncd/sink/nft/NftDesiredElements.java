@@ -151,6 +151,16 @@ final class NftDesiredElements {
   }
 
   /**
+   * Returns whether the client's replicated element lasts as long as the local one. If not, the
+   * client has used this host since the element was replicated.
+   */
+  boolean expiresNoEarlierThan(Element localElement) {
+    Element replicated = byKey.get(localElement.key());
+    return replicated != null
+        && replicated.endMs() + NftElementWriter.EXPIRY_TOLERANCE_MS >= localElement.endMs();
+  }
+
+  /**
    * Returns whether the cluster deleted this element's record, and the element's client has sent no
    * packet to this host since the deletion.
    */

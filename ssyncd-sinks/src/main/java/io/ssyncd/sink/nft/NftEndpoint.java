@@ -70,7 +70,9 @@ public final class NftEndpoint implements Endpoint {
               @Override
               public Readiness run(TableView table) throws IOException {
                 written.detectLostElements();
-                return check.run(table);
+                Readiness result = check.run(table);
+                check.backendsByMap().forEach(sink::requestWriteIfBackendsChanged);
+                return result;
               }
 
               @Override

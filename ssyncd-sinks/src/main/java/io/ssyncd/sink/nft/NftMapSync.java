@@ -5,6 +5,8 @@ import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.session.Bytes;
+import io.ssyncd.sink.nft.NftBackendSets.Origin;
+import io.ssyncd.sink.nft.NftBackendSets.ValidBackends;
 import io.ssyncd.source.nft.Element;
 import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftMaps;
@@ -13,9 +15,11 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -23,7 +27,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Synchronizes one nftables map with the replicated state. Missing and outdated elements are
  * written, latest expiry first, and then verified. An element is removed if it was deleted from the
- * replicated state after its last local packet. Other elements that exist only locally are kept.
+ * replicated state after its last local packet, or if nftlb lacks its backend. Other elements that
+ * exist only locally are kept.
  */
 final class NftMapSync {
   /** Looking up one element costs about as much as listing this many elements. */
@@ -48,6 +53,7 @@ final class NftMapSync {
 
   private final List<Element> writes = new ArrayList<>();
   private final List<Bytes> dropped = new ArrayList<>();
+  private final Set<Bytes> removedForUnknownBackend = new HashSet<>();
   private int deletedLocally;
 
   /**
@@ -78,14 +84,15 @@ final class NftMapSync {
   /**
    * Performs the write, or only reports the planned changes in a dry run.
    *
-   * @param isValidBackend tests whether a map value is a valid backend
    * @return an upper bound on the number of elements in the map afterwards
    */
-  int syncMap(Predicate<Bytes> isValidBackend)
-      throws IOException, InterruptedException, FencedException {
+  int syncMap(ValidBackends backends) throws IOException, InterruptedException, FencedException {
     NftElementWriter writer = new NftElementWriter(maps, map, order.fence(), existing);
     loadExistingElements(writer);
-    planElementWritesAndRemovals(isValidBackend);
+    if (backends.isFromNftlb()) {
+      removeElementsWithUnknownBackend(backends, writer);
+    }
+    planElementWritesAndRemovals(backends);
     if (deletedLocally > 0) {
       tally.note(
           deletedLocally
@@ -127,8 +134,10 @@ final class NftMapSync {
    * now in the map, and drops the deleted ones.
    */
   void updateSampleOfWrittenElements(NftWrittenElementSample sample) {
+    List<Bytes> removed = new ArrayList<>(dropped);
+    removed.addAll(removedForUnknownBackend);
     sample.updateSampleAfterWrite(
-        existing.values().stream().filter(each -> wanted.containsKey(each.key())), dropped);
+        existing.values().stream().filter(each -> wanted.containsKey(each.key())), removed);
   }
 
   /**
@@ -185,7 +194,42 @@ final class NftMapSync {
     return !existing.containsKey(expectedElement.key());
   }
 
-  private void planElementWritesAndRemovals(Predicate<Bytes> isValidBackend) {
+  /**
+   * Removes the elements whose backend nftlb lacks on this host, so that their clients are balanced
+   * again. This precedes the planning, which may restore such a client with another backend.
+   */
+  private void removeElementsWithUnknownBackend(ValidBackends backends, NftElementWriter writer)
+      throws IOException, InterruptedException, FencedException {
+    for (Element current : existing.values()) {
+      if (!backends.accepts(current.data()) && mayRemove(current, backends.origin())) {
+        removedForUnknownBackend.add(current.key());
+        recordDryRunAction(
+            "remove",
+            () ->
+                NftElementFormatter.formatElement(map, current)
+                    + ": nftlb's rules on this host lack the backend");
+      }
+    }
+    tally.removed(
+        order.dryRun() ? removedForUnknownBackend.size() : writer.remove(removedForUnknownBackend));
+    removedForUnknownBackend.forEach(existing::remove);
+  }
+
+  private boolean mayRemove(Element current, Origin origin) {
+    // An element without a timeout is configuration. The leader's background writes keep the
+    // elements that it replicates, because a brief outage of a backend would otherwise delete its
+    // sessions on all members.
+    if (current.endMs() == 0 || (order.isStandbySync() && seenByPoller.test(current.key()))) {
+      return false;
+    }
+    // In dsr mode, removing the element of an active client would cut its connections to a draining
+    // backend.
+    return origin != Origin.NFTLB_DSR
+        || order.targetsIdleStandby()
+        || wanted.expiresNoEarlierThan(current);
+  }
+
+  private void planElementWritesAndRemovals(ValidBackends backends) {
     long now = System.currentTimeMillis();
     int known = 0;
     for (Element each : wanted.allElements()) {
@@ -195,7 +239,9 @@ final class NftMapSync {
         tally.unchanged(1);
       } else if (each.endMs() <= now) {
         tally.refused(Reason.EXPIRED, () -> "the element has expired");
-      } else if (current == null && seenByPoller.test(each.key())) {
+      } else if (current == null
+          && seenByPoller.test(each.key())
+          && !removedForUnknownBackend.contains(each.key())) {
         deletedLocally++;
       } else if (current == null && wanted.wasDeletedInClusterDuringWrite(each, now)) {
         // Do not restore an element that was deleted from the replicated state during this write.
@@ -203,7 +249,7 @@ final class NftMapSync {
         // until Raft commits it, and this check detects it afterwards. In the opposite order, a
         // deletion that commits between the two checks would be missed.
         tally.unchanged(1);
-      } else if (!isValidBackend.test(each.data())) {
+      } else if (!backends.accepts(each.data())) {
         tally.refused(
             Reason.UNKNOWN_BACKEND, () -> map.data().text(map.data().swapMarks(each.data())));
       } else {

@@ -4,6 +4,8 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
+import io.ssyncd.sink.nft.NftBackendSets.Origin;
+import io.ssyncd.sink.nft.NftBackendSets.ValidBackends;
 import io.ssyncd.sink.readiness.IpForwardingSettings;
 import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.nft.FieldType;
@@ -65,7 +67,7 @@ final class NftReadiness implements ReadinessPoller.Check {
   private OptionalLong generation = OptionalLong.empty();
   private final SortedMap<String, MapShape> selected = new TreeMap<>();
   private final Map<String, Optional<NftTableRuleSummary>> rules = new HashMap<>();
-  private final Map<String, String> emptyBackendSets = new HashMap<>();
+  private final Map<String, ValidBackends> backendsByMap = new HashMap<>();
 
   /**
    * Creates the check.
@@ -164,8 +166,9 @@ final class NftReadiness implements ReadinessPoller.Check {
         active.isEmpty()
             ? Readiness.READY
             : checkRoutingRulesForMap(map, active.get(), mapsWithRecords);
-    String emptySet = emptyBackendSets.get(map.name());
-    if (hasRecords && emptySet != null) {
+    ValidBackends valid = backendsByMap.getOrDefault(map.name(), ValidBackends.UNKNOWN);
+    if (hasRecords && valid.origin() == Origin.CONFIGURED_SET && valid.values().isEmpty()) {
+      String emptySet = backends.backendSetNameForMap(map.name());
       result = result.worseOf(Readiness.notReady("the set of backends " + emptySet + " is empty"));
     }
     return hasRecords
@@ -258,7 +261,7 @@ final class NftReadiness implements ReadinessPoller.Check {
     }
     selected.clear();
     rules.clear();
-    emptyBackendSets.clear();
+    backendsByMap.clear();
     for (MapShape map : maps.all()) {
       if (scopes.isMapSelectedInConfig(map.name())) {
         selected.put(map.name(), map);
@@ -266,9 +269,10 @@ final class NftReadiness implements ReadinessPoller.Check {
         if (!rules.containsKey(table)) {
           rules.put(table, maps.summarizeActiveRules(table));
         }
-        backends
-            .findNameOfEmptyBackendSet(map, maps)
-            .ifPresent(set -> emptyBackendSets.put(map.name(), set));
+        if (map.objection().isEmpty()) {
+          // Writes report an unusable backend set, so the note is not needed here.
+          backendsByMap.put(map.name(), backends.load(map, maps, note -> {}));
+        }
       }
     }
     generation = current;
@@ -289,7 +293,20 @@ final class NftReadiness implements ReadinessPoller.Check {
         }
       }
     }
+    // Compare nftlb's backends between members, because a farm that is down on all of them must not
+    // block the failover of the other farms.
+    backendsByMap.forEach(
+        (map, valid) -> {
+          if (valid.isFromNftlb()) {
+            parts.put("a usable backend for the map " + map, !valid.values().isEmpty());
+          }
+        });
     return Map.copyOf(parts);
+  }
+
+  /** Returns each map's backends as of the last {@link #run}. Call on the same thread. */
+  Map<String, ValidBackends> backendsByMap() {
+    return Collections.unmodifiableMap(backendsByMap);
   }
 
   /**

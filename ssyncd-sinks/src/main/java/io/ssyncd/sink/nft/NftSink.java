@@ -15,6 +15,7 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.sink.ScopeFailures;
 import io.ssyncd.sink.ScopeWarnings;
+import io.ssyncd.sink.nft.NftBackendSets.ValidBackends;
 import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftMaps;
@@ -30,6 +31,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiPredicate;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -51,6 +53,10 @@ public final class NftSink implements SessionSink {
   private final MissedPurgeFilter missedPurges = new MissedPurgeFilter();
   private final ScopeWarnings warnings = new ScopeWarnings(Kind.NFT);
   private volatile Optional<Warning> missingMapsWarning = Optional.empty();
+  private volatile Runnable writeRequestHandler = () -> {};
+
+  /** The backends that each map had when its last write began, by map name. */
+  private final Map<String, ValidBackends> backendsAtLastWrite = new ConcurrentHashMap<>();
 
   /**
    * Creates the writer for nftables maps.
@@ -99,6 +105,24 @@ public final class NftSink implements SessionSink {
   @Override
   public Set<Scope> emptied() {
     return written.drainMapsNeedingRewrite();
+  }
+
+  @Override
+  public void setWriteRequestHandler(Runnable handler) {
+    writeRequestHandler = handler;
+  }
+
+  /**
+   * Requests a write if the map's backends have changed since its last write. The write removes the
+   * elements of a backend that is gone, and restores those of a backend that is back. Call
+   * periodically, because the leader ignores a request while it is writing. Thread-safe.
+   */
+  void requestWriteIfBackendsChanged(String map, ValidBackends current) {
+    if (!backendsAtLastWrite.getOrDefault(map, current).equals(current)) {
+      // A member without a quorum ignores the handler, but polls emptied().
+      written.requestRewrite(map);
+      writeRequestHandler.run();
+    }
   }
 
   @Override
@@ -175,7 +199,7 @@ public final class NftSink implements SessionSink {
             key -> seenByPoller.test(map, key),
             element -> false,
             tally)
-        .syncMap(backends.loadValidBackendFilter(map, kernelMaps, tally));
+        .syncMap(backends.load(map, kernelMaps, tally::note));
   }
 
   /**
@@ -258,14 +282,19 @@ public final class NftSink implements SessionSink {
     }
     Optional<XtRecentToNftConverter> recent = scopes.findXtRecentConverterForMap(mapName);
     List<SessionRecord> records = order.table().records(new Scope(Kind.NFT, mapName));
+    ValidBackends valid = backends.load(map, kernelMaps, tally::note);
+    boolean sameBackends = valid.equals(backendsAtLastWrite.get(mapName));
+    if (!order.dryRun()) {
+      backendsAtLastWrite.put(mapName, valid);
+    }
     // On a follower, only ssyncd changes the map, so standby sync needs to compare only the records
     // that changed since the last write. Compare every record for any other write, for the periodic
-    // write of all maps (order.scopes() is empty), and for a map that is also filled from xt_recent
-    // tables.
+    // write of all maps (order.scopes() is empty), after a change of the backends, and for a map
+    // that is also filled from xt_recent tables.
     Map<SessionKey, SessionRecord> recordsByKey =
         order.isStandbySync() && recent.isEmpty() ? NftRecordsToWrite.byKey(records) : Map.of();
     NftRecordsToWrite changed =
-        order.scopes().isEmpty() || recordsByKey.isEmpty()
+        order.scopes().isEmpty() || recordsByKey.isEmpty() || !sameBackends
             ? NftRecordsToWrite.ofAllRecords(records)
             : NftRecordsToWrite.selectForNextWrite(written.lastWrittenRecords(map), recordsByKey);
     NftDesiredElements wanted = new NftDesiredElements(map, order.table(), changed, recent, tally);
@@ -281,7 +310,7 @@ public final class NftSink implements SessionSink {
             key -> seenByPoller.test(map, key),
             missedPurges.forWrite(order, map),
             tally);
-    long elements = write.syncMap(backends.loadValidBackendFilter(map, kernelMaps, tally));
+    long elements = write.syncMap(valid);
     ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
     if (!order.dryRun()) {
       written.recordWrite(map, report.complete() ? recordsByKey : Map.of());

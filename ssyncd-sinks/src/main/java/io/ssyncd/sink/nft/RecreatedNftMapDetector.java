@@ -58,10 +58,10 @@ final class RecreatedNftMapDetector {
   private final Map<String, NftWrittenElementSample> samples = new HashMap<>();
 
   /**
-   * The nftables maps from which written elements have disappeared, and which must therefore be
-   * written again. {@link #drainMapsNeedingRewrite} returns each of them once.
+   * The nftables maps that must be written again, because they have lost elements or their backends
+   * have changed. {@link #drainMapsNeedingRewrite} returns each of them once.
    */
-  private final Set<Scope> mapsWithLostElements = ConcurrentHashMap.newKeySet();
+  private final Set<Scope> mapsNeedingRewrite = ConcurrentHashMap.newKeySet();
 
   /**
    * Whether {@link #drainMapsNeedingRewrite} was called since the last check for lost elements.
@@ -97,6 +97,11 @@ final class RecreatedNftMapDetector {
   /** Makes {@link #drainMapsNeedingRewrite} return this map as soon as it exists. */
   void recordMissing(String map) {
     missing.add(map);
+  }
+
+  /** Makes the next {@link #drainMapsNeedingRewrite} return this map. Thread-safe. */
+  void requestRewrite(String map) {
+    mapsNeedingRewrite.add(new Scope(Kind.NFT, map));
   }
 
   /**
@@ -150,7 +155,7 @@ final class RecreatedNftMapDetector {
    */
   void detectLostElements() {
     if (polledSinceVerify.getAndSet(false)) {
-      mapsWithLostElements.addAll(maps.tryQuery(this::findMapsWithLostElements, Set.of()));
+      mapsNeedingRewrite.addAll(maps.tryQuery(this::findMapsWithLostElements, Set.of()));
     }
   }
 
@@ -173,11 +178,14 @@ final class RecreatedNftMapDetector {
     return found;
   }
 
-  /** Returns the maps that were re-created or lost elements. Each event is reported only once. */
+  /**
+   * Returns the maps that were re-created, lost elements or changed backends. Each event is
+   * reported only once.
+   */
   Set<Scope> drainMapsNeedingRewrite() {
     polledSinceVerify.set(true);
-    Set<Scope> found = new HashSet<>(mapsWithLostElements);
-    mapsWithLostElements.removeAll(found);
+    Set<Scope> found = new HashSet<>(mapsNeedingRewrite);
+    mapsNeedingRewrite.removeAll(found);
     found.addAll(pollForRecreatedMaps());
     return found;
   }

@@ -9,6 +9,7 @@ import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.L4Farm;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.Nftlb;
 import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -168,16 +169,24 @@ class NftFarmTest {
    * nor the {@code dynamic} flag.
    */
   @Test
-  void nftlbClientsKeepTheirBackendAfterFailover() throws Exception {
+  void nftlbClientsKeepTheirBackendAfterFailoverUntilItGoesDown() throws Exception {
+    assumeTrue(Nftlb.isInstalled(), "needs nftlb");
     clients.removeIf(client -> client.contains(":"));
+    NetworkNamespace second = network.namespaces().get(1);
     for (NetworkNamespace balancer : network.namespaces().subList(0, 2)) {
-      L4Farm.loadNftRules(balancer, RULES.resolve("nftlb.nft"));
+      Nftlb.start(balancer, dir, Nftlb.exampleFarm("up", "up")).close();
     }
     String section = "nft { enabled = true, maps = [\"ip nftlb persist-*\"] }";
     try (DaemonCluster cluster = startWithVipOnFirstBalancer(spec().addConfigLine(section))) {
       Map<String, String> before = requestFromAllClients();
       cluster.awaitRecordCount("nft", "ip nftlb persist-shop", 1000);
       assertFailoverKeepsBackends(cluster, "lb1", "lb2", before);
+
+      Nftlb.start(second, dir, Nftlb.exampleFarm("up", "down")).close();
+      cluster.awaitThat(
+          "the leader refuses the clients of web2",
+          () -> cluster.member("lb2").hasWarning("sink-partial"));
+      assertThat(requestFromAllClients().values()).containsOnly("11");
     }
   }
 
