@@ -69,6 +69,17 @@ class ExamplesTest {
     assertThat(settings.node().promotion().vip()).hasSize(1);
   }
 
+  /** Without the admin socket, the example's hold would always last until its time limit. */
+  @Test
+  void haproxyExamplesNameTheSameAdminSocket() throws IOException {
+    assertThat(EXAMPLES.resolve("haproxy-tables.conf"))
+        .content()
+        .contains("admin-socket = /run/haproxy/admin.sock\n");
+    assertThat(EXAMPLES.resolve("haproxy.cfg"))
+        .content()
+        .contains("stats socket /run/haproxy/admin.sock mode 660 level admin\n");
+  }
+
   @Test
   void witnessExampleConfiguresAWitness() throws Exception {
     Settings settings = read(EXAMPLES.resolve("two-balancers-and-a-witness.conf"));

@@ -76,12 +76,17 @@ class HaproxyGuideTest {
     }
 
     void reloadLeader() throws Exception {
-      balancers.awaitHealthy().haproxy().reload();
+      Balancer leader = balancers.awaitHealthy();
+      Visit visit = clients.revisit();
+      leader.haproxy().reload();
+      assertNoneMoved("a reload under traffic", visit);
       assertNoneMoved("a reload", clients.revisit());
+      awaitDaemonsEndedHolds();
     }
 
     void restartAllProxies() throws Exception {
       assertNoneMoved("all HAProxy processes restarted", visitDuringRestart());
+      awaitDaemonsEndedHolds();
     }
 
     void cutAllPower() throws Exception {
@@ -163,6 +168,17 @@ class HaproxyGuideTest {
         each.haproxy().start();
       }
       return visit;
+    }
+
+    /** Only the daemon sets the value 1. The hold's time limit sets 0. */
+    private void awaitDaemonsEndedHolds() {
+      for (Balancer each : balancers.all()) {
+        Awaitility.await("the end of the hold on " + each.member().name())
+            .atMost(DaemonCluster.TIMEOUT)
+            .until(
+                () -> each.haproxy().process().command("get var proc.ssyncd_filled"),
+                response -> response.contains("value=<1>"));
+      }
     }
 
     private void awaitEntriesWithServer(String command, int count) {

@@ -80,6 +80,13 @@ class PackageFilesTest {
   }
 
   @Test
+  void examplesIncludeTheLuaFileForHaproxy() throws IOException {
+    String lua = "deploy/examples/ssyncd-wait.lua";
+    assertThat(DebianPackage.fromCurrentBuild("ssyncd").readFile(DOC + "ssyncd/" + lua))
+        .isEqualTo(Files.readString(Path.of("..", lua)));
+  }
+
+  @Test
   void copyrightFileCoversEveryBundledLibrary() throws IOException {
     DebianPackage built = DebianPackage.fromCurrentBuild("ssyncd");
     List<PathMatcher> named =
