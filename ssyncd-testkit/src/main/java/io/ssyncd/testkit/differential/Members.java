@@ -1,0 +1,155 @@
+package io.ssyncd.testkit.differential;
+
+import static io.ssyncd.testkit.ControlSocketClient.newRequest;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.ControlSocketClient;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.TestClusterMember;
+import io.ssyncd.testkit.release.ControlSocketRequests;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Three daemons with the guide's settings. The drill takes keepalived's place: it gives the VIP to
+ * the leader once the leader's track file allows that.
+ */
+final class Members implements AutoCloseable {
+  private static final int TEMPORARY_FAILURE = 75;
+
+  private final DaemonCluster daemons;
+
+  /** The member that holds the VIP, and its Raft term. */
+  record Holder(int index, long term) {}
+
+  /** Writes the configurations, given the {@code haproxy} section of each member. */
+  Members(Path directory, List<String> haproxySections) {
+    ClusterSpec spec =
+        ClusterSpec.inDirectory(directory)
+            .enableTls()
+            .useProductionElectionTimeout()
+            .addConfigLine("cluster.durability = fsync")
+            .addConfigLine("promotion.gate = strict");
+    for (int i = 0; i < haproxySections.size(); i++) {
+      spec.addMemberConfigLine("lb" + (i + 1), haproxySections.get(i));
+    }
+    daemons = spec.build();
+  }
+
+  private TestClusterMember member(int index) {
+    return daemons.members().get(index);
+  }
+
+  void startMissing() {
+    daemons.start();
+  }
+
+  void kill(int index) throws IOException {
+    member(index).kill();
+    Files.deleteIfExists(member(index).keepalivedTrackFile());
+  }
+
+  void awaitHealthy() {
+    Polling.until(
+        "exit code 0 of status on every member",
+        () -> daemons.members().stream().allMatch(Members::isHealthy));
+  }
+
+  private static boolean isHealthy(TestClusterMember member) {
+    try {
+      return member.sendRequest(newRequest("status")).exitCode() == 0;
+    } catch (IOException starting) {
+      return false;
+    }
+  }
+
+  /** Waits until every running daemon follows the same leader. */
+  void awaitAllJoined() {
+    daemons.awaitLeader();
+  }
+
+  Holder awaitHolder() {
+    return Polling.untilPresent("a leader whose track file lets it take the VIP", this::findHolder);
+  }
+
+  private Optional<Holder> findHolder() throws IOException {
+    for (TestClusterMember member : daemons.runningMembers()) {
+      Path trackFile = member.keepalivedTrackFile();
+      if (Files.exists(trackFile) && Files.readString(trackFile).strip().matches("\\d+")) {
+        Optional<JsonNode> status =
+            member.status().filter(json -> json.path("leader").asText().equals(member.name()));
+        if (status.isPresent()) {
+          int index = daemons.members().indexOf(member);
+          return Optional.of(new Holder(index, status.get().required("term").asLong()));
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** Returns false if the cluster refused the handover, for example to an unready member. */
+  boolean tryHandOverTo(int index) {
+    ObjectNode request = newRequest("switch").put("to", "master").put("timeoutSeconds", 20);
+    ControlSocketClient.Reply reply = ControlSocketRequests.send(member(index), request);
+    if (reply.exitCode() != 0 && reply.exitCode() != TEMPORARY_FAILURE) {
+      throw new IllegalStateException("The handover failed: " + reply);
+    }
+    return reply.exitCode() == 0;
+  }
+
+  /** Returns whether the member has applied an entry with this key. */
+  boolean hasCommitted(int index, String table, String key) {
+    ObjectNode request = newRequest("show").put("kind", "haproxy").put("scope", table);
+    return ControlSocketRequests.send(member(index), request).items().stream()
+        .anyMatch(item -> item.path("key").asText().equals(key));
+  }
+
+  /**
+   * Returns whether the member is still collecting changed counters for {@code haproxy.interval}.
+   */
+  boolean hasDeferredCounters(int index) {
+    for (JsonNode queue : status(index).path("queues")) {
+      if (queue.path("name").asText().equals("haproxy counters")) {
+        return queue.required("depth").asInt() > 0;
+      }
+    }
+    throw new IllegalStateException("The status lacks the queue 'haproxy counters'.");
+  }
+
+  private JsonNode status(int index) {
+    return ControlSocketRequests.send(member(index), newRequest("status")).result();
+  }
+
+  /** Deletes the replicated entries of all tables whose names lack the suffix. */
+  void clearTablesOfOtherRounds(String suffix) {
+    Polling.until(
+        "the deletion of the previous round's tables",
+        () -> {
+          TestClusterMember leader = daemons.awaitLeader();
+          JsonNode counts =
+              status(daemons.members().indexOf(leader)).path("sessions").path("haproxy");
+          boolean cleared = true;
+          for (String table : (Iterable<String>) counts::fieldNames) {
+            if (!table.endsWith(suffix) && counts.path(table).asInt() > 0) {
+              ObjectNode request = newRequest("clear").put("kind", "haproxy").put("scope", table);
+              cleared &= ControlSocketRequests.send(leader, request).exitCode() == 0;
+            }
+          }
+          return cleared;
+        });
+  }
+
+  String describe() {
+    return daemons.describeMemberStatusesAndLogTails();
+  }
+
+  @Override
+  public void close() {
+    daemons.close();
+  }
+}

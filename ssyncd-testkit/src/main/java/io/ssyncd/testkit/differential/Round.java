@@ -1,0 +1,334 @@
+package io.ssyncd.testkit.differential;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+
+/**
+ * Runs one scenario in both setups, step by step. The plain peers' VIP follows ssyncd's, so that
+ * both setups always serve from the same version of the configuration.
+ */
+final class Round {
+  private final Testbed testbed;
+  private final Members members;
+  private final Scenario scenario;
+  private final Site site;
+  private final ConfigFiles files;
+  private final Clients clients;
+  private final String markerTable;
+  private final List<Deployment> deployments;
+  private final List<String> history = new ArrayList<>();
+  private final long startNanos = System.nanoTime();
+  private Members.Holder holder = new Members.Holder(0, 0);
+  private int firstHolder;
+  private int lastMarker;
+  private boolean hasUncommittedDeletions;
+
+  /** Prepares a round. Its number must be unique within the testbed. */
+  Round(Testbed testbed, Scenario scenario, int number) {
+    this.testbed = testbed;
+    this.members = testbed.members;
+    this.scenario = scenario;
+    this.site = scenario.site();
+    this.files = new ConfigFiles(site, "_" + number, testbed.machines, testbed.certificate);
+    this.clients = new Clients(testbed, site, files);
+    this.markerTable = files.name(ConfigFiles.MARKER_TABLE);
+    this.deployments = new ArrayList<>(Collections.nCopies(Testbed.BALANCERS, scenario.initial()));
+  }
+
+  List<String> history() {
+    return history;
+  }
+
+  List<Comparison> comparisons() {
+    return clients.comparisons();
+  }
+
+  List<Comparison> faults() {
+    return comparisons().stream().filter(result -> result.fault().isPresent()).toList();
+  }
+
+  /** Stops after the first step with a fault, so that the processes still show its cause. */
+  void run() throws IOException {
+    startBalancers();
+    for (Step step : scenario.steps()) {
+      followVip();
+      note("lb" + (holder.index() + 1) + " serves: " + step);
+      int compared = comparisons().size();
+      execute(step);
+      long plainFailures =
+          comparisons().stream().skip(compared).filter(c -> !c.plainMeetsExpectation()).count();
+      if (plainFailures > 0) {
+        note("  Plain peers failed " + plainFailures + " requests.");
+      }
+      if (!faults().isEmpty()) {
+        return;
+      }
+    }
+  }
+
+  private void note(String event) {
+    history.add("%6d ms  %s".formatted((System.nanoTime() - startNanos) / 1_000_000, event));
+  }
+
+  private void startBalancers() throws IOException {
+    testbed.machines.recoverAll();
+    testbed.machines.publishInDns(
+        site.has(Site.Trait.DNS) ? deployments.get(0).machines() : List.of());
+    testbed.onBothSetups(
+        balancers -> {
+          balancers.forEach(Balancer::close);
+          for (Balancer balancer : balancers) {
+            balancer.configure(files, scenario.initial());
+            balancer.restart();
+          }
+        });
+    members.startMissing();
+    awaitCurrentServers();
+    members.clearTablesOfOtherRounds(files.name("@"));
+    members.awaitHealthy();
+    holder = members.awaitHolder();
+    firstHolder = holder.index();
+    awaitPlainPeers();
+  }
+
+  private void execute(Step step) throws IOException {
+    if (step instanceof Step.Traffic traffic) {
+      clients.visit(holder.index(), hasBlog(), new Random(traffic.seed()));
+      awaitReplication();
+    } else if (step instanceof Step.Reload reload) {
+      int index = (holder.index() + reload.offset()) % Testbed.BALANCERS;
+      deploy(index, deployments.get(index), reload.restart(), reload.underTraffic());
+    } else if (step instanceof Step.Deploy deploy) {
+      int index = (firstHolder + deploy.balancer()) % Testbed.BALANCERS;
+      deploy(index, deploy.deployment(), deploy.restart(), deploy.underTraffic());
+    } else if (step instanceof Step.DnsChange change) {
+      testbed.machines.publishInDns(change.deployment().machines());
+      awaitCurrentServers();
+    } else if (step instanceof Step.Outage outage) {
+      testbed.machines.setDown(outage.machine(), outage.down());
+      awaitCurrentServers();
+    } else if (step instanceof Step.SetEntries set) {
+      clients.awaitEndOfHold(holder.index());
+      clients.setEntries(holder.index(), new Random(set.seed()));
+      awaitReplication();
+    } else if (step instanceof Step.ClearEntries clear) {
+      clients.awaitEndOfHold(holder.index());
+      clients.clearEntries(balancersToClear(clear.onEveryMember()), new Random(clear.seed()));
+      hasUncommittedDeletions = true;
+    } else if (step instanceof Step.ClearSessions clear) {
+      clients.awaitEndOfHold(holder.index());
+      clearSessions(new Random(clear.seed()));
+    } else if (step instanceof Step.Handover handover) {
+      handOver((holder.index() + handover.offset()) % Testbed.BALANCERS);
+    } else if (step instanceof Step.Crash crash) {
+      crash(crash.wholeHost());
+    } else {
+      boot();
+    }
+  }
+
+  private boolean hasBlog() {
+    return deployments.get(holder.index()).hasBlog();
+  }
+
+  /** Returns whether the leader is unchanged. An overloaded host can cause an election. */
+  private boolean followVip() {
+    Members.Holder current = members.awaitHolder();
+    if (current.equals(holder)) {
+      return true;
+    }
+    note("Unplanned election: " + current);
+    clients.forgetUncommitted();
+    holder = current;
+    return false;
+  }
+
+  private void deploy(int index, Deployment next, boolean restart, boolean underTraffic)
+      throws IOException {
+    Deployment previous = deployments.set(index, next);
+    if (index == holder.index() && (restart || next.tableSize() < previous.tableSize())) {
+      awaitEverythingCommitted();
+    }
+    Clients.Disruption disruption =
+        balancer -> {
+          balancer.configure(files, next);
+          if (restart) {
+            balancer.restart();
+          } else {
+            balancer.reload();
+          }
+        };
+    if (underTraffic && index == holder.index()) {
+      Set<Integer> stableMachines =
+          previous.machines().stream()
+              .filter(machine -> next.machines().contains(machine))
+              .filter(machine -> !testbed.machines.isDown(machine))
+              .collect(Collectors.toSet());
+      clients.visitDuring(index, previous.hasBlog() && next.hasBlog(), stableMachines, disruption);
+    } else {
+      testbed.onBothSetups(balancers -> disruption.run(balancers.get(index)));
+    }
+    awaitCurrentServers();
+    awaitPlainPeers();
+  }
+
+  /** Plain peers do not replicate deletions, so their operator clears every balancer. */
+  private List<Balancer> balancersToClear(boolean onEveryMember) {
+    List<Balancer> balancers = new ArrayList<>(testbed.plain);
+    balancers.addAll(onEveryMember ? testbed.ssyncd : List.of(testbed.ssyncd.get(holder.index())));
+    return balancers;
+  }
+
+  private void clearSessions(Random random) throws IOException {
+    Site.Limit limit = site.limit();
+    for (Balancer balancer : balancersToClear(false)) {
+      for (String table : balancer.tables()) {
+        if (!table.equals(markerTable)
+            && (limit == null || !table.equals(files.name(limit.table())))) {
+          balancer.run("clear table " + table);
+        }
+      }
+    }
+    clients.forgetSessions();
+    clients.logIn(holder.index(), hasBlog(), random);
+    awaitReplication();
+  }
+
+  /** ssyncd may refuse a successor whose servers or tables differ. Otherwise it must accept. */
+  private void handOver(int successor) throws IOException {
+    members.awaitAllJoined();
+    boolean mayRefuse =
+        Set.copyOf(deployments).size() > 1
+            || !Set.copyOf(testbed.ssyncd.get(successor).servers())
+                .equals(Set.copyOf(testbed.ssyncd.get(holder.index()).servers()));
+    AtomicBoolean accepted = new AtomicBoolean();
+    Polling.until(
+        "a handover to lb" + (successor + 1) + ", which has the leader's configuration",
+        () -> {
+          accepted.set(members.tryHandOverTo(successor));
+          return accepted.get() || mayRefuse;
+        });
+    if (accepted.get()) {
+      holder = new Members.Holder(successor, holder.term() + 1);
+    } else {
+      note("ssyncd refused the handover.");
+    }
+  }
+
+  private void crash(boolean wholeHost) throws IOException {
+    members.awaitAllJoined();
+    awaitEverythingCommitted();
+    members.kill(holder.index());
+    if (wholeHost) {
+      testbed.onBothSetups(balancers -> balancers.get(holder.index()).close());
+    }
+    holder = members.awaitHolder();
+  }
+
+  private void boot() throws IOException {
+    testbed.onBothSetups(
+        balancers -> {
+          for (Balancer balancer : balancers) {
+            if (!balancer.isRunning()) {
+              balancer.restart();
+            }
+          }
+        });
+    members.startMissing();
+    awaitCurrentServers();
+    awaitPlainPeers();
+    // Without its daemon, a reloaded HAProxy would hold clients until the hold's limit.
+    members.awaitAllJoined();
+  }
+
+  private void awaitCurrentServers() throws IOException {
+    boolean usesDns = site.has(Site.Trait.DNS);
+    String dnsBackend = usesDns ? files.name(site.routes().get(0).backend()) : "";
+    for (Balancer balancer : testbed.runningBalancers()) {
+      balancer.awaitCurrentServers(testbed.machines, dnsBackend);
+    }
+    for (int i = 0; usesDns && i < Testbed.BALANCERS; i++) {
+      Balancer plain = testbed.plain.get(i);
+      if (plain.isRunning() && !plain.servers().equals(testbed.ssyncd.get(i).servers())) {
+        throw new IllegalStateException("DNS filled the slots of lb" + (i + 1) + " differently.");
+      }
+    }
+  }
+
+  private String setMarker(Balancer balancer) throws IOException {
+    String key = Integer.toString(++lastMarker);
+    balancer.run("set table " + markerTable + " key " + key + " data.gpt0 1");
+    return key;
+  }
+
+  private void awaitReplication() throws IOException {
+    awaitPlainPeers();
+    awaitMarkersCommitted();
+    followVip();
+    clients.onLoginsCommitted();
+  }
+
+  /**
+   * HAProxy sends the updates of its tables in turns, so one marker can overtake earlier changes. A
+   * second marker, set after the first has arrived, cannot.
+   */
+  private void awaitPlainPeers() throws IOException {
+    for (int i = 0; i < 2; i++) {
+      String key = setMarker(testbed.plain.get(holder.index()));
+      for (Balancer peer : testbed.plain) {
+        Polling.until(
+            "marker " + key + " on the plain peer " + peer.address(),
+            () -> !peer.isRunning() || peer.hasEntry(markerTable, key));
+      }
+    }
+  }
+
+  /** Uses two markers for the same reason as {@link #awaitPlainPeers}, and returns the second. */
+  private String awaitMarkersCommitted() throws IOException {
+    String key = "";
+    for (int committed = 0; committed < 2; ) {
+      String marker = setMarker(testbed.ssyncd.get(holder.index()));
+      key = marker;
+      boolean sameLeader =
+          awaitOnLeader(
+              "the commit of marker " + marker,
+              () -> members.hasCommitted(holder.index(), markerTable, marker));
+      committed += sameLeader ? 1 : 0;
+    }
+    return key;
+  }
+
+  /** Returns false if an election ended the wait. */
+  private boolean awaitOnLeader(String description, BooleanSupplier condition) {
+    Members.Holder before = holder;
+    Polling.until(description, () -> condition.getAsBoolean() || !followVip());
+    return holder.equals(before);
+  }
+
+  /**
+   * Waits until no change is too new to survive the loss of the leader's HAProxy. ssyncd collects
+   * counters for a second, and finds deletions only in its periodic read.
+   */
+  private void awaitEverythingCommitted() throws IOException {
+    String marker = awaitMarkersCommitted();
+    if (hasUncommittedDeletions) {
+      testbed.ssyncd.get(holder.index()).clearEntry(markerTable, marker);
+      awaitOnLeader(
+          "the deletion of marker " + marker,
+          () -> !members.hasCommitted(holder.index(), markerTable, marker));
+      hasUncommittedDeletions = false;
+    }
+    awaitOnLeader(
+        "the end of deferred counters", () -> !members.hasDeferredCounters(holder.index()));
+    awaitMarkersCommitted();
+    followVip();
+    clients.onEverythingCommitted();
+  }
+}
