@@ -30,19 +30,9 @@ final class AdminClient {
   /** A reload can make single attempts fail. */
   private static final Duration GRACE = Duration.ofSeconds(2);
 
-  /**
-   * The flag "the old process has sent all its entries" of {@code show peers}. HAProxy 3.0 moved it
-   * from the first bit to the second, and neither release uses the other's bit.
-   */
-  private static final long TRANSFER_COMPLETE_FLAGS = 0x100 | 0x1000000;
-
-  private static final Pattern SECTION =
-      Pattern.compile("^\\S+: \\[.*] id=(\\S+) .*\\bflags=0x(\\p{XDigit}{1,8})\\b");
   private static final Pattern TABLE =
       Pattern.compile("(?m)^# table: (\\S+), type: \\S+, size: ?(\\d{1,10}),");
   private static final Logger log = LoggerFactory.getLogger(AdminClient.class);
-
-  private record PeersSection(String name, boolean transferComplete) {}
 
   @FunctionalInterface
   private interface Commands {
@@ -107,7 +97,7 @@ final class AdminClient {
 
   private void inspect(AdminSocket socket, LocalTables tables)
       throws IOException, InterruptedException {
-    PeersSection section = findConnectedSection(socket);
+    AdminSocket.PeersSection section = socket.findConnectedSection();
     Map<Scope, Integer> sizes = new HashMap<>();
     Set<String> shared = tables.sharedNames();
     for (Matcher table = TABLE.matcher(socket.run("show table")); table.find(); ) {
@@ -121,12 +111,13 @@ final class AdminClient {
     tables.setSizeLimits(sizes);
     transferComplete = section.transferComplete();
     inspected = tables;
+    // Do not keep the previous process's mirrors in memory.
     released = released == tables ? tables : null;
   }
 
   private void release(AdminSocket socket, LocalTables tables)
       throws IOException, InterruptedException {
-    findConnectedSection(socket);
+    socket.findConnectedSection();
     if (tables.isClosed()) {
       // The connected process is already the next one, whose tables are not filled yet.
       return;
@@ -138,24 +129,6 @@ final class AdminClient {
       throw new IOException("HAProxy refused \"" + RELEASE_HOLD + "\"");
     }
     released = tables;
-  }
-
-  /** Proves that the socket leads to the process with which ssyncd has its peer connection. */
-  private static PeersSection findConnectedSection(AdminSocket socket)
-      throws IOException, InterruptedException {
-    PeersSection section = null;
-    for (String line : socket.run("show peers").lines().toList()) {
-      Matcher head = SECTION.matcher(line);
-      if (head.find()) {
-        long flags = Long.parseLong(head.group(2), 16);
-        section = new PeersSection(head.group(1), (flags & TRANSFER_COMPLETE_FLAGS) != 0);
-      } else if (section != null
-          && line.contains(" id=ssyncd(remote,active)")
-          && line.contains(" last_status=ESTA")) {
-        return section;
-      }
-    }
-    throw new IOException("it belongs to another HAProxy process than haproxy.peer");
   }
 
   private boolean attempt(Commands commands) throws InterruptedException {

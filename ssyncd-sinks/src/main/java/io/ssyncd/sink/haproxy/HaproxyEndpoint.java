@@ -123,6 +123,10 @@ final class HaproxyEndpoint implements ClusterAwareEndpoint {
             "haproxy_connections",
             "Peer connections to HAProxy. Each reload or restart of HAProxy adds one.",
             link.connectionCount()),
+        Figure.counter(
+            "haproxy_full_reads",
+            "Full reads of HAProxy's tables. HAProxy reports no new entries during such a read.",
+            link.fullReadCount()),
         Figure.gauge(
             "haproxy_tables",
             "Stick tables that the local HAProxy shares with ssyncd.",

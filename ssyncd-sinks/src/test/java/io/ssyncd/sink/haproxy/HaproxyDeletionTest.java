@@ -9,8 +9,10 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.testkit.HaproxyProcess;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -83,6 +85,37 @@ class HaproxyDeletionTest extends HaproxyFixture {
         () ->
             CLIENTS.stream()
                 .allMatch(each -> kept.contains(each) != replicatedData(each).isEmpty()));
+  }
+
+  @Test
+  @Tag("long")
+  void scanOfLargeTablesDeletesOnlyTheClearedEntriesOfEveryKeyType() throws Exception {
+    useAdminSocket = true;
+    Map<String, List<String>> keys =
+        Map.of(
+            "integer", List.of("4000000000", "7"),
+            "ip", List.of("192.0.2.7", "192.0.2.8"),
+            "ipv6", List.of("::ffff:192.0.2.7", "2001:db8::7", "::1"),
+            "string", List.of("a\\ use=0\\ b", "\u00e4\u0001\u001b\\\\", "x"));
+    StringBuilder config = new StringBuilder();
+    keys.keySet()
+        .forEach(type -> config.append("table shop-%1$s type %1$s size 9 store gpc0\n".formatted(type)));
+    Balancer leader =
+        start(config + sticky("type binary len 32 size 1m expire 30m")).lead();
+    leader.readAll();
+    leader.haproxy.visitPipelined(HaproxyProcess.cookies(0, 51_000));
+    for (Map.Entry<String, List<String>> table : keys.entrySet()) {
+      for (String key : table.getValue()) {
+        leader.haproxy.command("set table ssyncd/shop-%s key %s data.gpc0 1".formatted(table.getKey(), key));
+      }
+    }
+    awaitRecords(51_010);
+    leader.haproxy.command("clear table ssyncd/shop-ip key 192.0.2.8");
+    long reads = leader.link().fullReadCount();
+
+    awaitRecords(51_009);
+    assertThat(leader.link().fullReadCount()).isEqualTo(reads);
+    assertThat(cluster.acceptedMutations()).filteredOn(Mutation.Delete.class::isInstance).hasSize(1);
   }
 
   @Test

@@ -7,6 +7,9 @@ import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * An interactive connection to HAProxy's {@code stats socket}. All its commands reach the same
@@ -20,7 +23,16 @@ public final class AdminSocket implements Closeable {
   /** Suffices for about 200,000 servers. */
   private static final int MAX_RESPONSE_BYTES = 16 << 20;
 
-  private static final String PROMPT = "\n> ";
+  private static final String PROMPT = "> ";
+
+  /**
+   * The flag "the old process has sent all its entries" of {@code show peers}. HAProxy 3.0 moved it
+   * from the first bit to the second, and neither release uses the other's bit.
+   */
+  private static final long TRANSFER_COMPLETE_FLAGS = 0x100 | 0x1000000;
+
+  private static final Pattern SECTION =
+      Pattern.compile("^\\S+: \\[.*] id=(\\S+) .*\\bflags=0x(\\p{XDigit}{1,8})\\b");
 
   private final PeerSocket socket;
   private final ByteBuffer input = ByteBuffer.allocate(PeerProtocol.MAX_MESSAGE_BYTES);
@@ -45,24 +57,71 @@ public final class AdminSocket implements Closeable {
     }
   }
 
-  /** Runs one command, and returns its output. */
-  public String run(String command) throws IOException, InterruptedException {
-    socket.sendAll(StandardCharsets.ISO_8859_1.encode(command + "\n"), deadline());
-    StringBuilder response = new StringBuilder();
-    long deadline = deadline();
-    while (response.indexOf(PROMPT, response.length() - PROMPT.length()) < 0) {
-      socket.awaitBefore(SelectionKey.OP_READ, deadline);
-      int bytes = socket.read(input.clear());
-      deadline = bytes > 0 ? deadline() : deadline;
-      response.append(new String(input.array(), 0, bytes, StandardCharsets.ISO_8859_1));
-      if (response.length() > MAX_RESPONSE_BYTES) {
-        throw new IOException("the output of \"" + command + "\" exceeds 16 MiB");
-      }
-      if (command.equals("prompt") && response.indexOf("master> ") >= 0) {
-        throw new IOException("it is the master's socket, not a stats socket of haproxy.cfg");
+  /**
+   * The {@code peers} section to which ssyncd is connected.
+   *
+   * @param transferComplete whether this process has received all entries of its predecessor
+   */
+  public record PeersSection(String name, boolean transferComplete) {}
+
+  /** Proves that this socket leads to the process with which ssyncd has its peer connection. */
+  public PeersSection findConnectedSection() throws IOException, InterruptedException {
+    PeersSection section = null;
+    for (String line : run("show peers").lines().toList()) {
+      Matcher head = SECTION.matcher(line);
+      if (head.find()) {
+        long flags = Long.parseLong(head.group(2), 16);
+        section = new PeersSection(head.group(1), (flags & TRANSFER_COMPLETE_FLAGS) != 0);
+      } else if (section != null
+          && line.contains(" id=ssyncd(remote,active)")
+          && line.contains(" last_status=ESTA")) {
+        return section;
       }
     }
-    return response.substring(0, response.length() - PROMPT.length());
+    throw new IOException("it belongs to another HAProxy process than haproxy.peer");
+  }
+
+  /** Runs one command, and returns its output. */
+  public String run(String command) throws IOException, InterruptedException {
+    StringBuilder output = new StringBuilder();
+    stream(
+        command,
+        lines -> {
+          lines.forEach(line -> output.append(line).append('\n'));
+          if (output.length() > MAX_RESPONSE_BYTES) {
+            throw new IOException("the output of \"" + command + "\" exceeds 16 MiB");
+          }
+        });
+    return output.toString();
+  }
+
+  @FunctionalInterface
+  interface LineConsumer {
+    void accept(List<String> lines) throws IOException;
+  }
+
+  /** Runs one command, and passes its output on as it arrives. */
+  void stream(String command, LineConsumer consumer) throws IOException, InterruptedException {
+    socket.sendAll(StandardCharsets.ISO_8859_1.encode(command + "\n"), deadline());
+    String rest = "";
+    long deadline = deadline();
+    while (!rest.equals(PROMPT)) {
+      socket.awaitBefore(SelectionKey.OP_READ, deadline);
+      int bytes = socket.read(input.clear());
+      if (bytes > 0) {
+        String text = rest + new String(input.array(), 0, bytes, StandardCharsets.ISO_8859_1);
+        int end = text.lastIndexOf('\n') + 1;
+        consumer.accept(text.substring(0, end).lines().toList());
+        rest = text.substring(end);
+        deadline = deadline();
+      }
+      if (rest.startsWith("master") && rest.endsWith(PROMPT)) {
+        throw new IOException("it is the master's socket, not a stats socket of haproxy.cfg");
+      }
+      if (rest.length() > MAX_RESPONSE_BYTES) {
+        throw new IOException("a line of its output exceeds 16 MiB");
+      }
+    }
   }
 
   private static long deadline() {

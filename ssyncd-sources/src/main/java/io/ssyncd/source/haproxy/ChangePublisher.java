@@ -28,6 +28,7 @@ final class ChangePublisher {
   private static final long REFRESH_WITHOUT_EXPIRY_MS = 60_000;
 
   final AtomicLong liveUpdates = new AtomicLong();
+  final AtomicLong fullReads = new AtomicLong();
 
   private final HaproxyConfig config;
   private final Map<OpaqueKey, StickEntry> deferred = new HashMap<>();
@@ -107,6 +108,7 @@ final class ChangePublisher {
   }
 
   synchronized void onReadStarted() {
+    fullReads.incrementAndGet();
     readStartedAsLeader = isIngesting();
   }
 

@@ -222,6 +222,10 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     return isIngesting() ? publisher.state() : null;
   }
 
+  public long fullReadCount() {
+    return publisher.fullReads.get();
+  }
+
   public long connectionCount() {
     return connections.get();
   }

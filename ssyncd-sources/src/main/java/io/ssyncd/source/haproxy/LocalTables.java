@@ -349,6 +349,39 @@ public final class LocalTables {
     }
   }
 
+  /** Counts the full reads and scans that have started. */
+  long readNumber() {
+    return readNumber;
+  }
+
+  /** Returns whether a {@link KeyScan} may replace the periodic read. */
+  boolean shouldScan() {
+    return size() >= KeyScan.MIN_ENTRIES
+        && written
+        && !withheldChanges
+        && !overflowed
+        && !overflowedSinceRead
+        && oversizedKeys.isEmpty()
+        && !sizeLimits.isEmpty()
+        && publisher.isVerifiedAsLeader();
+  }
+
+  /** Returns the scan's {@link #readNumber}. */
+  long onScanStarted() {
+    mirrors.values().forEach(TableMirror::markAllUnseen);
+    return ++readNumber;
+  }
+
+  /** Records that a scan has listed the key, and returns false if the mirror lacks it. */
+  boolean markAsSeen(OpaqueKey key) {
+    LocalEntry local = get(key);
+    if (local != null) {
+      boolean sent = local.origin() == LocalEntry.Origin.SENT;
+      mirror(key.scope()).put(sent ? new LocalEntry(local.entry(), LocalEntry.Origin.VERIFIED) : local);
+    }
+    return local != null;
+  }
+
   void onReadStarted() {
     readNumber++;
     releasingChanges = withheldChanges;

@@ -1,6 +1,8 @@
 package io.ssyncd.source.haproxy;
 
+import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
+import java.net.SocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
 import java.util.concurrent.TimeUnit;
@@ -34,6 +36,9 @@ final class PeerConnection {
 
   /** Whether a {@link PeerWriter} is open, which postpones periodic reads. */
   boolean writing;
+
+  /** Whether a {@link KeyScan} is running, which also postpones them. */
+  boolean scanning;
 
   private final Condition progress = lock.newCondition();
   private final HaproxyConfig config;
@@ -111,7 +116,7 @@ final class PeerConnection {
         waitNanos =
             readRequested.get() || reconnecting
                 ? 0
-                : Math.min(waitNanos, session.nanosUntilNextRead(now));
+                : Math.min(waitNanos, nanosUntilPeriodicRead(now));
       }
       socket.send(session.encoder.pending());
       unsent = session.encoder.pending().position() > 0;
@@ -126,12 +131,25 @@ final class PeerConnection {
     socket.await(SelectionKey.OP_READ | (unsent ? SelectionKey.OP_WRITE : 0), waitNanos);
   }
 
-  void startReadIfDue() {
-    if (!writing
-        && !session.isReading()
-        && (readRequested.getAndSet(false) || session.nanosUntilNextRead(System.nanoTime()) <= 0)) {
+  private void startReadIfDue() {
+    if (writing || session.isReading()) {
+      return;
+    }
+    boolean requested = readRequested.getAndSet(false);
+    if (!requested && nanosUntilPeriodicRead(System.nanoTime()) > 0) {
+      return;
+    }
+    SocketAddress adminSocket = config.adminSocket();
+    if (!requested && adminSocket != null && session.shouldScan()) {
+      scanning = true;
+      Threads.startDaemon("ssyncd-haproxy-scan", new KeyScan(this, adminSocket));
+    } else {
       session.startRead(/* mayDelete= */ session.isAbsenceDeletion());
     }
+  }
+
+  private long nanosUntilPeriodicRead(long nowNanos) {
+    return scanning ? Long.MAX_VALUE : session.nanosUntilNextRead(nowNanos);
   }
 
   private boolean tickIfDue() throws IOException {

@@ -182,6 +182,20 @@ final class PeerSession implements PeerDecoder.Listener {
     }
   }
 
+  /** Returns whether a {@link KeyScan} may replace the periodic read that is due. */
+  boolean shouldScan() {
+    return ready && !recovery.needsRead() && tables.shouldScan();
+  }
+
+  /** Resolves the entries that a {@link KeyScan} has not listed. */
+  void onScanCompleted() {
+    if (tables.dropExpiredAndFindMissing()) {
+      tables.resolveMissing(/* mayDelete= */ true);
+    }
+    lastReadNanos = System.nanoTime();
+    entriesInLastRead = tables.size();
+  }
+
   @Override
   public void onDefinition(TableDefinition table) {
     tables.define(table);
