@@ -99,14 +99,15 @@ class HaproxyDeletionTest extends HaproxyFixture {
             "string", List.of("a\\ use=0\\ b", "\u00e4\u0001\u001b\\\\", "x"));
     StringBuilder config = new StringBuilder();
     keys.keySet()
-        .forEach(type -> config.append("table shop-%1$s type %1$s size 9 store gpc0\n".formatted(type)));
-    Balancer leader =
-        start(config + sticky("type binary len 32 size 1m expire 30m")).lead();
+        .forEach(
+            type -> config.append("table shop-%1$s type %1$s size 9 store gpc0\n".formatted(type)));
+    Balancer leader = start(config + sticky("type binary len 32 size 1m expire 30m")).lead();
     leader.readAll();
     leader.haproxy.visitPipelined(HaproxyProcess.cookies(0, 51_000));
     for (Map.Entry<String, List<String>> table : keys.entrySet()) {
       for (String key : table.getValue()) {
-        leader.haproxy.command("set table ssyncd/shop-%s key %s data.gpc0 1".formatted(table.getKey(), key));
+        leader.haproxy.command(
+            "set table ssyncd/shop-%s key %s data.gpc0 1".formatted(table.getKey(), key));
       }
     }
     awaitRecords(51_010);
@@ -115,7 +116,9 @@ class HaproxyDeletionTest extends HaproxyFixture {
 
     awaitRecords(51_009);
     assertThat(leader.link().fullReadCount()).isEqualTo(reads);
-    assertThat(cluster.acceptedMutations()).filteredOn(Mutation.Delete.class::isInstance).hasSize(1);
+    assertThat(cluster.acceptedMutations())
+        .filteredOn(Mutation.Delete.class::isInstance)
+        .hasSize(1);
   }
 
   @Test

@@ -107,7 +107,8 @@ final class KeyScan implements Runnable {
       throw new IOException("a full read has started, or is needed");
     }
     OpaqueKey listed = new OpaqueKey(scope, Bytes.of(key));
-    // HAProxy reports an entry after its request. An erased entry has no server and is not mirrored.
+    // HAProxy reports an entry after its request. An erased entry has no server and is not
+    // mirrored.
     if (!tables.markAsSeen(listed)
         && line.startsWith(AFTER_KEY + "0 ", end)
         && line.indexOf(" server_key=-", end) < 0) {

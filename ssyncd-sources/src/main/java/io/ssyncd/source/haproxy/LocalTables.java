@@ -377,7 +377,8 @@ public final class LocalTables {
     LocalEntry local = get(key);
     if (local != null) {
       boolean sent = local.origin() == LocalEntry.Origin.SENT;
-      mirror(key.scope()).put(sent ? new LocalEntry(local.entry(), LocalEntry.Origin.VERIFIED) : local);
+      mirror(key.scope())
+          .put(sent ? new LocalEntry(local.entry(), LocalEntry.Origin.VERIFIED) : local);
     }
     return local != null;
   }
