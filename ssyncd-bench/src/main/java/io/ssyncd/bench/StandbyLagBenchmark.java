@@ -1,5 +1,6 @@
 package io.ssyncd.bench;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.bench.StickyClientLoad.Response;
 import io.ssyncd.testkit.ClusterSpec;
@@ -81,6 +82,10 @@ final class StandbyLagBenchmark {
                   members.stream().map(cluster::haproxy).toList(),
                   members.stream().map(member -> member.daemonProcess().pid()).toList()),
               new Balancers("peers", peers, List.of())));
+      // A standby that keeps up writes about once per log entry.
+      JsonNode standby = members.get(1).status().orElseThrow();
+      out.set("ssyncd.logEntries", standby.required("commitIndex"));
+      out.set("ssyncd.standbyWrites", standby.requiredAt("/materialise/sinks/0/writes"));
       if (SsyncdCluster.readTerm(leader) != term) {
         throw new IllegalStateException("There was an election, so the results are invalid.");
       }

@@ -35,9 +35,7 @@ final class StickEntryProbe implements AutoCloseable {
   private final Map<String, Future<Long>> arrivals = new ConcurrentHashMap<>();
 
   StickEntryProbe(HaproxyProcess haproxy) throws IOException {
-    socket =
-        SocketChannel.open(
-            UnixDomainSocketAddress.of(haproxy.configFile().resolveSibling("stats.sock")));
+    socket = SocketChannel.open(UnixDomainSocketAddress.of(haproxy.adminSocket()));
     String unused = request("prompt");
   }
 

@@ -5,6 +5,7 @@ import io.ssyncd.testkit.HaproxyProcess;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -31,7 +32,8 @@ final class StickyClientLoad {
   }
 
   /**
-   * Runs the load, and returns the samples.
+   * Runs the load, and returns the samples. Groups that have not started a second after the planned
+   * end are dropped, so that an overloaded machine cannot prolong the run.
    *
    * @param perSecond a multiple of 200
    * @param onResponse receives each sample's cookie right after its response, on any thread
@@ -41,20 +43,22 @@ final class StickyClientLoad {
     ExecutorService senders =
         Executors.newFixedThreadPool(CONNECTIONS, Threads.daemonFactory("client"));
     try {
-      List<Future<Response>> pending = new ArrayList<>();
+      List<Future<Optional<Response>>> pending = new ArrayList<>();
       Schedule schedule = Schedule.perSecond(GROUPS_PER_SECOND);
+      long deadlineNanos = schedule.dueNanos(GROUPS_PER_SECOND * (seconds + 1));
       for (int group = 0; group < GROUPS_PER_SECOND * seconds; group++) {
         List<String> cookies =
             HaproxyProcess.cookies(clients, clients + perSecond / GROUPS_PER_SECOND);
         clients += cookies.size();
         schedule.awaitDue(group);
-        pending.add(senders.submit(() -> send(cookies, onResponse)));
+        pending.add(senders.submit(() -> send(cookies, deadlineNanos, onResponse)));
       }
       List<Response> responses = new ArrayList<>();
-      for (Future<Response> response : pending) {
-        responses.add(response.get());
+      for (Future<Optional<Response>> response : pending) {
+        response.get().ifPresent(responses::add);
       }
-      lastRate = 1e9 * perSecond * seconds / (System.nanoTime() - schedule.startNanos());
+      double served = (double) responses.size() * perSecond / GROUPS_PER_SECOND;
+      lastRate = 1e9 * served / (System.nanoTime() - schedule.startNanos());
       return responses;
     } catch (ExecutionException e) {
       throw new IOException("A client's request failed.", e);
@@ -63,11 +67,15 @@ final class StickyClientLoad {
     }
   }
 
-  private Response send(List<String> cookies, Consumer<String> onResponse) throws IOException {
+  private Optional<Response> send(
+      List<String> cookies, long deadlineNanos, Consumer<String> onResponse) throws IOException {
+    if (System.nanoTime() - deadlineNanos > 0) {
+      return Optional.empty();
+    }
     haproxy.visitPipelined(cookies);
     Response response = new Response(cookies.get(cookies.size() - 1), System.nanoTime());
     onResponse.accept(response.cookie());
-    return response;
+    return Optional.of(response);
   }
 
   /** Returns the new clients per second that the last run reached. */
