@@ -117,6 +117,7 @@ public final class HandoverPreparation {
     return feeds.allFeeds().stream()
         .map(LocalFeed::clusterAwareEndpoint)
         .filter(Objects::nonNull)
+        .filter(ClusterAwareEndpoint::needsHandoverPreparation)
         .toList();
   }
 }

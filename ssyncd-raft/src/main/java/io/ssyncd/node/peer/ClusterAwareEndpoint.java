@@ -11,11 +11,18 @@ public interface ClusterAwareEndpoint extends Endpoint {
   /** Responds to {@link PeerEndpoints#request}. Never blocks. */
   byte[] respond(byte[] request);
 
+  /** Returns whether a planned handover must wait for {@link #queuePendingChanges}. */
+  default boolean needsHandoverPreparation() {
+    return true;
+  }
+
   /**
    * Queues the local changes that the source has not noticed or has deferred. Called on the leader
    * before a planned handover, on a thread of its own.
    *
    * @return false if the ingest queue was full, so that the call must be repeated after a commit
    */
-  boolean queuePendingChanges() throws IOException, InterruptedException;
+  default boolean queuePendingChanges() throws IOException, InterruptedException {
+    return true;
+  }
 }

@@ -1,15 +1,18 @@
 package io.ssyncd.sink.nft;
 
-import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.peer.ClusterAwareEndpoint;
+import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
+import io.ssyncd.sink.nft.NftBackendSets.ValidBackends;
 import io.ssyncd.sink.readiness.IpForwardingSettings;
 import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.nft.HostMaps;
+import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.MapsOpener;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftSource;
@@ -32,7 +35,7 @@ import java.util.stream.Stream;
  * maps, the writer that restores elements, and the check of whether the host is ready for a
  * failover.
  */
-public final class NftEndpoint implements Endpoint {
+public final class NftEndpoint implements ClusterAwareEndpoint {
   /**
    * The readiness check interval when netlink is unavailable. It is longer because each check then
    * runs the nft program several times.
@@ -44,6 +47,7 @@ public final class NftEndpoint implements Endpoint {
   private final NftSink sink;
   private final NftReadiness check;
   private final ReadinessPoller readiness;
+  private final NftBackendComparison comparison = new NftBackendComparison();
 
   /** Creates the reader and writer for the nftables maps of the running kernel. */
   public NftEndpoint(NftConfig config) {
@@ -71,7 +75,10 @@ public final class NftEndpoint implements Endpoint {
               public Readiness run(TableView table) throws IOException {
                 written.detectLostElements();
                 Readiness result = check.run(table);
-                check.backendsByMap().forEach(sink::requestWriteIfBackendsChanged);
+                Map<MapShape, ValidBackends> backends = check.backendsByMap();
+                backends.forEach(
+                    (map, valid) -> sink.requestWriteIfBackendsChanged(map.name(), valid));
+                comparison.poll(backends, table);
                 return result;
               }
 
@@ -84,7 +91,25 @@ public final class NftEndpoint implements Endpoint {
 
   @Override
   public Optional<Readiness> readiness(TableView table) {
-    return Optional.of(readiness.currentReadiness(table));
+    return Optional.of(readiness.currentReadiness(table).worseOf(comparison.readiness()));
+  }
+
+  /** This method is internal. */
+  @Override
+  public void setPeers(PeerEndpoints peers) {
+    comparison.setPeers(peers);
+  }
+
+  /** This method is internal. */
+  @Override
+  public byte[] respond(byte[] request) {
+    return comparison.respond(request);
+  }
+
+  /** This method is internal. */
+  @Override
+  public boolean needsHandoverPreparation() {
+    return false;
   }
 
   @Override

@@ -67,7 +67,7 @@ final class NftReadiness implements ReadinessPoller.Check {
   private OptionalLong generation = OptionalLong.empty();
   private final SortedMap<String, MapShape> selected = new TreeMap<>();
   private final Map<String, Optional<NftTableRuleSummary>> rules = new HashMap<>();
-  private final Map<String, ValidBackends> backendsByMap = new HashMap<>();
+  private final Map<MapShape, ValidBackends> backendsByMap = new HashMap<>();
 
   /**
    * Creates the check.
@@ -166,7 +166,7 @@ final class NftReadiness implements ReadinessPoller.Check {
         active.isEmpty()
             ? Readiness.READY
             : checkRoutingRulesForMap(map, active.get(), mapsWithRecords);
-    ValidBackends valid = backendsByMap.getOrDefault(map.name(), ValidBackends.UNKNOWN);
+    ValidBackends valid = backendsByMap.getOrDefault(map, ValidBackends.UNKNOWN);
     if (hasRecords && valid.origin() == Origin.CONFIGURED_SET && valid.values().isEmpty()) {
       String emptySet = backends.backendSetNameForMap(map.name());
       result = result.worseOf(Readiness.notReady("the set of backends " + emptySet + " is empty"));
@@ -271,7 +271,7 @@ final class NftReadiness implements ReadinessPoller.Check {
         }
         if (map.objection().isEmpty()) {
           // Writes report an unusable backend set, so the note is not needed here.
-          backendsByMap.put(map.name(), backends.load(map, maps, note -> {}));
+          backendsByMap.put(map, backends.load(map, maps, note -> {}));
         }
       }
     }
@@ -298,14 +298,14 @@ final class NftReadiness implements ReadinessPoller.Check {
     backendsByMap.forEach(
         (map, valid) -> {
           if (valid.isFromNftlb()) {
-            parts.put("a usable backend for the map " + map, !valid.values().isEmpty());
+            parts.put("a usable backend for the map " + map.name(), !valid.values().isEmpty());
           }
         });
     return Map.copyOf(parts);
   }
 
   /** Returns each map's backends as of the last {@link #run}. Call on the same thread. */
-  Map<String, ValidBackends> backendsByMap() {
+  Map<MapShape, ValidBackends> backendsByMap() {
     return Collections.unmodifiableMap(backendsByMap);
   }
 

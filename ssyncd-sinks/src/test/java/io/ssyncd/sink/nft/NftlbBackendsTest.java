@@ -5,10 +5,12 @@ import static org.assertj.core.api.Assertions.entry;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.WriteOrder.Fence;
+import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
@@ -29,14 +31,20 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests, with the real nftlb, that no client is restored to a backend that nftlb lacks. */
 @Tag("long")
@@ -135,6 +143,53 @@ class NftlbBackendsTest {
     assertThat(backendsIn(MAP)).containsExactlyInAnyOrder(WEB1, WEB2);
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void standbyIsUnreadyOnlyWhileTheLeaderHasItsMissingBackend(boolean configuredSet)
+      throws Exception {
+    // No client uses 0x80000203, and both members lack 0x80000202.
+    startNftlb(Nftlb.exampleFarm("up", configuredSet ? "up" : "down"));
+    replicate(MAP, "10.9.0.1", WEB1);
+    replicate(MAP, "10.9.0.2", WEB2);
+    replicate(MAP, "10.9.0.3", "0x80000202");
+    host.run("nft", "add set ip nftlb few { type mark; elements = { %s }; }".formatted(WEB1));
+    host.run(
+        "nft",
+        "add set ip nftlb big { type mark; elements = { %s, %s, 0x80000203 }; }"
+            .formatted(WEB1, WEB2));
+    Peers peers = new Peers();
+    NftBackendComparison leader = new NftBackendComparison();
+    NftBackendComparison standby = new NftBackendComparison();
+    standby.setPeers(peers);
+    Map<String, String> leaderSets = Map.of(MAP, "ip nftlb big");
+    Callable<Readiness> pollStandby =
+        () -> poll(standby, configuredSet ? Map.of(MAP, "ip nftlb few") : Map.of());
+    peers.responder = request -> CompletableFuture.completedFuture(leader.respond(request));
+
+    poll(leader, leaderSets);
+    assertThat(pollStandby.call()).as("during the grace period").isEqualTo(Readiness.READY);
+    Readiness unready = await().until(pollStandby, Readiness::isProblem);
+    assertThat(unready.impact()).isEqualTo(Readiness.Impact.STATE_LOST);
+    assertThat(unready.reason()).endsWith("(" + MAP + ": " + WEB2 + ")");
+
+    peers.leader = Peers.SELF;
+    assertThat(standby.readiness()).as("as the leader").isEqualTo(Readiness.READY);
+    peers.leader = null;
+    assertThat(pollStandby.call()).as("during an election").isEqualTo(unready);
+
+    peers.leader = "lb1";
+    if (configuredSet) {
+      host.run("nft", "delete element ip nftlb big { %s }".formatted(WEB2));
+      poll(leader, leaderSets);
+      assertThat(pollStandby.call()).as("gone on the leader too").isEqualTo(Readiness.READY);
+    } else {
+      peers.responder = request -> CompletableFuture.failedFuture(new IOException("no response"));
+      assertThat(pollStandby.call()).as("after a timeout").isEqualTo(unready);
+      peers.leader = "lb3";
+      assertThat(pollStandby.call()).as("under a leader of 1.1.0").isEqualTo(Readiness.READY);
+    }
+  }
+
   @Test
   void restoresNothingUntilOneBackendIsUp() throws Exception {
     String feature = "a usable backend for the map " + MAP;
@@ -220,6 +275,44 @@ class NftlbBackendsTest {
                 + (" \"mode\": \"" + mode + '"'))
         .replace("\"10.1.0.11\"", "\"10.1.0.11\", \"ether-addr\": \"" + WEB1_MAC + '"')
         .replace("\"10.1.0.12\"", "\"10.1.0.12\", \"ether-addr\": \"" + WEB2_MAC + '"');
+  }
+
+  private Readiness poll(NftBackendComparison comparison, Map<String, String> backendSets)
+      throws IOException {
+    MapShape map = kernel.find(MAP).orElseThrow();
+    comparison.poll(
+        Map.of(map, new NftBackendSets(backendSets).load(map, kernel, Assertions::fail)),
+        cluster.table());
+    return comparison.readiness();
+  }
+
+  /** The cluster as the member lb2 sees it. */
+  private static final class Peers implements PeerEndpoints {
+    static final String SELF = "lb2";
+
+    volatile @Nullable String leader = "lb1";
+    volatile Function<byte[], CompletableFuture<byte[]>> responder =
+        request -> new CompletableFuture<>();
+
+    @Override
+    public Set<String> reachableBalancers() {
+      return Set.of("lb1", "lb3");
+    }
+
+    @Override
+    public boolean isLeader() {
+      return SELF.equals(leader);
+    }
+
+    @Override
+    public @Nullable String leader() {
+      return leader;
+    }
+
+    @Override
+    public CompletableFuture<byte[]> request(String member, byte[] request) {
+      return responder.apply(request);
+    }
   }
 
   private void startNftlb(String farm) throws Exception {

@@ -3,6 +3,7 @@ package io.ssyncd.system.nft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
@@ -180,6 +181,20 @@ class NftFarmTest {
     try (DaemonCluster cluster = startWithVipOnFirstBalancer(spec().addConfigLine(section))) {
       Map<String, String> before = requestFromAllClients();
       cluster.awaitRecordCount("nft", "ip nftlb persist-shop", 1000);
+
+      TestClusterMember leader = cluster.member("lb1");
+      Nftlb.start(second, dir, Nftlb.exampleFarm("up", "down")).close();
+      cluster.awaitThat(
+          "the leader reports that the standby lacks web2",
+          () ->
+              nftReadiness(leader, "lb2")
+                  .matches("state-lost .*ip nftlb persist-shop: 0x80000201\\)"));
+      assertThat(leader.runCtl("status").exitCode()).isEqualTo(1);
+      assertThat(nftReadiness(leader, "lb1")).startsWith("none");
+
+      Nftlb.start(second, dir, Nftlb.exampleFarm("up", "up")).close();
+      cluster.awaitThat(
+          "the standby is ready again", () -> nftReadiness(leader, "lb2").startsWith("none"));
       assertFailoverKeepsBackends(cluster, "lb1", "lb2", before);
 
       Nftlb.start(second, dir, Nftlb.exampleFarm("up", "down")).close();
@@ -188,6 +203,20 @@ class NftFarmTest {
           () -> cluster.member("lb2").hasWarning("sink-partial"));
       assertThat(requestFromAllClients().values()).containsOnly("11");
     }
+  }
+
+  /** Returns the impact and reason of a member's nft readiness, as the observer reports them. */
+  private static String nftReadiness(TestClusterMember observer, String name) {
+    for (JsonNode member :
+        observer.status().stream().flatMap(s -> s.path("members").valueStream()).toList()) {
+      for (JsonNode subject : member.path("readiness").path("subjects")) {
+        if (member.path("name").asText().equals(name)
+            && subject.path("subject").asText().equals("nft")) {
+          return subject.path("impact").asText() + " " + subject.path("reason").asText();
+        }
+      }
+    }
+    return "";
   }
 
   /**
