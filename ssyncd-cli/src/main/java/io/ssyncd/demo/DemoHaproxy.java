@@ -50,7 +50,7 @@ final class DemoHaproxy {
         global
           maxconn 200
           localpeer %1$s
-          stats socket '%2$s/stats.sock'
+          stats socket '%2$s/stats.sock' level admin
         defaults
           mode http
           timeout connect 5s
@@ -75,12 +75,16 @@ final class DemoHaproxy {
     return directory.resolve("peers.sock");
   }
 
+  Path adminSocket() {
+    return directory.resolve("stats.sock");
+  }
+
   synchronized void start() throws IOException {
     // On Debian, /usr/sbin is not in an ordinary user's PATH.
     String installed =
         Files.isExecutable(Path.of("/usr/sbin/haproxy")) ? "/usr/sbin/haproxy" : "haproxy";
     String program = System.getenv().getOrDefault("SSYNCD_HAPROXY", installed);
-    Files.deleteIfExists(directory.resolve("stats.sock"));
+    Files.deleteIfExists(adminSocket());
     process =
         new ProcessLauncher(
                 List.of(program, "-db", "-f", directory.resolve("haproxy.cfg").toString()))
@@ -96,8 +100,7 @@ final class DemoHaproxy {
       throw new IOException(
           "HAProxy exited: " + Files.readString(directory.resolve("haproxy.log")));
     }
-    try (SocketChannel stats =
-        SocketChannel.open(UnixDomainSocketAddress.of(directory.resolve("stats.sock")))) {
+    try (SocketChannel stats = SocketChannel.open(UnixDomainSocketAddress.of(adminSocket()))) {
       stats.write(StandardCharsets.US_ASCII.encode("show table\n"));
       Matcher used = USED.matcher(readAll(Channels.newInputStream(stats)));
       return used.find() ? Integer.parseInt(used.group(1)) : -1;

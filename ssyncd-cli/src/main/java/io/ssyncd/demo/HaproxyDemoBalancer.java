@@ -55,8 +55,8 @@ final class HaproxyDemoBalancer {
         new HaproxyConfig(
             UnixDomainSocketAddress.of(DemoHaproxy.peerSocket(directory)),
             name,
-            /* adminSocket= */ null,
-            new MapGlobs(List.of("shop")),
+            UnixDomainSocketAddress.of(haproxy.adminSocket()),
+            new MapGlobs(List.of("*")),
             /* perHostAddresses= */ new MapGlobs(List.of()),
             Duration.ofSeconds(1),
             /* refreshPercent= */ 10,
