@@ -10,6 +10,7 @@ import io.ssyncd.testkit.HaproxyExample;
 import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.TestClusterMember;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -45,8 +46,7 @@ class ReleasedHaproxyGuideTest {
       List<String> servers = haproxy.visit(COOKIES);
       daemons.awaitRecordCount("haproxy", "shop", COOKIES.size());
 
-      haproxy.close();
-      haproxy.start();
+      restart(haproxy);
       Awaitility.await("the refill")
           .atMost(DaemonCluster.TIMEOUT)
           .until(() -> haproxy.entryCount("shop") == COOKIES.size());
@@ -55,5 +55,10 @@ class ReleasedHaproxyGuideTest {
           .isEqualTo(servers.subList(1, servers.size()));
       daemons.awaitThat("a healthy member", () -> member.runCtl("status").exitCode() == 0);
     }
+  }
+
+  private static void restart(HaproxyProcess haproxy) throws IOException {
+    haproxy.close();
+    haproxy.start();
   }
 }
