@@ -9,12 +9,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /** The HAProxy of one host, and an operator's commands on its admin socket. Not thread-safe. */
 final class Balancer implements AutoCloseable {
   private static final Pattern TABLE_HEADING = Pattern.compile("# table: ([^,]+),");
+  private static final Pattern PEERS_FLAGS = Pattern.compile(" flags=0x(\\p{XDigit}+) resync_");
+
+  /** The flags for the resyncs from the old process and from other peers, in HAProxy's peers.c. */
+  private static final long RESYNC_FINISHED = 0x3;
 
   private final HaproxyProcess process;
   private final String address;
@@ -125,6 +130,12 @@ final class Balancer implements AutoCloseable {
 
   boolean hasEntry(String table, String key) throws IOException {
     return process.command("show table " + table + " key " + key).contains(" key=");
+  }
+
+  /** Until its resync has finished, HAProxy transfers no entries to its successor at a reload. */
+  boolean hasFinishedResync() throws IOException {
+    Matcher flags = PEERS_FLAGS.matcher(process.command("show peers"));
+    return flags.find() && (Long.parseLong(flags.group(1), 16) & RESYNC_FINISHED) == RESYNC_FINISHED;
   }
 
   List<String> tables() throws IOException {

@@ -7,11 +7,15 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.TestClusterMember;
+import io.ssyncd.testkit.UnpackedDistribution;
 import io.ssyncd.testkit.release.ControlSocketRequests;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
@@ -21,24 +25,49 @@ import java.util.Optional;
  */
 final class Members implements AutoCloseable {
   private static final int TEMPORARY_FAILURE = 75;
+  private static final String TLS_SECTION =
+      """
+      cluster.tls { enabled = %1$s, certificate = "%2$s.crt", key = "%2$s.key", ca = "%3$s" }""";
 
   private final DaemonCluster daemons;
 
   /** The member that holds the VIP, and its Raft term. */
   record Holder(int index, long term) {}
 
-  /** Writes the configurations, given the {@code haproxy} section of each member. */
-  Members(Path directory, List<String> haproxySections) {
+  /**
+   * Writes the configurations, given the {@code haproxy} section of each member.
+   *
+   * @param busyHost whether to omit TLS and lengthen the election timeout
+   */
+  Members(Path directory, List<String> haproxySections, boolean busyHost) {
+    Path tls = createCertificates(directory);
     ClusterSpec spec =
         ClusterSpec.inDirectory(directory)
-            .enableTls()
             .useProductionElectionTimeout()
             .addConfigLine("cluster.durability = fsync")
             .addConfigLine("promotion.gate = strict");
+    if (busyHost) {
+      spec.electionTimeout(Duration.ofSeconds(2));
+    }
     for (int i = 0; i < haproxySections.size(); i++) {
-      spec.addMemberConfigLine("lb" + (i + 1), haproxySections.get(i));
+      String name = "lb" + (i + 1);
+      spec.addMemberConfigLine(name, haproxySections.get(i));
+      spec.addMemberConfigLine(
+          name,
+          TLS_SECTION.formatted(!busyHost, tls.resolve(name), tls.resolve("ca.crt")));
     }
     daemons = spec.build();
+  }
+
+  /** Replaces {@link ClusterSpec#enableTls}, whose time limit an overloaded host can exceed. */
+  private static Path createCertificates(Path directory) {
+    Path tls = directory.resolve("tls");
+    List<String> command = new ArrayList<>();
+    command.add(UnpackedDistribution.currentBuild().ssyncdPath().toString());
+    command.addAll(List.of("tls", "init", "--cluster", "test", "--dir", tls.toString()));
+    command.addAll(List.of("--member", "lb1", "--member", "lb2", "--member", "lb3"));
+    ExternalCommand.run(directory, command, DaemonCluster.TIMEOUT.multipliedBy(3)).assertSuccess();
+    return tls;
   }
 
   private TestClusterMember member(int index) {

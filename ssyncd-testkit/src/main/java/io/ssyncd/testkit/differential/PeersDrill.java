@@ -9,6 +9,7 @@ import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -28,14 +29,21 @@ public final class PeersDrill implements AutoCloseable {
   private static final int SHOWN_FAULTS = 5;
 
   private final Path directory;
+  private final boolean busyHost;
   private final PrintStream out;
   private final Recipe recipe;
   private volatile @Nullable Testbed testbed;
   private int roundCount;
 
-  /** Keeps all files below the directory, whose path must be short enough for Unix sockets. */
-  public PeersDrill(Path directory, PrintStream out) throws IOException {
+  /**
+   * Prepares a drill, and starts no process.
+   *
+   * @param directory receives all files; its path must be short enough for Unix sockets
+   * @param busyHost whether the members omit TLS and use a longer election timeout
+   */
+  public PeersDrill(Path directory, boolean busyHost, PrintStream out) throws IOException {
     this.directory = directory;
+    this.busyHost = busyHost;
     this.out = out;
     this.recipe = Recipe.readFrom(UnpackedDistribution.currentBuild());
   }
@@ -43,20 +51,22 @@ public final class PeersDrill implements AutoCloseable {
   /** Runs the drill, and exits the JVM with its exit code. */
   public static void main(String[] args) throws IOException {
     long seed = ThreadLocalRandom.current().nextInt(1_000_000);
+    boolean busyHost = false;
     int rounds = Sites.ALL.size();
     List<String> sites = Sites.ALL.stream().map(Site::name).toList();
     try {
-      for (int i = 0; i < args.length; i += 2) {
-        if (args[i].equals("list")) {
-          sites.forEach(System.out::println);
-          return;
-        }
-        String value = i + 1 < args.length ? args[i + 1] : "";
-        switch (args[i]) {
-          case "--seed" -> seed = Long.parseLong(value);
-          case "--rounds" -> rounds = Integer.parseInt(value);
-          case "--site" -> sites = List.of(value.split(",", -1));
-          default -> throw new IllegalArgumentException("There is no option " + args[i] + ".");
+      for (Iterator<String> words = List.of(args).iterator(); words.hasNext(); ) {
+        String word = words.next();
+        switch (word) {
+          case "list" -> {
+            sites.forEach(System.out::println);
+            return;
+          }
+          case "--seed" -> seed = Long.parseLong(valueOf(word, words));
+          case "--rounds" -> rounds = Integer.parseInt(valueOf(word, words));
+          case "--site" -> sites = List.of(valueOf(word, words).split(",", -1));
+          case "--busy-host" -> busyHost = true;
+          default -> throw new IllegalArgumentException("There is no option " + word + ".");
         }
       }
       sites.forEach(Sites::named);
@@ -73,7 +83,7 @@ public final class PeersDrill implements AutoCloseable {
     }
     Path directory = Files.createTempDirectory("ssyncd-peers");
     List<String> failures;
-    try (PeersDrill drill = new PeersDrill(directory, System.out)) {
+    try (PeersDrill drill = new PeersDrill(directory, busyHost, System.out)) {
       Runtime.getRuntime().addShutdownHook(new Thread(drill::close, "remove-testbed"));
       failures = drill.run(seed, rounds, sites);
     }
@@ -81,6 +91,13 @@ public final class PeersDrill implements AutoCloseable {
       ExternalCommand.run(List.of("rm", "-rf", directory.toString())).assertSuccess();
     }
     System.exit(failures.isEmpty() ? 0 : FAILED);
+  }
+
+  private static String valueOf(String option, Iterator<String> words) {
+    if (!words.hasNext()) {
+      throw new IllegalArgumentException("The option " + option + " lacks its value.");
+    }
+    return words.next();
   }
 
   /**
@@ -111,7 +128,7 @@ public final class PeersDrill implements AutoCloseable {
     roundCount++;
     Testbed current = testbed;
     if (current == null) {
-      current = new Testbed(directory.resolve("r" + roundCount), recipe);
+      current = new Testbed(directory.resolve("r" + roundCount), recipe, busyHost);
       testbed = current;
       current.machines.start();
     }
@@ -178,12 +195,13 @@ public final class PeersDrill implements AutoCloseable {
     return text.toString();
   }
 
-  private static String replayCommand(Scenario scenario) {
-    return "SSYNCD_HAPROXY=%s scripts/peers-drill --site %s --seed %d --rounds 1 --distribution %s"
+  private String replayCommand(Scenario scenario) {
+    return "SSYNCD_HAPROXY=%s scripts/peers-drill --site %s --seed %d --rounds 1%s --distribution %s"
         .formatted(
             HaproxyProcess.PROGRAM,
             scenario.site().name(),
             scenario.seed(),
+            busyHost ? " --busy-host" : "",
             UnpackedDistribution.currentBuild().home());
   }
 

@@ -83,10 +83,14 @@ final class Round {
         site.has(Site.Trait.DNS) ? deployments.get(0).machines() : List.of());
     testbed.onBothSetups(
         balancers -> {
-          balancers.forEach(Balancer::close);
           for (Balancer balancer : balancers) {
             balancer.configure(files, scenario.initial());
-            balancer.restart();
+            // After a cold start of all peers, a resync ends only with its timeout of 5 s.
+            if (balancer.isRunning()) {
+              balancer.reload();
+            } else {
+              balancer.restart();
+            }
           }
         });
     members.startMissing();
@@ -280,6 +284,11 @@ final class Round {
    * second marker, set after the first has arrived, cannot.
    */
   private void awaitPlainPeers() throws IOException {
+    for (Balancer peer : testbed.plain) {
+      Polling.until(
+          "the resync of the plain peer " + peer.address(),
+          () -> !peer.isRunning() || peer.hasFinishedResync());
+    }
     for (int i = 0; i < 2; i++) {
       String key = setMarker(testbed.plain.get(holder.index()));
       for (Balancer peer : testbed.plain) {

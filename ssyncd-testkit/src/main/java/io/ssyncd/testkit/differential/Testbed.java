@@ -36,7 +36,7 @@ final class Testbed implements AutoCloseable {
   private final ExecutorService threads = Executors.newCachedThreadPool();
 
   /** Writes the configurations, and starts no process. */
-  Testbed(Path directory, Recipe recipe) throws IOException {
+  Testbed(Path directory, Recipe recipe, boolean busyHost) throws IOException {
     this.directory = directory;
     String network = Host.createLoopbackHosts(1).get(0).address().replaceAll("\\d+$", "");
     machines = new Machines(directory.resolve("machines"), network);
@@ -72,7 +72,7 @@ final class Testbed implements AutoCloseable {
       }
       daemonSections.add(recipe.relocate(recipe.daemon(), chroot));
     }
-    members = new Members(directory, daemonSections);
+    members = new Members(directory, daemonSections, busyHost);
     Path tls = directory.resolve("tls");
     certificate =
         Files.writeString(

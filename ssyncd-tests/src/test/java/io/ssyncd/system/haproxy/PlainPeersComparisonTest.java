@@ -30,7 +30,7 @@ class PlainPeersComparisonTest {
     assumeTrue(HaproxyProcess.isInstalled(), "HAProxy is not installed");
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "HAProxy's chroot needs root");
 
-    try (PeersDrill drill = new PeersDrill(directory, System.out)) {
+    try (PeersDrill drill = new PeersDrill(directory, /* busyHost= */ false, System.out)) {
       assertThat(drill.run(0, SITES.size(), SITES)).isEmpty();
     }
   }
