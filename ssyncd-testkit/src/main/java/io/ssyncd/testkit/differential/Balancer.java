@@ -135,7 +135,8 @@ final class Balancer implements AutoCloseable {
   /** Until its resync has finished, HAProxy transfers no entries to its successor at a reload. */
   boolean hasFinishedResync() throws IOException {
     Matcher flags = PEERS_FLAGS.matcher(process.command("show peers"));
-    return flags.find() && (Long.parseLong(flags.group(1), 16) & RESYNC_FINISHED) == RESYNC_FINISHED;
+    return flags.find()
+        && (Long.parseLong(flags.group(1), 16) & RESYNC_FINISHED) == RESYNC_FINISHED;
   }
 
   List<String> tables() throws IOException {

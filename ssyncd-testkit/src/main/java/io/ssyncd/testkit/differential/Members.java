@@ -27,7 +27,8 @@ final class Members implements AutoCloseable {
   private static final int TEMPORARY_FAILURE = 75;
   private static final String TLS_SECTION =
       """
-      cluster.tls { enabled = %1$s, certificate = "%2$s.crt", key = "%2$s.key", ca = "%3$s" }""";
+      cluster.tls { enabled = %1$s, certificate = "%2$s.crt", key = "%2$s.key", ca = "%3$s" }\
+      """;
 
   private final DaemonCluster daemons;
 
@@ -53,8 +54,7 @@ final class Members implements AutoCloseable {
       String name = "lb" + (i + 1);
       spec.addMemberConfigLine(name, haproxySections.get(i));
       spec.addMemberConfigLine(
-          name,
-          TLS_SECTION.formatted(!busyHost, tls.resolve(name), tls.resolve("ca.crt")));
+          name, TLS_SECTION.formatted(!busyHost, tls.resolve(name), tls.resolve("ca.crt")));
     }
     daemons = spec.build();
   }
