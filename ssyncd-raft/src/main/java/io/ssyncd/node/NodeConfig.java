@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * The immutable configuration of a node. An embedding program creates it directly, and the daemon
@@ -202,15 +203,11 @@ public record NodeConfig(
      * one CPU core. HAProxy is written as entries commit, without these limits.
      */
     public static Materialise continuous(Set<Kind> kinds) {
-      int cpuPercent = ON_PROMOTION.cpuPercent;
-      return kinds.contains(Kind.HAPROXY)
-          ? new Materialise(
-              kinds,
-              Map.of(),
-              Map.of(Kind.HAPROXY, Duration.ZERO),
-              cpuPercent,
-              Set.of(Kind.HAPROXY))
-          : new Materialise(kinds, Map.of(), Map.of(), cpuPercent);
+      Map<Kind, Duration> pauses =
+          kinds.stream()
+              .filter(Kind::isWrittenOnCommit)
+              .collect(Collectors.toMap(kind -> kind, kind -> Duration.ZERO));
+      return new Materialise(kinds, Map.of(), pauses, ON_PROMOTION.cpuPercent, pauses.keySet());
     }
 
     /** Creates settings whose CPU limit applies to all record kinds. */

@@ -75,6 +75,16 @@ public enum Kind {
     return this == HTTP || this == HAPROXY;
   }
 
+  /** Returns whether a reload replaces the proxy's process, which inherits the records. */
+  public boolean isInheritedAtReload() {
+    return this == HAPROXY;
+  }
+
+  /** Returns whether standbys write each change as it commits, unless an interval is set. */
+  public boolean isWrittenOnCommit() {
+    return this == HAPROXY;
+  }
+
   /**
    * Returns whether each value starts with a header, {@code n u16, header[n]}, that determines the
    * record's backend and lifetime. The cluster counts and expires such records by their header.

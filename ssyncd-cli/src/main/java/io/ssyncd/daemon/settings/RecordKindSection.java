@@ -94,7 +94,7 @@ record RecordKindSection(
   }
 
   private static Duration readStandbySyncInterval(Kind kind, ConfigSection section) {
-    boolean writtenOnCommit = kind == Kind.HAPROXY;
+    boolean writtenOnCommit = kind.isWrittenOnCommit();
     return section.duration(
         "materialise-interval",
         writtenOnCommit ? Duration.ZERO : Duration.ofSeconds(1),

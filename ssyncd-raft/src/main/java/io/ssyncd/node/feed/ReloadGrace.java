@@ -1,7 +1,6 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.session.Feed;
-import io.ssyncd.session.Kind;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -17,7 +16,7 @@ final class ReloadGrace {
   private @Nullable Long problemSinceNanos;
 
   ReloadGrace(Feed feed) {
-    reloads = feed.kind() == Kind.HAPROXY;
+    reloads = feed.kind().isInheritedAtReload();
   }
 
   /** Records that the problem exists, and returns whether it is too recent to be reported. */

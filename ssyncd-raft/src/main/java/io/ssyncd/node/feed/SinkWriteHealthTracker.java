@@ -8,7 +8,6 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
-import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
@@ -41,7 +40,7 @@ public final class SinkWriteHealthTracker {
 
   private final Feed feed;
   private final ReloadGrace reloadGrace;
-  private final RepeatedFailure haproxyRefusals = new RepeatedFailure();
+  private final RepeatedFailure frequentRefusals = new RepeatedFailure();
   private SinkState state = SinkState.IDLE;
 
   /** The time of the last state change. */
@@ -154,7 +153,7 @@ public final class SinkWriteHealthTracker {
     }
     if (!reasons.isEmpty() && !reasons.equals(loggedReasons)) {
       // HAProxy is written at every commit, and each write can have other refusals.
-      if (feed.kind() == Kind.HAPROXY && haproxyRefusals.toSay(System.nanoTime()) == 0) {
+      if (feed.kind().isWrittenOnCommit() && frequentRefusals.toSay(System.nanoTime()) == 0) {
         return;
       }
       long count = countUnrestoredRecords();
