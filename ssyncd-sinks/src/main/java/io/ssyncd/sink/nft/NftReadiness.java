@@ -18,6 +18,7 @@ import io.ssyncd.source.recent.TableFiles;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -48,6 +49,9 @@ import org.slf4j.LoggerFactory;
  * </ul>
  */
 final class NftReadiness implements ReadinessPoller.Check {
+  /** The balancers' health checks notice at different times that a farm is down everywhere. */
+  private static final Duration OUTAGE_DELAY = Duration.ofSeconds(5);
+
   private static final Logger log = LoggerFactory.getLogger(NftReadiness.class);
 
   private final NftConfig config;
@@ -61,6 +65,9 @@ final class NftReadiness implements ReadinessPoller.Check {
   private @Nullable NftMaps kernel;
   private boolean unreadable;
   private volatile Map<String, Boolean> optionalParts = Map.of();
+
+  /** The farms whose outage is too recent to be compared with the other members. */
+  private final Map<String, Long> lostLastBackendNanos = new HashMap<>();
 
   // The generation number of the nftables ruleset when it was last read. The fields that follow
   // cache the contents of that ruleset.
@@ -257,6 +264,9 @@ final class NftReadiness implements ReadinessPoller.Check {
     kernel = maps;
     OptionalLong current = maps.rulesetGeneration();
     if (current.isPresent() && current.equals(generation)) {
+      if (!lostLastBackendNanos.isEmpty()) {
+        optionalParts = detectOptionalRules();
+      }
       return;
     }
     selected.clear();
@@ -293,12 +303,23 @@ final class NftReadiness implements ReadinessPoller.Check {
         }
       }
     }
+    long now = System.nanoTime();
+    lostLastBackendNanos.values().removeIf(since -> now - since >= OUTAGE_DELAY.toNanos());
     // Compare nftlb's backends between members, because a farm that is down on all of them must not
     // block the failover of the other farms.
     backendsByMap.forEach(
         (map, valid) -> {
           if (valid.isFromNftlb()) {
-            parts.put("a usable backend for the map " + map.name(), !valid.values().isEmpty());
+            String part = "a usable backend for the map " + map.name();
+            boolean usable = !valid.values().isEmpty();
+            if (usable) {
+              lostLastBackendNanos.remove(part);
+            } else if (optionalParts.getOrDefault(part, false)) {
+              lostLastBackendNanos.put(part, now);
+            }
+            if (!lostLastBackendNanos.containsKey(part)) {
+              parts.put(part, usable);
+            }
           }
         });
     return Map.copyOf(parts);

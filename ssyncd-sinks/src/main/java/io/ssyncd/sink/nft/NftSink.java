@@ -115,7 +115,7 @@ public final class NftSink implements SessionSink {
   /**
    * Requests a write if the map's backends have changed since its last write. The write removes the
    * elements of a backend that is gone, and restores those of a backend that is back. Call
-   * periodically, because the leader ignores a request while it is writing. Thread-safe.
+   * periodically, because the node may ignore a request while it may not write. Thread-safe.
    */
   void requestWriteIfBackendsChanged(String map, ValidBackends current) {
     if (!backendsAtLastWrite.getOrDefault(map, current).equals(current)) {

@@ -206,6 +206,10 @@ class NftlbBackendsTest {
     assertThat(syncMap(MAP).applied()).isEqualTo(1);
     assertThat(backendsIn(MAP)).containsExactly(WEB1);
     assertThat(endpoint.optionalHostFeatures()).containsEntry(feature, true);
+
+    // The other balancers get time to notice the same outage.
+    changeBackendAndAwaitWriteRequest("web1", "down");
+    assertThat(endpoint.optionalHostFeatures()).doesNotContainKey(feature);
   }
 
   @Test
