@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param cpuShare the fraction of one CPU core that the writes used in the last minute
  * @param cpuBound the configured limit for that fraction. It does not cover the record kinds in
- *     {@link NodeConfig.Materialise#exemptFromCpuLimit}.
+ *     {@link NodeConfig.Materialise#exemptFromCpuLimit}, so {@code cpuShare} can exceed it.
  * @param sinks the status of the writes to each farm, or group of tables or maps; empty while this
  *     member is the leader
  */

@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -49,6 +50,9 @@ public final class LeadershipTransferCoordinator {
    */
   private static final Duration STARTUP_GRACE_PERIOD = Duration.ofSeconds(3);
 
+  /** An automatic handover may end an outage, so it waits only briefly for its preparation. */
+  private static final Duration MAX_PREPARATION_TIME = Duration.ofMillis(500);
+
   private final NodeTuning tuning;
   private final boolean witness;
   private final boolean vipFollowsLeader;
@@ -65,6 +69,7 @@ public final class LeadershipTransferCoordinator {
   private final SuccessorSelector successors;
   private final HandoverPolicy policy;
   private final ClusterServiceRegistry services;
+  private final HandoverPreparation preparation;
   private final Backoff retryBackoff;
   private boolean transferInProgress;
   private long vipHolderSinceNanos;
@@ -84,7 +89,9 @@ public final class LeadershipTransferCoordinator {
       ReplicatedLog raft,
       ClusterMemberView members,
       SuccessorSelector successors,
-      ClusterServiceRegistry services) {
+      ClusterServiceRegistry services,
+      HandoverPreparation preparation) {
+    this.preparation = preparation;
     this.services = services;
     this.tuning = tuning;
     this.witness = config.witness();
@@ -333,7 +340,10 @@ public final class LeadershipTransferCoordinator {
     notBefore = System.nanoTime() + minDelayBeforeNextTransfer.toNanos();
     log.info("Handing leadership over to {}.", successor);
     var unused =
-        raft.transfer(successor)
+        preparation
+            .prepareIfLeader()
+            .completeOnTimeout(null, MAX_PREPARATION_TIME.toMillis(), TimeUnit.MILLISECONDS)
+            .thenCompose(prepared -> raft.transfer(successor))
             .whenComplete(
                 (done, error) ->
                     loop.execute(

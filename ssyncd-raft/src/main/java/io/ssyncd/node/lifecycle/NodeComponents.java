@@ -207,7 +207,7 @@ public final class NodeComponents {
     this.snapshots = new ReplicatedStateBackupAndRestore(config, limits, table, proposer);
     this.transfers =
         new LeadershipTransferCoordinator(
-            config, tuning, loop, raft, members, successors, services);
+            config, tuning, loop, raft, members, successors, services, handoverPreparation);
     this.vipFollower = new VipHolderLeadershipRequester(config, tuning, transfers, vipMonitor);
     this.leaderTerms =
         new LeaderTermComponentFactory(

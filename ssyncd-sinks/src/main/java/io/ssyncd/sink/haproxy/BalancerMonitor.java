@@ -20,6 +20,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -173,10 +174,12 @@ final class BalancerMonitor {
       return List.of();
     }
     Set<String> named = keys.values().stream().flatMap(Set::stream).collect(Collectors.toSet());
+    Predicate<Server> isNamed =
+        server -> named.contains(server.name()) || named.contains(server.address());
     for (Inventory other : others.inventories().values()) {
       other.formerServers().forEach(server -> knownServers.putIfAbsent(server.fullName(), server));
     }
-    knownServers.values().removeIf(server -> !named.contains(server.name()));
+    knownServers.values().removeIf(isNamed.negate());
     Stream.concat(
             others.inventories().values().stream(), Stream.ofNullable(others.leaderInventory()))
         .flatMap(inventory -> Stream.ofNullable(inventory.servers()).flatMap(List::stream))
@@ -187,7 +190,7 @@ final class BalancerMonitor {
       lacking.remove(server.fullName());
     }
     lookup = new ServerLookup(servers, lacking.values(), keys);
-    return lacking.values().stream().filter(server -> named.contains(server.name())).toList();
+    return lacking.values().stream().filter(isNamed).toList();
   }
 
   private void reportWhatIsNotChecked(OtherBalancers others, Findings to) {

@@ -8,6 +8,7 @@ import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.peer.PeerEndpoints;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
@@ -54,10 +55,10 @@ final class HaproxyEndpoint implements ClusterAwareEndpoint {
 
   @Override
   public Optional<Readiness> readiness(TableView table) {
-    return Optional.of(tableCheck.currentReadiness(table).worseOf(connectionReadiness()));
+    return Optional.of(tableCheck.currentReadiness(table).worseOf(connectionReadiness(table)));
   }
 
-  private Readiness connectionReadiness() {
+  private Readiness connectionReadiness(TableView state) {
     Warning problem = link.problem();
     if (problem != null) {
       return Readiness.unavailable("HAProxy is not reachable (" + problem.code() + ")");
@@ -72,7 +73,8 @@ final class HaproxyEndpoint implements ClusterAwareEndpoint {
     if (tables == null) {
       return Readiness.catchingUp("ssyncd is connecting to HAProxy", 0, Duration.ZERO);
     }
-    return sink.hasLostEntries(tables)
+    // The node reports a refill only after the time that it allows for a reload.
+    return sink.hasLostEntries(tables) || (link.isRefilling() && state.count(Kind.HAPROXY) > 0)
         ? Readiness.catchingUp("HAProxy has lost entries that must be restored", 0, Duration.ZERO)
         : Readiness.READY;
   }

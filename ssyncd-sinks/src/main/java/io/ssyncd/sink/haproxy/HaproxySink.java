@@ -174,7 +174,9 @@ final class HaproxySink implements SessionSink {
   /** See {@link io.ssyncd.node.peer.ClusterAwareEndpoint#queuePendingChanges}. */
   boolean queuePendingChanges() throws IOException, InterruptedException {
     TableView state = link.stateIfIngesting();
-    if (state == null || isDisconnected()) {
+    LocalTables tables = link.tables();
+    boolean filled = link.isReloading() || (tables != null && tables.isWritten());
+    if (state == null || !filled) {
       return true;
     }
     try (PeerWriter haproxy = link.openWriter()) {

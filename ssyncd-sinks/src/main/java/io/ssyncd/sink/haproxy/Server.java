@@ -32,7 +32,7 @@ record Server(String backend, String name, int id, String address, Health health
 
   /** Members exchange the ordinals, so only append constants. */
   enum Health {
-    /** It receives clients, and has no health check or has passed the last one. */
+    /** It receives clients, and has passed its last check. */
     UP,
     /** It receives clients, but has failed its last check, or has had none since a reload. */
     UNCONFIRMED,
@@ -40,7 +40,9 @@ record Server(String backend, String name, int id, String address, Health health
     RECOVERING,
     DOWN,
     /** The configuration or an operator has put it into maintenance. */
-    DISABLED
+    DISABLED,
+    /** It receives clients, and has no check of its own. It may track another server. */
+    UNCHECKED
   }
 
   /** Parses the output of {@code show servers state}. */
@@ -67,7 +69,7 @@ record Server(String backend, String name, int id, String address, Health health
     int adminState = Integer.parseInt(columns[ADMIN_STATE]);
     Health health;
     if (!columns[OPERATIONAL_STATE].equals("0")) {
-      health = passed || !checked ? Health.UP : Health.UNCONFIRMED;
+      health = !checked ? Health.UNCHECKED : passed ? Health.UP : Health.UNCONFIRMED;
     } else if ((adminState & MAINTENANCE_BITS) != 0) {
       health = Health.DISABLED;
     } else {
@@ -81,7 +83,11 @@ record Server(String backend, String name, int id, String address, Health health
   }
 
   boolean receivesClients() {
-    return health == Health.UP || health == Health.UNCONFIRMED;
+    return isUp() || health == Health.UNCONFIRMED;
+  }
+
+  boolean isUp() {
+    return health == Health.UP || health == Health.UNCHECKED;
   }
 
   boolean staysDown() {
@@ -90,8 +96,15 @@ record Server(String backend, String name, int id, String address, Health health
 
   /** Returns whether the address means the same machine on every balancer. */
   boolean hasComparableAddress() {
-    String host = address.substring(0, Math.max(0, address.lastIndexOf(':')));
-    return !(host.isEmpty() || host.equals("127.0.0.1") || host.equals("::1"));
+    return !(host().isEmpty() || host().equals("127.0.0.1") || host().equals("::1"));
+  }
+
+  boolean isOnSameHostAs(Server other) {
+    return hasComparableAddress() && host().equals(other.host());
+  }
+
+  private String host() {
+    return address.substring(0, Math.max(0, address.lastIndexOf(':')));
   }
 
   /** Returns a text such as {@code shop/web1}. */

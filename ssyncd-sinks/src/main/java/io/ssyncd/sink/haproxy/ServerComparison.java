@@ -100,23 +100,33 @@ final class ServerComparison {
         new HashMap<>(servers.stream().collect(Collectors.groupingBy(Server::backend)));
     downHere.values().removeIf(backend -> !backend.stream().allMatch(Server::staysDown));
     SortedMap<String, String> found = new TreeMap<>();
-    others
-        .inventories()
-        .forEach(
-            (member, inventory) -> {
-              for (Server theirs :
-                  Objects.requireNonNullElse(inventory.servers(), List.<Server>of())) {
-                List<Server> ours = downHere.get(theirs.backend());
-                if (ours != null
-                    && theirs.health() == Server.Health.UP
-                    && !(others.leading() && isDisabled(theirs, ours))) {
-                  found.putIfAbsent(
-                      theirs.backend(),
-                      "%s (%s is up on %s)".formatted(theirs.backend(), theirs.name(), member));
-                }
-              }
-            });
+    for (Map.Entry<String, Inventory> member : others.inventories().entrySet()) {
+      List<Server> all = Objects.requireNonNullElse(member.getValue().servers(), List.of());
+      for (Server theirs : all) {
+        List<Server> ours = downHere.get(theirs.backend());
+        if (ours != null
+            && !found.containsKey(theirs.backend())
+            && isProvenUp(theirs, all)
+            && !(others.leading() && isDisabled(theirs, ours))) {
+          found.put(
+              theirs.backend(),
+              "%s (%s is up on %s)".formatted(theirs.backend(), theirs.name(), member.getKey()));
+        }
+      }
+    }
     return found;
+  }
+
+  /** A server without a check may track one that is failing, which usually has its name or host. */
+  private static boolean isProvenUp(Server server, List<Server> all) {
+    return server.health() == Server.Health.UP
+        || (server.health() == Server.Health.UNCHECKED
+            && all.stream()
+                .noneMatch(
+                    other ->
+                        other.health() == Server.Health.UNCONFIRMED
+                            && (other.name().equals(server.name())
+                                || other.isOnSameHostAs(server))));
   }
 
   /** A handover must not undo the maintenance that an operator has set on the leader. */
@@ -165,7 +175,7 @@ final class ServerComparison {
           there.hasComparableAddress() && here.hasComparableAddress()
               ? "is %s on the leader but %s here".formatted(there.address(), here.address())
               : "is replaced by " + here.name() + " here";
-    } else if (here.staysDown() && there.health() == Server.Health.UP) {
+    } else if (here.staysDown() && there.isUp()) {
       text = here.health() == Server.Health.DISABLED ? "is in maintenance here" : "is down here";
     } else {
       return null;

@@ -2,8 +2,8 @@ package io.ssyncd.sink.haproxy;
 
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -30,6 +30,9 @@ final class ServerLookup {
 
     /** The local servers by the names that their addresses have elsewhere, or had before. */
     final Map<String, Server> byOtherName = new HashMap<>();
+
+    /** The names and addresses of the servers that this backend has elsewhere, or had before. */
+    final Set<String> otherKeys = new HashSet<>();
 
     @Nullable Server byKey(String key) {
       return byName.getOrDefault(key, byAddress.get(key));
@@ -63,8 +66,12 @@ final class ServerLookup {
     }
     for (Server other : otherServers) {
       Backend backend = backends.get(other.backend());
-      Server same = backend == null ? null : backend.byAddress.get(other.address());
-      if (backend != null && same != null && !backend.byName.containsKey(other.name())) {
+      if (backend == null) {
+        continue;
+      }
+      backend.otherKeys.addAll(List.of(other.name(), other.address()));
+      Server same = backend.byAddress.get(other.address());
+      if (same != null && !backend.byName.containsKey(other.name())) {
         index(backend.byOtherName, other.name(), same);
       }
     }
@@ -93,14 +100,24 @@ final class ServerLookup {
     return named == null ? backend.byId.get(idOf(table, key)) : named;
   }
 
-  /** Returns the backends that evidently use the table. */
+  /**
+   * Returns the backends that probably use the table: its own, those that have stored its keys, and
+   * those that have the same machines under the same names.
+   */
   SortedSet<String> backendsOf(String table) {
     SortedSet<String> users = new TreeSet<>();
     if (backends.containsKey(table)) {
       users.add(table);
     }
     for (String key : keysByTable.getOrDefault(table, Set.of())) {
-      findOwners(table, key).forEach(server -> users.add(server.backend()));
+      for (Server owner : findOwners(table, key)) {
+        users.add(owner.backend());
+        for (Server namesake : serversByKey.getOrDefault(key, List.of())) {
+          if (namesake.name().equals(key) && namesake.isOnSameHostAs(owner)) {
+            users.add(namesake.backend());
+          }
+        }
+      }
     }
     return users;
   }
@@ -118,9 +135,13 @@ final class ServerLookup {
       return List.of(inOwn);
     }
     List<Server> owners = new ArrayList<>();
+    if (own != null && own.otherKeys.contains(key)) {
+      // The server is missing or was removed. Its namesake in another backend is unrelated.
+      return owners;
+    }
     long best = 0;
     for (Server candidate : serversByKey.getOrDefault(key, List.of())) {
-      long score = score(table, candidate.backend(), candidate.address().equals(key));
+      long score = score(table, candidate.backend());
       if (score > best) {
         best = score;
         owners.clear();
@@ -132,25 +153,17 @@ final class ServerLookup {
     return owners;
   }
 
-  /**
-   * Counts the table's keys in another backend. Returns -1 if that backend has a key in common with
-   * the table's own, because the key in question then belongs to a server that was removed.
-   */
-  private long score(String table, String backendName, boolean byAddress) {
+  /** Counts the table's keys that another backend has and the table's own backend lacks. */
+  private long score(String table, String backendName) {
     return scores.computeIfAbsent(
-        List.of(table, backendName, Boolean.toString(byAddress)),
+        List.of(table, backendName),
         unused -> {
           Backend own = backends.getOrDefault(table, new Backend());
           Backend other = backends.getOrDefault(backendName, new Backend());
-          boolean disjoint =
-              byAddress
-                  ? Collections.disjoint(own.byAddress.keySet(), other.byAddress.keySet())
-                  : Collections.disjoint(own.byName.keySet(), other.byName.keySet());
-          return disjoint
-              ? keysByTable.getOrDefault(table, Set.of()).stream()
-                  .filter(key -> other.byKeyOrOtherName(key) != null)
-                  .count()
-              : -1;
+          return keysByTable.getOrDefault(table, Set.of()).stream()
+              .filter(
+                  key -> own.byKeyOrOtherName(key) == null && other.byKeyOrOtherName(key) != null)
+              .count();
         });
   }
 }

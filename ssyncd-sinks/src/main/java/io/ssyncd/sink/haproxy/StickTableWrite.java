@@ -189,8 +189,8 @@ final class StickTableWrite {
     }
     LocalEntry local = haproxy.get(replicated.key());
     StickEntry needed = convertIfNeeded(replicated, local, /* replacePlaceholder= */ true);
-    if (needed == null && local != null && fits && lacksServerId(local)) {
-      needed = local.entry();
+    if (needed == null && local != null && fits && hasOutdatedServerId(local)) {
+      needed = local.entry().withServerId(0);
     }
     if (needed == null || (local == null && isDeleted(record))) {
       tally.unchanged(1);
@@ -215,13 +215,17 @@ final class StickTableWrite {
         && (haproxy.isBeingDeleted(record.key()) || state.get(record.key()) == null);
   }
 
-  /** An ID that HAProxy has stored is never replaced, because its fallback may rely on it. */
-  private boolean lacksServerId(LocalEntry local) {
+  /**
+   * A reload transfers the old process's IDs. They stay if the server is unknown, because it may
+   * have been renamed, and HAProxy's fallback then still finds it.
+   */
+  private boolean hasOutdatedServerId(LocalEntry local) {
     StickEntry entry = local.entry();
-    return entry.serverId() == 0
-        && entry.hasServer()
-        && !local.isLive()
-        && context.monitor().serverId(scope, entry.server()) != 0;
+    if (!entry.hasServer() || local.isLive()) {
+      return false;
+    }
+    int id = context.monitor().serverId(scope, entry.server());
+    return id != 0 && id != entry.serverId();
   }
 
   private void put(StickEntry entry) throws IOException, InterruptedException {

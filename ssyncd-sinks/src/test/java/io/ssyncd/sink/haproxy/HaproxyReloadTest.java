@@ -8,6 +8,7 @@ import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.testkit.HaproxyProcess;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -95,15 +96,26 @@ class HaproxyReloadTest extends HaproxyFixture {
   void staysReadyDuringAReloadButNotAfterARestart() throws Exception {
     Balancer leader = startFilledLeader();
     await(() -> leader.endpoint.readiness(cluster.table()).orElseThrow().equals(Readiness.READY));
-    leader.haproxy.close();
-    await(() -> leader.link().tables() == null);
+    leader.reload();
+    assertThat(leader.endpoint.readiness(cluster.table())).contains(Readiness.READY);
+    leader.sync();
 
-    // A slow host may already have reported the outage, but nothing else in between.
-    assertThat(leader.endpoint.readiness(cluster.table()).orElseThrow().impact())
-        .isIn(Readiness.Impact.NONE, Readiness.Impact.OUTAGE);
-    leader.haproxy.start();
+    restart(leader);
     await(() -> leader.link().tables() != null);
-    assertThat(leader.link().isReloading()).isFalse();
+    assertThat(leader.endpoint.readiness(cluster.table()).orElseThrow().isProblem()).isTrue();
+  }
+
+  @Test
+  void updatesTheServerIdsThatAReloadHasTransferred() throws Exception {
+    Balancer leader = startFilledLeader();
+    leader.haproxy.configure(
+        HaproxyProcess.stickyBackend(HaproxyProcess.DEFAULT_TABLE, "new", "a", "b", "c"));
+    leader.reload();
+    leader.sync();
+
+    assertThat(leader.haproxy.command("show table shop"))
+        .contains("server_id=2 server_key=a", "server_id=4 server_key=c")
+        .doesNotContain("server_id=1 ");
   }
 
   @ParameterizedTest

@@ -9,9 +9,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks with real HAProxy processes that every entry keeps its own server. */
 class HaproxyServerTest extends HaproxyFixture {
@@ -79,7 +81,9 @@ class HaproxyServerTest extends HaproxyFixture {
     useAdminSocket = true;
     String config =
         shop(HaproxyProcess.DEFAULT_TABLE, names("web", 3))
+            + "server sorry $DIR/origin.sock backup\n"
             + backend("tls", "stick on req.cook(SID) table shop", names("tls", 3))
+            + "server sorry $DIR/origin.sock backup\n"
             + backend("unrelated", "", List.of("other", "tls1"));
     HaproxyProcess serving = configure(config);
     edit(serving, "default_backend shop", "default_backend " + first);
@@ -97,10 +101,15 @@ class HaproxyServerTest extends HaproxyFixture {
   void sendsTheLocalIdOrZeroAndCorrectsItWhenTheServerAppears() throws Exception {
     useAdminSocket = true;
     populate(start(shop(HaproxyProcess.DEFAULT_TABLE, names("web", 3))).lead());
-    Balancer standby =
-        start(
-            shop(HaproxyProcess.DEFAULT_TABLE, List.of("web2", "web1"))
-                + backend("unrelated", "", names("web", 3)));
+    String unrelated = backend("unrelated", "", names("web", 3));
+    Balancer standby = start(shop(HaproxyProcess.DEFAULT_TABLE, names("web", 3)) + unrelated);
+    standby.sync();
+    standby.haproxy.close();
+    await(() -> standby.link().tables() == null);
+    standby
+        .haproxy
+        .configure(shop(HaproxyProcess.DEFAULT_TABLE, List.of("web2", "web1")) + unrelated)
+        .start();
     standby.sync();
 
     assertThat(standby.haproxy.command("show table shop"))
@@ -137,6 +146,29 @@ class HaproxyServerTest extends HaproxyFixture {
     leader.sync();
 
     assertThat(leader.haproxy.visit(CLIENTS)).contains("8081", "8082").isEqualTo(servers);
+  }
+
+  /** HAProxy's own transfer loses names too, and would give some clients another's server. */
+  @ParameterizedTest
+  @Tag("long")
+  @ValueSource(booleans = {true, false})
+  void repairsTheServersThatAReloadMixesUp(boolean admin) throws Exception {
+    useAdminSocket = admin;
+    List<String> cookies = IntStream.range(0, 2500).mapToObj("%0250d"::formatted).toList();
+    Balancer leader =
+        start(
+                shop("type string len 254 size 10k expire 30m", names("web", 200))
+                    .replace("roundrobin", "random"))
+            .lead();
+    List<String> servers = leader.haproxy.visit(cookies);
+    awaitRecords(cookies.size());
+    await(() -> leader.link().tables() != null);
+    leader.sync();
+    awaitEndOfInitialResync(leader.haproxy);
+    leader.reload();
+    leader.sync();
+
+    assertThat(leader.haproxy.visit(cookies)).isEqualTo(servers);
   }
 
   @Test

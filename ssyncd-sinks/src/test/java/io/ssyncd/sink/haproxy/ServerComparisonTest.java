@@ -81,6 +81,7 @@ class ServerComparisonTest {
           s/a=10.0.0.1:81                     | s/a=10.0.0.1:80                 | a   | but 10.0.0.1:81 here.
           s/a=10.0.0.2:80 s/b=10.0.0.1:80     | s/a=10.0.0.1:80 s/b=10.0.0.2:80 | a   | on all balancers.
           s/a=!DOWN s/b=10.0.0.1:80           | s/a=10.0.0.1:80 s/b=!DOWN       | a   | on all balancers.
+          s/a=10.0.0.1:80 t/a=10.0.0.9:81     | s/a=10.0.0.1:80 t/a=10.0.0.1:81 | a   | t/a is 10.0.0.1:81 on the leader
           s/x= s/y=                           | s/a= s/b=                       | a   | s/a is missing here.
           s/a=10.0.0.1:80!DOWN s/b=           | s/a=10.0.0.1:80 s/b=            | a   | s/a is down here.
           s/a=10.0.0.1:80!DISABLED s/b=       | s/a=10.0.0.1:80 s/b=            | a   | s/a is in maintenance here.
@@ -113,6 +114,7 @@ class ServerComparisonTest {
           s/a= api/a=10.0.0.1:80          | s/a= api/a=10.0.0.2:80                    | a
           s/a=!DOWN                       | s/a=!DOWN                                 | a
           s/a=!DOWN                       | s/a=!UNCONFIRMED                          | a
+          s/a=!DOWN t/a=!DOWN             | s/a=!UNCHECKED t/a=!UNCONFIRMED           | none
           s/a=!RECOVERING                 | s/a=                                      | a
           """)
   void harmlessDifferencesAreNotReported(String here, String there, String keys) {
@@ -208,7 +210,7 @@ class ServerComparisonTest {
         .isEqualTo(
             servers(
                 "shop/failed=127.0.0.1:1!DOWN shop/unix= shop/disabled=127.0.0.2:+0!DISABLED"
-                    + " shop/unchecked=::1:80 shop/slot=!DOWN shop/reloaded=10.0.0.6:80!UNCONFIRMED"
-                    + " shop/rising=10.0.0.7:80!RECOVERING"));
+                    + " shop/unchecked=::1:80!UNCHECKED shop/slot=!DOWN"
+                    + " shop/reloaded=10.0.0.6:80!UNCONFIRMED shop/rising=10.0.0.7:80!RECOVERING"));
   }
 }

@@ -27,7 +27,7 @@ public final class AdminSocket implements Closeable {
 
   /**
    * The flag "the old process has sent all its entries" of {@code show peers}. HAProxy 3.0 moved it
-   * from the first bit to the second, and neither release uses the other's bit.
+   * from 0x100 to 0x1000000, and neither release uses the other's bit.
    */
   private static final long TRANSFER_COMPLETE_FLAGS = 0x100 | 0x1000000;
 

@@ -136,6 +136,10 @@ final class ChangePublisher {
       if (local.isStaleCopy(state)) {
         return local.mustBeErased(state, ingesting);
       }
+      if (local.origin() == LocalEntry.Origin.MISNAMED) {
+        // The previous process's version is still being committed.
+        return ingesting;
+      }
       put(entry);
     } else if (entry.layout().accepts(replicated)) {
       StickEntry expected = replicated.convertTo(entry.layout(), entry);

@@ -192,6 +192,15 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
             || !(current.session.tables.isWritten() || current.session.tables.startedEmpty));
   }
 
+  /** Returns whether HAProxy has just been restarted, and its first write has not ended. */
+  public boolean isRefilling() {
+    LocalTables tables = tables();
+    return tables != null
+        && tables.startedEmpty
+        && !tables.isWritten()
+        && tables.nanosSinceConnected() < RELOAD_TIME.toNanos();
+  }
+
   /** Returns whether entries are not replicated because HAProxy keeps withholding their servers. */
   public boolean hasUnknownServers() {
     return recovery.isFailing();

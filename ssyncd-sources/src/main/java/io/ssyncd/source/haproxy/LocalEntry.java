@@ -26,7 +26,12 @@ public record LocalEntry(StickEntry entry, Origin origin) {
     /** ssyncd sent it, and no full read has shown it yet. */
     SENT,
     /** ssyncd sent it, and a full read has shown it. */
-    VERIFIED
+    VERIFIED,
+    /**
+     * A reload transferred it, and its server may be wrong. HAProxy's dictionary defect affects its
+     * own transfer too; see {@link ServerDictionary}.
+     */
+    MISNAMED
   }
 
   /**
@@ -40,7 +45,7 @@ public record LocalEntry(StickEntry entry, Origin origin) {
     }
     long leadMs = entry.usedMs() - replicated.usedMs();
     return switch (origin) {
-      case SENT, VERIFIED -> false;
+      case SENT, VERIFIED, MISNAMED -> false;
       case LIVE -> ingesting ? leadMs >= 0 : leadMs > 0;
       case READ, UNREPORTED ->
           ingesting ? !hasTime() || leadMs >= -TIME_TOLERANCE_MS : leadMs > TIME_TOLERANCE_MS;

@@ -1,5 +1,6 @@
 package io.ssyncd.source.haproxy;
 
+import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
@@ -76,6 +77,9 @@ public final class LocalTables {
   volatile boolean startedEmpty;
 
   boolean keepsExpired;
+
+  /** Whether ssyncd itself closed the previous connection. Set before the first read. */
+  boolean sameProcess;
 
   LocalTables(HaproxyConfig config, ChangePublisher publisher, @Nullable LocalTables predecessor) {
     this.config = config;
@@ -240,7 +244,11 @@ public final class LocalTables {
   }
 
   private boolean isAwaitingFirstWrite() {
-    return !written && System.nanoTime() - connectedNanos < MAX_WITHHOLDING_NANOS;
+    return !written && nanosSinceConnected() < MAX_WITHHOLDING_NANOS;
+  }
+
+  long nanosSinceConnected() {
+    return System.nanoTime() - connectedNanos;
   }
 
   /** Returns whether a full read should now publish the changes that were withheld. */
@@ -284,13 +292,25 @@ public final class LocalTables {
     return mirror == null ? null : mirror.get(key);
   }
 
-  /** Returns the entry as this connection or the previous one last saw it. */
+  /** Returns the entry as this process last showed it, possibly on the previous connection. */
   @Nullable StickEntry lastKnown(OpaqueKey key) {
     LocalEntry local = get(key);
-    if ((local == null || !local.entry().hasServer()) && predecessor != null) {
+    if ((local == null || !local.entry().hasServer()) && predecessor != null && sameProcess) {
       local = predecessor.get(key);
     }
     return local == null ? null : local.entry();
+  }
+
+  /**
+   * Returns the server that an entry had in the previous process, or null unless its server ID is
+   * unchanged. A client that moves changes the ID.
+   */
+  @Nullable Bytes serverBeforeReload(OpaqueKey key, int serverId) {
+    LocalTables old = sameProcess ? null : predecessor;
+    LocalEntry before = old == null || !old.written ? null : old.get(key);
+    return before != null && before.entry().hasServer() && before.entry().serverId() == serverId
+        ? before.entry().server()
+        : null;
   }
 
   void onWrittenDuringRead(OpaqueKey key) {
@@ -409,6 +429,10 @@ public final class LocalTables {
     } else {
       boolean appeared = before == null && written && entry.usedMs() == StickEntry.UNKNOWN_TIME;
       now = new LocalEntry(entry, appeared ? LocalEntry.Origin.UNREPORTED : LocalEntry.Origin.READ);
+      Bytes expected = serverBeforeReload(entry.key(), entry.serverId());
+      if (expected != null && entry.server().length() > 0 && !expected.equals(entry.server())) {
+        now = new LocalEntry(entry, LocalEntry.Origin.MISNAMED);
+      }
       if (!publisher.isIngesting()) {
         diverged = true;
       }

@@ -43,6 +43,12 @@ final class PeerDecoder {
     @Nullable StickEntry knownEntry(OpaqueKey key);
 
     /**
+     * Returns whether a reload has just transferred the entry. If its name is uncertain, it is then
+     * written again, because inferring the name would hide a wrong one.
+     */
+    boolean wasTransferred(OpaqueKey key, int serverId);
+
+    /**
      * Called before {@link #onEntry} if HAProxy has withheld the name of a server that it chose.
      */
     void onUnknownServer(TableDefinition table, int updateId);
@@ -172,6 +178,9 @@ final class PeerDecoder {
     ServerField field = readData(layout, body, nowMs, values);
     Scope scope = table.definition.scope();
     Bytes server = lookUp(field, scope);
+    if (dictionary.pollRefutedGuess()) {
+      listener.onUnknownServer(table.definition, table.lastUpdateId);
+    }
     if (live) {
       table.lastLiveUpdateId = table.lastUpdateId;
       unacknowledged.add(table);
@@ -181,9 +190,13 @@ final class PeerDecoder {
       return;
     }
     OpaqueKey entryKey = new OpaqueKey(scope, Bytes.of(key));
+    boolean rewriting = server == null && !live && listener.wasTransferred(entryKey, field.id());
     if (server == null) {
       server =
-          dictionary.infer(field.slot(), scope, field.id(), listener.knownEntry(entryKey), live);
+          rewriting
+              ? PeerProtocol.UNKNOWN_SERVER
+              : dictionary.infer(
+                  field.slot(), scope, field.id(), listener.knownEntry(entryKey), live);
     }
     boolean wasDeleted = server.equals(PeerProtocol.NO_SERVER);
     StickEntry entry =
@@ -199,7 +212,7 @@ final class PeerDecoder {
         listener.onExpiredEntry(entry);
       }
     } else if (!wasDeleted || !entry.isBlank()) {
-      if (entry.hasUnknownServer() && entry.serverId() != 0) {
+      if (entry.hasUnknownServer() && entry.serverId() != 0 && !rewriting) {
         listener.onUnknownServer(table.definition, table.lastUpdateId);
       }
       listener.onEntry(table.definition, entry, live);

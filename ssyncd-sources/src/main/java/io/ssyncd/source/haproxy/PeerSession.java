@@ -58,6 +58,7 @@ final class PeerSession implements PeerDecoder.Listener {
     this.recovery = recovery;
     UnknownServerRecovery.Position start = recovery.onReconnected(lastReadNanos);
     if (start != null) {
+      tables.sameProcess = true;
       // HAProxy starts a full read after the last acknowledged update.
       encoder.acknowledge(start.table(), start.updateId());
     }
@@ -228,6 +229,11 @@ final class PeerSession implements PeerDecoder.Listener {
   @Override
   public @Nullable StickEntry knownEntry(OpaqueKey key) {
     return tables.lastKnown(key);
+  }
+
+  @Override
+  public boolean wasTransferred(OpaqueKey key, int serverId) {
+    return tables.serverBeforeReload(key, serverId) != null;
   }
 
   @Override

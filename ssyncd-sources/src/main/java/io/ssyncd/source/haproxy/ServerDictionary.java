@@ -35,6 +35,8 @@ final class ServerDictionary {
   /** An ID has several names if backends share the table, or if its server has changed. */
   private final Map<ServerId, Set<Bytes>> namesById = new HashMap<>();
 
+  private final Set<ServerId> guessed = new HashSet<>();
+  private boolean guessRefuted;
   private int rememberedNames;
   private int nextSlot;
 
@@ -85,7 +87,21 @@ final class ServerDictionary {
       return received;
     }
     List<Bytes> remaining = candidates.stream().filter(name -> !isInCertainSlot(name)).toList();
-    return remaining.size() == 1 ? remaining.get(0) : PeerProtocol.UNKNOWN_SERVER;
+    if (remaining.size() != 1) {
+      return PeerProtocol.UNKNOWN_SERVER;
+    }
+    guessed.add(new ServerId(table, serverId));
+    return remaining.get(0);
+  }
+
+  /**
+   * Returns true once after an ID from which a name was inferred has appeared with a new name. The
+   * inferred name may then have been wrong, so the entries must be read again.
+   */
+  boolean pollRefutedGuess() {
+    boolean refuted = guessRefuted;
+    guessRefuted = false;
+    return refuted;
   }
 
   private boolean isSuspect(int slot) {
@@ -107,9 +123,14 @@ final class ServerDictionary {
     if (serverId == 0) {
       return;
     }
-    if (namesById.computeIfAbsent(new ServerId(table, serverId), id -> new HashSet<>()).add(name)
-        && ++rememberedNames > MAX_SERVER_IDS) {
+    ServerId id = new ServerId(table, serverId);
+    if (!namesById.computeIfAbsent(id, unused -> new HashSet<>()).add(name)) {
+      return;
+    }
+    guessRefuted |= guessed.remove(id);
+    if (++rememberedNames > MAX_SERVER_IDS) {
       namesById.clear();
+      guessed.clear();
       rememberedNames = 0;
     }
   }

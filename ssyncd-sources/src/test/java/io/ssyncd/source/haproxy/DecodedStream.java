@@ -100,6 +100,11 @@ final class DecodedStream implements PeerDecoder.Listener {
   }
 
   @Override
+  public boolean wasTransferred(OpaqueKey key, int serverId) {
+    return false;
+  }
+
+  @Override
   public void onUnknownServer(TableDefinition table, int updateId) {
     otherMessages.add(updateId);
   }

@@ -7,11 +7,27 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.util.Arrays;
 import java.util.Random;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Drives the dictionary with a model of HAProxy's ring, which discards some of its messages. */
 class ServerDictionaryTest {
+  @Test
+  void asksForAnotherReadIfAnInferredServerHasChangedItsAddress() {
+    Scope table = new Scope(Kind.HAPROXY, "shop");
+    ServerDictionary dictionary = new ServerDictionary();
+    dictionary.define(0, Bytes.utf8("10.0.0.1:80"), table, 5);
+    dictionary.clearSlots();
+    dictionary.infer(0, table, 5, null, /* live= */ true);
+    assertThat(dictionary.pollRefutedGuess()).isFalse();
+
+    dictionary.define(1, Bytes.utf8("10.0.0.2:80"), table, 5);
+
+    assertThat(dictionary.pollRefutedGuess()).isTrue();
+    assertThat(dictionary.pollRefutedGuess()).isFalse();
+  }
+
   @ParameterizedTest
   @CsvSource({"3, 1", "120, 1", "128, 1", "129, 1", "200, 1", "2000, 1", "3, 100", "40, 5"})
   void neverReturnsAnotherServer(int serversPerTable, int tables) {
