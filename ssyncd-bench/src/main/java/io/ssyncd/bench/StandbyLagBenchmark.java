@@ -34,8 +34,17 @@ final class StandbyLagBenchmark {
   /** A run fails if the load reaches less than this fraction of its rate. */
   private static final double MIN_RATE_FRACTION = 0.95;
 
+  /**
+   * At the higher rate, nine of ten clients are only tracked, because two cores cannot also proxy
+   * all their requests. The samples are among the others.
+   */
   private static final String SECTIONS =
-      HaproxyProcess.stickyBackend(HaproxyProcess.DEFAULT_TABLE, "web1", "web2", "web3");
+      HaproxyProcess.stickyBackend(HaproxyProcess.DEFAULT_TABLE, "web1", "web2", "web3")
+          + """
+            acl tracked req.cook(SID) -m reg ^secret-session-cookie-2.*[0-8]$
+            http-request track-sc0 req.cook(SID) if tracked
+            http-request return status 200 if tracked
+          """;
 
   /**
    * Three balancers. The first element of each list belongs to the one that serves the clients.

@@ -20,6 +20,11 @@ final class StickyClientLoad {
   private static final int GROUPS_PER_SECOND = 200;
   private static final int CONNECTIONS = 8;
 
+  /** From this rate on, the cookies' numbers start with 2, which HAProxy's rules can test. */
+  private static final int HIGH_RATE = 10_000;
+
+  private static final int HIGH_RATE_OFFSET = 1_000_000_000;
+
   /** A sampled client, and the {@link System#nanoTime} of its response. */
   record Response(String cookie, long nanos) {}
 
@@ -47,8 +52,8 @@ final class StickyClientLoad {
       Schedule schedule = Schedule.perSecond(GROUPS_PER_SECOND);
       long deadlineNanos = schedule.dueNanos(GROUPS_PER_SECOND * (seconds + 1));
       for (int group = 0; group < GROUPS_PER_SECOND * seconds; group++) {
-        List<String> cookies =
-            HaproxyProcess.cookies(clients, clients + perSecond / GROUPS_PER_SECOND);
+        int first = clients + (perSecond >= HIGH_RATE ? HIGH_RATE_OFFSET : 0);
+        List<String> cookies = HaproxyProcess.cookies(first, first + perSecond / GROUPS_PER_SECOND);
         clients += cookies.size();
         schedule.awaitDue(group);
         pending.add(senders.submit(() -> send(cookies, deadlineNanos, onResponse)));
