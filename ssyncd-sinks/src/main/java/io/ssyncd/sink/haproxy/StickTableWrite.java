@@ -230,11 +230,11 @@ final class StickTableWrite {
 
   private void put(StickEntry entry) throws IOException, InterruptedException {
     int id = entry.serverId();
-    LocalEntry local = haproxy.get(entry.key());
     if (id == 0) {
       id = context.monitor().serverId(scope, entry.server());
     }
-    if (id == 0 && local != null && local.entry().server().equals(entry.server())) {
+    LocalEntry local = id == 0 && entry.hasServer() ? haproxy.get(entry.key()) : null;
+    if (local != null && local.entry().server().equals(entry.server())) {
       id = local.entry().serverId();
     }
     haproxy.put(entry.withServerId(id), nowMs);

@@ -210,6 +210,7 @@ class HaproxyConnectionTest extends HaproxyFixture {
 
   @Test
   void adoptsEntriesFromAPlainPeer() throws Exception {
+    useAdminSocket = true;
     HaproxyProcess ours = configure(STICKY);
     HaproxyProcess plain = configure(STICKY);
     edit(plain, " haproxy", " plain");

@@ -103,22 +103,30 @@ class HaproxyDeletionTest extends HaproxyFixture {
             type -> config.append("table shop-%1$s type %1$s size 9 store gpc0\n".formatted(type)));
     Balancer leader = start(config + sticky("type binary len 32 size 1m expire 30m")).lead();
     leader.readAll();
-    leader.haproxy.visitPipelined(HaproxyProcess.cookies(0, 51_000));
+    leader.haproxy.visitPipelined(HaproxyProcess.cookies(0, 6_000));
     for (Map.Entry<String, List<String>> table : keys.entrySet()) {
       for (String key : table.getValue()) {
         leader.haproxy.command(
             "set table ssyncd/shop-%s key %s data.gpc0 1".formatted(table.getKey(), key));
       }
     }
-    awaitRecords(51_010);
+    awaitRecords(6_010);
     leader.haproxy.command("clear table ssyncd/shop-ip key 192.0.2.8");
     long reads = leader.link().fullReadCount();
 
-    awaitRecords(51_009);
+    awaitRecords(6_009);
     assertThat(leader.link().fullReadCount()).isEqualTo(reads);
     assertThat(cluster.acceptedMutations())
         .filteredOn(Mutation.Delete.class::isInstance)
         .hasSize(1);
+
+    Balancer standby = start(config + sticky("type binary len 32 size 1m expire 30m"));
+    standby.sync();
+    long standbyReads = standby.link().fullReadCount();
+    standby.haproxy.command("clear table ssyncd/shop-ipv6");
+    await(() -> !standby.link().tables().tablesWithLostEntries().isEmpty());
+    assertThat(standby.link().fullReadCount()).isEqualTo(standbyReads);
+    assertThat(standby.link().tables().size()).isEqualTo(6_006);
   }
 
   @Test

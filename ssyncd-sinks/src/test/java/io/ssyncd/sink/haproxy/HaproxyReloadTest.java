@@ -24,9 +24,6 @@ class HaproxyReloadTest extends HaproxyFixture {
     useAdminSocket = true;
     Balancer leader = start(STICKY).lead();
     populate(leader);
-    restart(leader);
-    leader.sync();
-    leader.haproxy.visit(CLIENTS);
     leader.readAll();
     return leader;
   }
@@ -139,11 +136,10 @@ class HaproxyReloadTest extends HaproxyFixture {
     String small = sticky("type string len 32 size 100 expire 30m" + option);
     Balancer standby = start(reload ? STICKY : small);
     if (reload) {
-      standby.link().start(cluster);
       standby.sync();
-      restart(standby);
-      standby.sync();
-      standby.link().stop();
+      if (!admin) {
+        awaitEndOfInitialResync(standby.haproxy);
+      }
       standby.haproxy.configure(small);
       standby.reload();
     }

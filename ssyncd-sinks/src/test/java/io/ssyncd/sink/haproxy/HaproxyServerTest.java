@@ -164,7 +164,9 @@ class HaproxyServerTest extends HaproxyFixture {
     awaitRecords(cookies.size());
     await(() -> leader.link().tables() != null);
     leader.sync();
-    awaitEndOfInitialResync(leader.haproxy);
+    if (!admin) {
+      awaitEndOfInitialResync(leader.haproxy);
+    }
     leader.reload();
     leader.sync();
 

@@ -31,6 +31,9 @@ public final class AdminSocket implements Closeable {
    */
   private static final long TRANSFER_COMPLETE_FLAGS = 0x100 | 0x1000000;
 
+  private static final Pattern SECTION_START = Pattern.compile("(?m)^(?=0x)");
+  private static final Pattern CONNECTED =
+      Pattern.compile(" id=ssyncd\\(remote,active\\).* last_status=ESTA");
   private static final Pattern SECTION =
       Pattern.compile("^\\S+: \\[.*] id=(\\S+) .*\\bflags=0x(\\p{XDigit}{1,8})\\b");
 
@@ -61,21 +64,19 @@ public final class AdminSocket implements Closeable {
    * The {@code peers} section to which ssyncd is connected.
    *
    * @param transferComplete whether this process has received all entries of its predecessor
+   * @param remotePeers the number of peers, including ssyncd
    */
-  public record PeersSection(String name, boolean transferComplete) {}
+  public record PeersSection(String name, boolean transferComplete, int remotePeers) {}
 
   /** Proves that this socket leads to the process with which ssyncd has its peer connection. */
   public PeersSection findConnectedSection() throws IOException, InterruptedException {
-    PeersSection section = null;
-    for (String line : run("show peers").lines().toList()) {
-      Matcher head = SECTION.matcher(line);
-      if (head.find()) {
-        long flags = Long.parseLong(head.group(2), 16);
-        section = new PeersSection(head.group(1), (flags & TRANSFER_COMPLETE_FLAGS) != 0);
-      } else if (section != null
-          && line.contains(" id=ssyncd(remote,active)")
-          && line.contains(" last_status=ESTA")) {
-        return section;
+    for (String section : SECTION_START.splitAsStream(run("show peers")).toList()) {
+      Matcher head = SECTION.matcher(section);
+      if (head.find() && CONNECTED.matcher(section).find()) {
+        return new PeersSection(
+            head.group(1),
+            (Long.parseLong(head.group(2), 16) & TRANSFER_COMPLETE_FLAGS) != 0,
+            (int) section.lines().filter(line -> line.contains("(remote,")).count());
       }
     }
     throw new IOException("it belongs to another HAProxy process than haproxy.peer");

@@ -11,6 +11,7 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
+import java.net.SocketAddress;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -94,7 +95,11 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
       previousTables = tables;
       PeerConnection opened =
           new PeerConnection(
-              config, socket, publisher, new PeerSession(tables, recovery), dictionary);
+              config,
+              socket,
+              publisher,
+              new PeerSession(tables, recovery, isOnlyPeer()),
+              dictionary);
       connections.incrementAndGet();
       log.debug("Connected to HAProxy at {}.", config.peerText());
       update(opened, problem);
@@ -121,6 +126,20 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
       onFailure(unreachable("internal error; see the daemon's log"), Duration.ZERO);
     }
     return REDIAL_DELAY_AFTER_ERROR;
+  }
+
+  private boolean isOnlyPeer() throws InterruptedException {
+    SocketAddress address = config.adminSocket();
+    if (address == null) {
+      return false;
+    }
+    try (AdminSocket admin = AdminSocket.open(address)) {
+      return admin.findConnectedSection().remotePeers() == 1;
+    } catch (IOException e) {
+      // The readiness check reports a lasting failure.
+      log.debug("HAProxy's peers could not be listed: {}", e.toString());
+      return false;
+    }
   }
 
   private void onIdle(PeerConnection current, Consumer<LocalTables> whileIdle) {

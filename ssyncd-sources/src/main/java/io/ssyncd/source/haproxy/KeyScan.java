@@ -12,18 +12,25 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds the entries that a leader's HAProxy has lost, by listing its keys through the admin socket.
- * It replaces the periodic read of large tables, because HAProxy reports no new entry while it
- * sends a full read. If the list does not match the mirrors, a full read decides instead. Runs on a
- * thread of its own.
+ * Finds the entries that HAProxy has lost, by listing its keys through the admin socket. It
+ * replaces the periodic read of large tables, because HAProxy reports no new entry while it sends a
+ * full read. If the list does not match the mirrors, a full read decides instead. Runs on a thread
+ * of its own.
  */
 final class KeyScan implements Runnable {
-  /** Below this size, a full read delays new entries by about a tenth of a second at most. */
-  static final int MIN_ENTRIES = 50_000;
+  /** Below this size, a full read delays new entries by about 50 ms at most. */
+  static final int MIN_ENTRIES = 5_000;
+
+  /** Leaves most of a CPU core to the replication of new entries. */
+  private static final int PAUSE_TO_WORK_RATIO = 9;
+
+  private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   private static final int MAX_UNKNOWN_KEYS = 65_536;
   private static final String KEY = ": key=";
@@ -77,6 +84,7 @@ final class KeyScan implements Runnable {
         "show table " + name,
         lines -> {
           connection.lock.lock();
+          long startNanos = System.nanoTime();
           try {
             connection.requireOpen();
             for (String line : lines) {
@@ -89,6 +97,8 @@ final class KeyScan implements Runnable {
           } finally {
             connection.lock.unlock();
           }
+          LockSupport.parkNanos(
+              Math.min(MAX_PAUSE_NANOS, PAUSE_TO_WORK_RATIO * (System.nanoTime() - startNanos)));
         });
     if (headers.isEmpty()) {
       throw new IOException("HAProxy did not list the table " + name);

@@ -1,7 +1,6 @@
 package io.ssyncd.source.haproxy;
 
 import io.ssyncd.session.Bytes;
-import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
@@ -105,16 +104,6 @@ public final class LocalTables {
     if (!isAwaitingFirstWrite()) {
       predecessor = null;
     }
-  }
-
-  /** Returns whether ssyncd can fill every table of a restarted HAProxy without a plain peer. */
-  boolean canReplacePlainPeers() {
-    TableView state = publisher.state();
-    return predecessor != null
-        && predecessor.written
-        && predecessor.sharedNames.size() == predecessor.mirrors.size()
-        && state != null
-        && state.count(Kind.HAPROXY) > 0;
   }
 
   /** Sets the {@code size} of the tables, which only the admin socket shows. */
@@ -383,7 +372,7 @@ public final class LocalTables {
         && !overflowedSinceRead
         && oversizedKeys.isEmpty()
         && !sizeLimits.isEmpty()
-        && publisher.isVerifiedAsLeader();
+        && (!publisher.isIngesting() || publisher.isVerifiedAsLeader());
   }
 
   /** Returns the scan's {@link #readNumber}. */
@@ -394,13 +383,7 @@ public final class LocalTables {
 
   /** Records that a scan has listed the key, and returns false if the mirror lacks it. */
   boolean markAsSeen(OpaqueKey key) {
-    LocalEntry local = get(key);
-    if (local != null) {
-      boolean sent = local.origin() == LocalEntry.Origin.SENT;
-      mirror(key.scope())
-          .put(sent ? new LocalEntry(local.entry(), LocalEntry.Origin.VERIFIED) : local);
-    }
-    return local != null;
+    return mirror(key.scope()).markAsSeen(key);
   }
 
   void onReadStarted() {

@@ -37,6 +37,7 @@ final class PeerSession implements PeerDecoder.Listener {
   final LocalTables tables;
   final UnknownServerRecovery recovery;
 
+  private final boolean onlyPeer;
   private ReadPhase phase = ReadPhase.IDLE;
   private boolean secondPass;
   private boolean readMayDelete;
@@ -53,7 +54,11 @@ final class PeerSession implements PeerDecoder.Listener {
   private boolean mayBeReloading = true;
   private volatile boolean ready;
 
-  PeerSession(LocalTables tables, UnknownServerRecovery recovery) {
+  /**
+   * @param onlyPeer whether ssyncd is known to be HAProxy's only remote peer
+   */
+  PeerSession(LocalTables tables, UnknownServerRecovery recovery, boolean onlyPeer) {
+    this.onlyPeer = onlyPeer;
     this.tables = tables;
     this.recovery = recovery;
     UnknownServerRecovery.Position start = recovery.onReconnected(lastReadNanos);
@@ -137,10 +142,7 @@ final class PeerSession implements PeerDecoder.Listener {
       // but a reload in the next five seconds then transfers no entries.
       mayBeReloading = false;
       tables.startedEmpty = true;
-      sendBarrier(
-          tables.canReplacePlainPeers()
-              ? PeerProtocol.RESYNC_FINISHED
-              : PeerProtocol.RESYNC_PARTIAL);
+      sendBarrier(onlyPeer ? PeerProtocol.RESYNC_FINISHED : PeerProtocol.RESYNC_PARTIAL);
     } else if (code == PeerProtocol.RESYNC_CONFIRM) {
       barriersPassed = Math.min(barriersPassed + 1, barriersSent);
       if (phase == ReadPhase.AWAITING_BARRIER && hasPassed(readBarrier)) {
@@ -185,7 +187,7 @@ final class PeerSession implements PeerDecoder.Listener {
 
   /** Returns whether a {@link KeyScan} may replace the periodic read that is due. */
   boolean shouldScan() {
-    return ready && !recovery.needsRead() && tables.shouldScan();
+    return ready && !mayBeReloading && !recovery.needsRead() && tables.shouldScan();
   }
 
   /** Resolves the entries that a {@link KeyScan} has not listed. */

@@ -55,6 +55,22 @@ final class TableMirror {
     entries.put(scratch.array(), scratch.position(), PackedMap.RemovalListener.IGNORE);
   }
 
+  /** Marks an entry as seen without unpacking it, and returns false if there is none. */
+  boolean markAsSeen(OpaqueKey key) {
+    if (entries.get(
+            RecordCodec.key(key), (from, at, length) -> scratch.clear().put(from, at, length))
+        == null) {
+      return false;
+    }
+    int markAt = RecordCodec.keySize(key);
+    scratch.put(markAt, mark);
+    if (ORIGINS.get(scratch.get(markAt + 1)) == LocalEntry.Origin.SENT) {
+      scratch.put(markAt + 1, (byte) ORIGINS.indexOf(LocalEntry.Origin.VERIFIED));
+    }
+    entries.put(scratch.array(), scratch.position(), PackedMap.RemovalListener.IGNORE);
+    return true;
+  }
+
   void remove(OpaqueKey key) {
     entries.remove(RecordCodec.key(key), PackedMap.RemovalListener.IGNORE);
   }
