@@ -12,6 +12,7 @@ import io.ssyncd.node.MemberReadiness;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * Builds the health summary at the top of the {@code ssyncdctl status} output. The summary starts
@@ -23,6 +24,10 @@ final class StatusHeadline {
    * all of them.
    */
   private static final int MAX_MEMBERS = 3;
+
+  /** With one of these notices, a failover may lose sessions although every member is ready. */
+  private static final Set<String> INCOMPLETE_CHECKS =
+      Set.of("haproxy-servers-unchecked", "haproxy-table-excluded", "haproxy-table-local");
 
   private StatusHeadline() {}
 
@@ -46,6 +51,11 @@ final class StatusHeadline {
     if (!ReadinessSummary.expectedFailoverImpacts(status).isEmpty()) {
       return "There is no fault, but a failover would have known costs. They are listed"
           + " below.";
+    }
+    if (status.warnings().stream()
+        .anyMatch(each -> INCOMPLETE_CHECKS.contains(each.warningCode()))) {
+      return "There is no known fault, but the notices below name what is not checked or not"
+          + " replicated.";
     }
     return status.datasets().isEmpty()
         ? "A failover now would lose nothing."

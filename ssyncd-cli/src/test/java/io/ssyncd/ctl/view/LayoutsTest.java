@@ -174,6 +174,9 @@ class LayoutsTest {
   @Test
   void statusReportsSafeFailoverOnlyWhenAllMembersAreReady() {
     assertThat(headline(readyStatus(), ExitCode.OK)).contains("lose nothing");
+    ObjectNode unchecked = readyStatus();
+    unchecked.putArray("warnings").addObject().put("code", "haproxy-servers-unchecked");
+    assertThat(headline(unchecked, ExitCode.OK)).contains("what is not checked");
     assertThat(headline(healthyStatus(2, 0), ExitCode.OK)).contains("too small");
     assertThat(headline(healthyStatus(3, 0), ExitCode.OK)).contains("does not report readiness");
     ObjectNode planned = readyStatus();

@@ -395,12 +395,21 @@ public final class NodeComponents {
     this.dispatcher = new NodeEventDispatcher(this);
   }
 
-  /** Applies a reloaded configuration to the running components. Thread-safe. */
+  /**
+   * Applies a reloaded configuration to the running components. Thread-safe; blocks briefly if a
+   * leader must reopen HAProxy's endpoint.
+   */
   public void reconfigure(
       NodeConfig next, List<EndpointFactory> endpointFactories, Predicate<Feed> shouldReopen) {
     configuredMembership = next.log();
     limits.reconfigure(next.limits());
     readiness.reconfigure(next);
+    if (feeds.allFeeds().stream()
+        .anyMatch(
+            local -> local.clusterAwareEndpoint() != null && shouldReopen.test(local.feed()))) {
+      // The new endpoint would restore what the old one has not found missing yet.
+      handoverPreparation.prepareIfLeader().join();
+    }
     threads
         .node()
         .execute(

@@ -743,8 +743,8 @@ public enum WarningCatalogue {
       "Check that HAProxy runs, and matches haproxy.peer and haproxy.name.",
       "ssyncd has had no peer connection to the local HAProxy for a second, or HAProxy refused the"
           + " handshake. The member counts as unable to serve clients.",
-      "Start HAProxy, or correct the setting that the message names. HAProxy opens the socket only"
-          + " if a stick table uses the `peers` section. See [HAProxy](../guides/haproxy.md)."),
+      "Start HAProxy, or correct the setting that the message names. See"
+          + " [HAProxy](../guides/haproxy.md)."),
   HAPROXY_MALFORMED(
       WarningTopic.HAPROXY,
       Severity.DEGRADED,
@@ -760,7 +760,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "A stick table is missing",
-      "Check haproxy.tables, and the peers option of the stick-table line.",
+      "Add peers ssyncd to the stick-table line, or check haproxy.tables.",
       "The leader, or every other balancer, replicates a stick table that the local HAProxy does"
           + " not share or that `haproxy.tables` excludes. The member is not ready. The warning"
           + " also appears if a name in `haproxy.tables` matches no table.",
@@ -785,6 +785,17 @@ public enum WarningCatalogue {
           + " failover loses its entries.",
       "Remove `haproxy.tables`, or add the table to it. If the table should stay local, remove"
           + " `peers` from its `stick-table` line."),
+  HAPROXY_TABLE_LOCAL(
+      WarningTopic.HAPROXY,
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "A stick table is not shared with ssyncd",
+      "Add peers ssyncd to its stick-table line, unless it should stay local.",
+      "The admin socket shows a stick table that does not use ssyncd's `peers` section, and no"
+          + " other balancer replicates it. If another does, the warning is"
+          + " `haproxy-table-missing`.",
+      "Add `peers ssyncd` to the `stick-table` line, and reload HAProxy. Ignore the notice if the"
+          + " table should stay local or has other peers."),
   HAPROXY_ADMIN_SOCKET(
       WarningTopic.HAPROXY,
       Severity.DEGRADED,
@@ -801,9 +812,9 @@ public enum WarningCatalogue {
       Severity.NOTICE,
       WarningPrivacy.PUBLIC,
       "HAProxy's servers are not compared",
-      "Set haproxy.admin-socket on all balancers.",
-      "A balancer has no `haproxy.admin-socket`, or runs a release before 1.2.0. `status` then"
-          + " cannot tell whether its servers have the same names, addresses and health. That"
+      "Set haproxy.admin-socket on all balancers, and run status on each.",
+      "A balancer has no working `haproxy.admin-socket`, or runs a release before 1.2.0. `status`"
+          + " then cannot tell whether its servers have the same names, addresses and health. That"
           + " balancer also cannot end the hold, or restore server IDs for shared tables.",
       "Set `haproxy.admin-socket` on all balancers. See [HAProxy](../guides/haproxy.md)."),
   HAPROXY_SERVERS_DIFFER(
@@ -811,7 +822,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "Replicated entries would lead to other servers",
-      "Use the same servers on all balancers, or srvkey addr.",
+      "Compare haproxy.cfg and the health checks here and on the leader.",
       "For three seconds, a server that entries refer to has been missing or down on this standby,"
           + " or has had another address than on the leader. The standby is not ready.",
       "Finish the rollout of `haproxy.cfg`, or find out why the server is down here. With"

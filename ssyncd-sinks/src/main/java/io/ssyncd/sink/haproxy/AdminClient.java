@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +42,7 @@ final class AdminClient {
 
   private final @Nullable SocketAddress address;
   private volatile @Nullable List<Server> servers;
+  private volatile List<String> unsharedTables = List.of();
   private volatile @Nullable String problem;
   private @Nullable Long failingSinceNanos;
   private boolean transferComplete;
@@ -54,6 +56,11 @@ final class AdminClient {
   /** Returns the servers as last read, or null if they are unknown. */
   @Nullable List<Server> servers() {
     return servers;
+  }
+
+  /** Returns the stick tables that do not use ssyncd's {@code peers} section. */
+  List<String> unsharedTables() {
+    return unsharedTables;
   }
 
   /** Returns why the socket is unusable, or null. */
@@ -70,6 +77,7 @@ final class AdminClient {
     if (!succeeded) {
       // The previous process may have had other IDs.
       servers = null;
+      unsharedTables = List.of();
     }
     return succeeded && transferComplete;
   }
@@ -99,14 +107,18 @@ final class AdminClient {
       throws IOException, InterruptedException {
     AdminSocket.PeersSection section = socket.findConnectedSection();
     Map<Scope, Integer> sizes = new HashMap<>();
+    Set<String> unshared = new TreeSet<>();
     Set<String> shared = tables.sharedNames();
     for (Matcher table = TABLE.matcher(socket.run("show table")); table.find(); ) {
       String name = table.group(1).replaceFirst("^" + Pattern.quote(section.name()) + "/", "/");
       if (shared.contains(name)) {
         long size = Math.min(Long.parseLong(table.group(2)), Integer.MAX_VALUE);
         sizes.put(new Scope(Kind.HAPROXY, name), (int) size);
+      } else {
+        unshared.add(name);
       }
     }
+    unsharedTables = List.copyOf(unshared);
     servers = Server.parseAll(socket.run("show servers state"));
     tables.setSizeLimits(sizes);
     transferComplete = section.transferComplete();
@@ -142,8 +154,8 @@ final class AdminClient {
       failingSinceNanos = failingSinceNanos == null ? Long.valueOf(now) : failingSinceNanos;
       if (now - failingSinceNanos >= GRACE.toNanos()) {
         String text =
-            ("ssyncd cannot use HAProxy's admin socket %s (%s). Servers are not compared, and the"
-                    + " hold lasts until its time limit.")
+            ("ssyncd cannot use HAProxy's admin socket %s (%s). Servers are not compared. If"
+                    + " haproxy.cfg has the hold, each reload delays clients until its time limit.")
                 .formatted(HaproxyConfig.describe(address), e.getMessage());
         if (!text.equals(problem)) {
           log.warn("{}", text);

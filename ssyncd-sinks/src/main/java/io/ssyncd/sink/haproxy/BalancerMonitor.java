@@ -111,7 +111,7 @@ final class BalancerMonitor {
     }
     OtherBalancers others = exchange.view();
     Findings found = new Findings();
-    StickTableCheck.run(config, tables, state, others, found);
+    StickTableCheck.run(config, tables, admin.unsharedTables(), state, others, found);
     SortedMap<String, Integer> sizes = new TreeMap<>();
     tables.scopes().forEach(scope -> sizes.put(scope.name(), tables.sizeLimit(scope)));
     tables.setSmallerThanElsewhere(

@@ -62,7 +62,8 @@ public final class HaproxyEndpoints implements EndpointFactory {
     if (isAbsent(config.peer())) {
       warnings.add(
           WarningCatalogue.HAPROXY_UNREACHABLE.createWarning(
-              "The socket %s does not exist. Start HAProxy, or correct haproxy.peer."
+              ("The socket %s does not exist. Start HAProxy with the guide's peers section, or"
+                      + " correct haproxy.peer, which must include any unix-bind prefix.")
                   .formatted(config.peer())));
     }
     if (isAbsent(config.adminSocket())) {

@@ -47,6 +47,10 @@ record OtherBalancers(
     return inventory == null ? silent.contains(member) : inventory.tableSizes().containsKey(table);
   }
 
+  boolean anyReplicates(String table) {
+    return inventories.values().stream().anyMatch(each -> each.tableSizes().containsKey(table));
+  }
+
   boolean haveLargerTable(String table, int size) {
     return inventories.values().stream()
         .map(inventory -> inventory.tableSizes().getOrDefault(table, 0))

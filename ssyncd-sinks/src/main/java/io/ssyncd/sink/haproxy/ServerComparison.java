@@ -61,7 +61,8 @@ final class ServerComparison {
           "These backends have no usable server on this host, so their clients would get errors: %s."
               .formatted(Findings.list(down.values())),
           Readiness.unavailable(
-              "HAProxy backends are down here but up elsewhere: " + Findings.list(down.keySet())));
+              "HAProxy backends are down on that member but up on another: "
+                  + Findings.list(down.keySet())));
     }
     SortedMap<String, Difference> differences = findDifferences(lookup, others, keysByTable);
     retainLasting(differences, differentSinceNanos, DIFFERENCE_DELAY, nowNanos);

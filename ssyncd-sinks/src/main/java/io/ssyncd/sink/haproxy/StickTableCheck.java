@@ -22,14 +22,19 @@ import java.util.TreeSet;
 final class StickTableCheck {
   private StickTableCheck() {}
 
+  /**
+   * @param unshared HAProxy's other stick tables, as far as the admin socket shows them
+   */
   static void run(
       HaproxyConfig config,
       LocalTables tables,
+      List<String> unshared,
       TableView state,
       OtherBalancers others,
       Findings to) {
     SortedSet<String> shared = tables.sharedNames();
     SortedSet<String> missing = new TreeSet<>(config.tables().findGlobsMatchingNoMap(shared));
+    missing.remove("*");
     SortedSet<String> removed = new TreeSet<>();
     for (Scope scope : state.counts().keySet()) {
       TableLayout layout = tables.layout(scope);
@@ -39,12 +44,14 @@ final class StickTableCheck {
         (others.requireTable(scope.name()) ? missing : removed).add(scope.name());
       }
     }
-    if (!missing.isEmpty()) {
-      List<String> required = missing.stream().filter(others::requireTable).toList();
+    List<String> required = missing.stream().filter(others::requireTable).toList();
+    // A leader that does not share a table produces no entries that could reveal the mistake.
+    unshared.stream().filter(others::anyReplicates).forEach(missing::add);
+    removed.removeAll(missing);
+    if (!missing.isEmpty() || shared.isEmpty()) {
       to.add(
           WarningCatalogue.HAPROXY_TABLE_MISSING,
-          "These stick tables are not replicated on this host: %s. HAProxy shares these tables: %s. haproxy.tables selects: %s."
-              .formatted(Findings.list(missing), Findings.list(shared), config.tables()),
+          describeMissing(config, missing, shared),
           required.isEmpty()
               ? Readiness.READY
               : Readiness.notReady(
@@ -55,6 +62,14 @@ final class StickTableCheck {
           WarningCatalogue.HAPROXY_TABLE_REMOVED,
           "These stick tables are no longer in use: %s. Their entries stay until they expire or are cleared."
               .formatted(Findings.list(removed)),
+          Readiness.READY);
+    }
+    List<String> local = unshared.stream().filter(name -> !missing.contains(name)).toList();
+    if (!local.isEmpty()) {
+      to.add(
+          WarningCatalogue.HAPROXY_TABLE_LOCAL,
+          "These stick tables do not use ssyncd's peers section, so ssyncd does not replicate them: %s."
+              .formatted(Findings.list(local)),
           Readiness.READY);
     }
     List<String> excluded = shared.stream().filter(name -> !config.tables().match(name)).toList();
@@ -82,6 +97,20 @@ final class StickTableCheck {
               .formatted(config.maxMirroredEntries()),
           Readiness.READY);
     }
+  }
+
+  private static String describeMissing(
+      HaproxyConfig config, SortedSet<String> missing, SortedSet<String> shared) {
+    String patterns = config.tables().toString();
+    return (missing.isEmpty()
+            ? ""
+            : "These stick tables are not replicated on this host: "
+                + Findings.list(missing)
+                + ". ")
+        + (shared.isEmpty()
+            ? "HAProxy shares no table with ssyncd."
+            : "HAProxy shares these tables: " + Findings.list(shared) + ".")
+        + (patterns.equals("*") ? "" : " haproxy.tables selects: " + patterns + ".");
   }
 
   private static void compareLayouts(Scope scope, TableLayout local, TableView state, Findings to) {

@@ -223,6 +223,14 @@ class HaproxyServerTest extends HaproxyFixture {
   }
 
   @Test
+  void namesATableThatLacksThePeersOption() throws Exception {
+    useAdminSocket = true;
+    Balancer standby = start(STICKY + "backend cart\nstick-table type ip size 9");
+
+    standby.awaitWarning("haproxy-table-local", "cart", Readiness.State.READY);
+  }
+
+  @Test
   void saysWhatItCannotCheckAndWhichTablesItExcludes() throws Exception {
     Balancer standby = start("table rates type ip size 1\n" + STICKY);
 

@@ -126,7 +126,7 @@ class HaproxyChangesTest {
     TestClusterMember connected = daemons.followers().get(1);
     setRouteToApi(cutOff, /* works= */ false);
     daemons.awaitThat("a warning", () -> cutOff.hasWarning("haproxy-backend-down"));
-    awaitStatusText(leader, "down here but up elsewhere: api");
+    awaitStatusText(leader, "but up on another: api");
     setRouteToApi(leader, /* works= */ false);
 
     daemons.awaitThat("a handover", () -> daemons.awaitLeader() == connected);
@@ -137,9 +137,12 @@ class HaproxyChangesTest {
   @Test
   void tableThatIsRemovedEverywhereLeavesAllMembersReady() throws IOException {
     String extra = "backend old\nstick-table type ip size 9 expire 1h store gpc0 peers ssyncd\n";
-    for (HaproxyProcess haproxy : cluster.proxies()) {
-      haproxy.configure(extra + config).reload();
+    for (TestClusterMember standby : daemons.followers()) {
+      cluster.haproxy(standby).configure(extra + config).reload();
     }
+    cluster.haproxy(leader).configure(extra.replace(" peers ssyncd", "") + config).reload();
+    daemons.awaitThat("a warning", () -> leader.hasWarning("haproxy-table-missing"));
+    cluster.haproxy(leader).configure(extra + config).reload();
     cluster.haproxy(cluster.awaitHealthy()).command("set table old key 192.0.2.1 data.gpc0 1");
     cluster.proxies().forEach(each -> cluster.awaitEntries(each, "old", 1));
     for (TestClusterMember standby : daemons.followers()) {
@@ -151,6 +154,19 @@ class HaproxyChangesTest {
     assertThat(cluster.awaitHealthy()).isSameAs(leader);
     daemons.awaitThat("a notice", () -> leader.hasWarning("haproxy-table-removed"));
     daemons.awaitRecordCount("haproxy", "old", 1);
+  }
+
+  @Test
+  void clearedEntryDoesNotReturnWhenTheDaemonReloadsItsSettings() throws IOException {
+    HaproxyProcess haproxy = cluster.haproxy(leader);
+    haproxy.command("set table shop key banned data.gpc0 1");
+    daemons.awaitRecordCount("haproxy", "shop", CLIENTS.size() + 1);
+    leader.replaceInConfigFile("name = haproxy,", "name = haproxy, refresh-percent = 9,");
+    leader.runCtl("write", "haproxy", "--dry-run");
+    haproxy.command("clear table shop key banned");
+    leader.runCtl("reload").assertSuccess();
+
+    daemons.awaitRecordCount("haproxy", "shop", CLIENTS.size());
   }
 
   @Test
