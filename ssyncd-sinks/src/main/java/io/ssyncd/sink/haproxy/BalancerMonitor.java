@@ -53,6 +53,9 @@ final class BalancerMonitor {
   /** The servers whose entries were written with the ID 0. */
   private final Set<TableAndServer> writtenWithoutId = ConcurrentHashMap.newKeySet();
 
+  /** The unknown servers for which the other balancers have already been asked. */
+  private final Set<TableAndServer> askedFor = ConcurrentHashMap.newKeySet();
+
   BalancerMonitor(HaproxyConfig config, HaproxyLink link) {
     this.config = config;
     this.link = link;
@@ -77,9 +80,31 @@ final class BalancerMonitor {
   boolean inspectNewProcess(LocalTables tables, TableView state) throws InterruptedException {
     boolean transferComplete = admin.inspectNewProcess(tables);
     if (config.adminSocket() != null) {
-      updateLookup(exchange.view(), findServerKeys(state));
+      // The other balancers may ask for a new server as soon as the hold has ended.
+      publish(tables, exchange.view(), findServerKeys(state));
     }
     return transferComplete;
+  }
+
+  /**
+   * Asks the other balancers about servers that a write has met for the first time and could not
+   * identify. The leader may just have renamed them. Returns whether another write is needed.
+   */
+  boolean identifyNewServers(LocalTables tables, TableView state) {
+    if (admin.servers() == null || !askedFor.addAll(writtenWithoutId)) {
+      return false;
+    }
+    exchange.refresh();
+    Map<String, Set<String>> keys = findServerKeys(state);
+    publish(tables, exchange.view(), keys);
+    return rewriteIfIdsAreKnownNow(tables, keys);
+  }
+
+  private synchronized void publish(
+      LocalTables tables, OtherBalancers others, Map<String, Set<String>> keys) {
+    SortedMap<String, Integer> sizes = new TreeMap<>();
+    tables.scopes().forEach(scope -> sizes.put(scope.name(), tables.sizeLimit(scope)));
+    exchange.publish(new Inventory(sizes, admin.servers(), updateLookup(others, keys)));
   }
 
   /** Returns whether this member lacks a table that it should have. */
@@ -112,8 +137,6 @@ final class BalancerMonitor {
     OtherBalancers others = exchange.view();
     Findings found = new Findings();
     StickTableCheck.run(config, tables, admin.unsharedTables(), state, others, found);
-    SortedMap<String, Integer> sizes = new TreeMap<>();
-    tables.scopes().forEach(scope -> sizes.put(scope.name(), tables.sizeLimit(scope)));
     tables.setSmallerThanElsewhere(
         tables.scopes().stream()
             .filter(scope -> others.haveLargerTable(scope.name(), tables.sizeLimit(scope)))
@@ -121,7 +144,7 @@ final class BalancerMonitor {
 
     List<Server> servers = admin.servers();
     Map<String, Set<String>> keys = servers == null ? Map.of() : findServerKeys(state);
-    exchange.publish(new Inventory(sizes, servers, updateLookup(others, keys)));
+    publish(tables, others, keys);
     comparison.compare(
         Objects.requireNonNullElse(servers, List.of()),
         lookup,
@@ -136,12 +159,17 @@ final class BalancerMonitor {
     return found;
   }
 
-  private void rewriteIfIdsAreKnownNow(LocalTables tables, Map<String, Set<String>> keys) {
-    writtenWithoutId.removeIf(
-        each -> !keys.getOrDefault(each.table(), Set.of()).contains(each.key()));
-    if (writtenWithoutId.stream().anyMatch(each -> lookup.idOf(each.table(), each.key()) != 0)) {
+  private boolean rewriteIfIdsAreKnownNow(LocalTables tables, Map<String, Set<String>> keys) {
+    Predicate<TableAndServer> unused =
+        each -> !keys.getOrDefault(each.table(), Set.of()).contains(each.key());
+    Predicate<TableAndServer> known = each -> lookup.idOf(each.table(), each.key()) != 0;
+    writtenWithoutId.removeIf(unused);
+    askedFor.removeIf(unused.or(known));
+    boolean rewrite = writtenWithoutId.stream().anyMatch(known);
+    if (rewrite) {
       tables.requestFullWrite();
     }
+    return rewrite;
   }
 
   /** Call when a full write begins, because it visits all entries again. */

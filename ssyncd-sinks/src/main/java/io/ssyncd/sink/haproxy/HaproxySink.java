@@ -101,7 +101,13 @@ final class HaproxySink implements SessionSink {
       throws IOException, InterruptedException, FencedException {
     for (int attempt = 1; ; attempt++) {
       try {
-        return writeToCurrentProcess(order);
+        List<ScopeReport> reports = writeToCurrentProcess(order);
+        LocalTables tables = link.tables();
+        return tables != null
+                && !order.dryRun()
+                && monitor.identifyNewServers(tables, order.table())
+            ? writeToCurrentProcess(order)
+            : reports;
       } catch (PeerWriter.ConnectionClosedException e) {
         if (attempt == MAX_ATTEMPTS) {
           throw e;

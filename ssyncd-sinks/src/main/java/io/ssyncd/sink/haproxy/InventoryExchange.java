@@ -5,14 +5,18 @@ import io.ssyncd.node.peer.PeerEndpoints;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -20,7 +24,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Polls the other balancers' {@link Inventory inventories}, and responds to their polls.
- * Thread-safe; never blocks.
+ * Thread-safe; only {@link #refresh} blocks.
  *
  * <p>A request is the checksum (8 bytes) of the inventory that the sender has. The response is the
  * current checksum, followed by the inventory if it differs. It is empty without a running HAProxy.
@@ -32,6 +36,8 @@ final class InventoryExchange {
 
   /** Outlasts an election, during which the standbys compare themselves with the last leader. */
   private static final long MAX_AGE_NANOS = Duration.ofSeconds(3).toNanos();
+
+  private static final long REFRESH_TIMEOUT_MS = 200;
 
   private static final Logger log = LoggerFactory.getLogger(InventoryExchange.class);
 
@@ -92,24 +98,38 @@ final class InventoryExchange {
 
   /** Sends the requests that are due. */
   void poll() {
-    PeerEndpoints endpoints = cluster;
-    if (endpoints == null) {
-      return;
-    }
-    for (String member : endpoints.reachableBalancers()) {
-      byte[] request = beginRequestIfDue(member);
-      if (request.length > 0) {
-        var unused =
-            endpoints
-                .request(member, request)
-                .whenComplete((response, error) -> onResponse(member, response, error));
-      }
-    }
+    var unused = request(/* force= */ false);
   }
 
-  private synchronized byte[] beginRequestIfDue(String member) {
+  /** Asks all balancers now, and waits briefly for their responses. */
+  void refresh() {
+    request(/* force= */ true)
+        .completeOnTimeout(null, REFRESH_TIMEOUT_MS, TimeUnit.MILLISECONDS)
+        .join();
+  }
+
+  private CompletableFuture<Void> request(boolean force) {
+    PeerEndpoints endpoints = cluster;
+    List<CompletableFuture<?>> responses = new ArrayList<>();
+    for (String member : endpoints == null ? Set.<String>of() : endpoints.reachableBalancers()) {
+      byte[] request = beginRequestIfDue(member, force);
+      if (endpoints != null && request.length > 0) {
+        responses.add(
+            endpoints
+                .request(member, request)
+                .handle(
+                    (response, error) -> {
+                      onResponse(member, response, error);
+                      return member;
+                    }));
+      }
+    }
+    return CompletableFuture.allOf(responses.toArray(CompletableFuture[]::new));
+  }
+
+  private synchronized byte[] beginRequestIfDue(String member, boolean force) {
     Peer peer = peers.computeIfAbsent(member, name -> new Peer());
-    if (peer.requestInFlight || System.nanoTime() - peer.requestedNanos < POLL_NANOS) {
+    if (!force && (peer.requestInFlight || System.nanoTime() - peer.requestedNanos < POLL_NANOS)) {
       return new byte[0];
     }
     peer.requestInFlight = true;

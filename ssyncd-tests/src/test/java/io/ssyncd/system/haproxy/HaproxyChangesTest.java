@@ -15,6 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -118,6 +119,21 @@ class HaproxyChangesTest {
     cluster.haproxy(swapped).configure(config).reload();
     cluster.haproxy(lacking).configure(config).reload();
     assertThat(cluster.awaitHealthy()).isSameAs(leader);
+  }
+
+  @Test
+  void handoverRightAfterTheLeaderHasRenamedAServerMovesNoClient() throws IOException {
+    HaproxyProcess renamed = cluster.haproxy(leader);
+    List<String> servers = renamed.visit(CLIENTS);
+    renamed.configure(config.replace("web2 ", "app2 ")).reload();
+    Awaitility.await()
+        .atMost(DaemonCluster.TIMEOUT)
+        .until(() -> renamed.command("get var proc.ssyncd_filled").contains("value=<1>"));
+    assertThat(renamed.visit(CLIENTS)).isEqualTo(servers);
+    leader.runCtl("switch", "backup").assertSuccess();
+
+    assertThat(cluster.haproxy(daemons.awaitLeader()).visit(CLIENTS)).isEqualTo(servers);
+    renamed.configure(config).reload();
   }
 
   @Test
