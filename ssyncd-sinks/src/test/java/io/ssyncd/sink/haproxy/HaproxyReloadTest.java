@@ -34,13 +34,15 @@ class HaproxyReloadTest extends HaproxyFixture {
     balancer.haproxy.start();
   }
 
-  @Test
-  void clearedEntryDoesNotReturnAtACompleteReload() throws Exception {
+  @ParameterizedTest
+  @ValueSource(strings = {"expire 30m", "expire 1h store gpc0"})
+  void clearedEntryDoesNotReturnAtACompleteReload(String options) throws Exception {
     Balancer leader = startFilledLeader();
+    leader.haproxy.configure(STICKY.replace("expire 30m", options));
     leader.haproxy.command("clear table shop key " + CLEARED);
     leader.reload();
 
-    assertThat(leader.sync().applied()).isZero();
+    assertThat(leader.sync().complete()).isTrue();
     assertThat(recordCount()).isEqualTo(299);
     assertThat(replicatedData(CLEARED)).isEmpty();
     assertThat(leader.haproxy.entryCount("shop")).isEqualTo(299);

@@ -144,7 +144,7 @@ public final class LocalTables {
         (scope, oldMirror) -> {
           TableMirror mirror = mirrors.get(scope);
           if (mirror != null
-              && mirror.definition.layout().equals(oldMirror.definition.layout())
+              && mirror.definition.layout().inheritsAllOf(oldMirror.definition.layout())
               && sizeLimit(scope) >= old.sizeLimit(scope)
               && !mayEvict(scope, mirror.size())) {
             expectEntries(oldMirror, mirror, closedMs - oldMirror.lastUseMs < BUSY_TABLE_MS);
@@ -166,7 +166,8 @@ public final class LocalTables {
       if (missing != null
           && !missing.entry().isExpiredAt(connectedMs)
           && !(mayHaveSkipped && !missing.isLive() && missing.entry().hasServer())) {
-        put(current, missing);
+        StickEntry converted = missing.entry().convertTo(current.definition.layout(), null);
+        put(current, new LocalEntry(converted, missing.origin()));
       }
     }
   }

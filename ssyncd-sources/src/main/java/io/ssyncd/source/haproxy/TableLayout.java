@@ -116,6 +116,13 @@ public final class TableLayout {
         && (storesServer || !other.storesServer);
   }
 
+  /** Returns whether a reload transfers every entry of the old layout, whatever data it stores. */
+  boolean inheritsAllOf(TableLayout old) {
+    return keyType == old.keyType
+        && keySize == old.keySize
+        && (expireMs == old.expireMs || (old.expireMs != 0 && expireMs > old.expireMs));
+  }
+
   /** Describes a difference that would lose data from entries of the given layout, if any. */
   public Optional<String> describeDifferenceFrom(TableLayout replicated) {
     if (keyType != replicated.keyType || keySize != replicated.keySize) {
