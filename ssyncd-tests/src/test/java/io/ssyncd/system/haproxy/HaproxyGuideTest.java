@@ -19,6 +19,7 @@ import java.util.Map;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
@@ -37,6 +38,7 @@ class HaproxyGuideTest {
   @TempDir Path dir;
 
   @Test
+  @Timeout(360)
   void clientsKeepTheirServersThroughEveryFault() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "Network namespaces need root");
     assumeTrue(KeepalivedProcess.isInstalled(), "keepalived is not installed");

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
@@ -25,6 +26,7 @@ class PlainPeersComparisonTest {
           "tls-host-routing", "shared-table-other-names", "200-servers-long-keys", "rate-limit");
 
   @Test
+  @Timeout(360)
   void treatsNoClientWorseThanPlainPeers(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
       throws IOException {
     assumeTrue(HaproxyProcess.isInstalled(), "HAProxy is not installed");
