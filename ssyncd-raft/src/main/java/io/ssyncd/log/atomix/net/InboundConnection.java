@@ -10,11 +10,11 @@ import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.ssyncd.log.SharedKey;
 import io.ssyncd.log.tls.MemberName;
 import java.security.cert.CertificateException;
-import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -35,7 +35,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private final TransportIdentity identity;
   private final MemberAddressBook addressBook;
   private final PeerAddressAllowlist allowlist;
-  private final Map<String, TransportRequestHandler> handlers;
+  private final Function<String, @Nullable TransportRequestHandler> handlers;
   private final NetworkFaultInjector partitionFilter;
   private final TransportCounters counters;
   private final RejectedPeerLog rejectedPeerLog;
@@ -51,7 +51,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       TransportIdentity identity,
       MemberAddressBook addressBook,
       PeerAddressAllowlist allowlist,
-      Map<String, TransportRequestHandler> handlers,
+      Function<String, @Nullable TransportRequestHandler> handlers,
       NetworkFaultInjector partitionFilter,
       TransportCounters counters,
       RejectedPeerLog rejectedPeerLog,
@@ -306,7 +306,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   }
 
   private void dispatchRequest(ChannelHandlerContext context, String peer, TransportFrame frame) {
-    TransportRequestHandler handler = handlers.get(frame.subject());
+    TransportRequestHandler handler = handlers.apply(frame.subject());
     if (handler == null) {
       sendResponse(context.channel(), peer, TransportFrame.noHandlerResponse(frame.id()));
       return;

@@ -71,6 +71,7 @@ public final class Transport {
   private final ExecutorService resolver;
   private volatile @Nullable Channel server;
   private volatile @Nullable JoinService joinService;
+  private volatile SubjectRouter router = new SubjectRouter() {};
 
   /** Creates a plain-text transport that accepts connections only from the members' addresses. */
   public Transport(TransportIdentity identity, NetworkFaultInjector partitionFilter) {
@@ -314,7 +315,7 @@ public final class Transport {
             identity,
             addressBook,
             allowlist,
-            handlers,
+            subject -> router.findHandler(subject, handlers),
             partitionFilter,
             counters,
             rejectedPeerLog,
@@ -370,6 +371,11 @@ public final class Transport {
             TimeUnit.MILLISECONDS);
   }
 
+  /** Sets the translation of all subjects. Call this before any handler is registered. */
+  public void setRouter(SubjectRouter subjectRouter) {
+    router = subjectRouter;
+  }
+
   /** Registers the handler for incoming requests with this subject. */
   public void registerHandler(String subject, TransportRequestHandler handler) {
     handlers.put(subject, handler);
@@ -401,7 +407,7 @@ public final class Transport {
           new IllegalArgumentException(
               member + " is not one of the other members of this cluster"));
     }
-    return to.sendRequest(subject, payload, timeout);
+    return to.sendRequest(router.toWire(subject), payload, timeout);
   }
 
   /** Returns the transport's event counters. */
