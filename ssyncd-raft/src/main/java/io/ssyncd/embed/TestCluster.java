@@ -6,6 +6,9 @@ import io.ssyncd.log.atomix.AtomixLog;
 import io.ssyncd.log.atomix.AtomixTuning;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.BindException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -37,8 +40,13 @@ import java.util.stream.Stream;
 public final class TestCluster implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-  /** Below the ephemeral range, so that no connection takes the port of a stopped member. */
-  private static final int PORT = 17_777;
+  /**
+   * Ports stay below the ephemeral ranges of Linux and macOS, so that no outgoing connection takes
+   * the port of a stopped member.
+   */
+  private static final int MIN_PORT = 17_778;
+
+  private static final int MAX_PORT = 32_767;
 
   private final Path directory;
   private final BiConsumer<String, ClusterMember.Builder> settings;
@@ -50,15 +58,36 @@ public final class TestCluster implements AutoCloseable {
   private TestCluster(int size, BiConsumer<String, ClusterMember.Builder> settings)
       throws IOException {
     this.settings = settings;
-    this.directory = Files.createTempDirectory("ssyncd-test");
     // A random loopback address lets clusters in other JVMs use the same ports.
+    SecureRandom random = new SecureRandom();
     String host =
-        new SecureRandom()
+        random
             .ints(3, 1, 255)
             .mapToObj(Integer::toString)
             .collect(Collectors.joining(".", "127.", ""));
-    for (int i = 1; i <= size; i++) {
-      addresses.put("n" + i, "n" + i + "=" + host + ":" + (PORT + i));
+    int port = MIN_PORT;
+    if (!canBind(host, 0)) {
+      // Only 127.0.0.1 exists, as on macOS. Random ports keep clusters apart instead.
+      host = "127.0.0.1";
+      port = random.nextInt(MIN_PORT, MAX_PORT - 1000);
+    }
+    for (; addresses.size() < size; port++) {
+      if (port > MAX_PORT) {
+        throw new BindException("There are not enough free ports on " + host + ".");
+      }
+      if (canBind(host, port)) {
+        String name = "n" + (addresses.size() + 1);
+        addresses.put(name, name + "=" + host + ":" + port);
+      }
+    }
+    this.directory = Files.createTempDirectory("ssyncd-test");
+  }
+
+  private static boolean canBind(String host, int port) throws IOException {
+    try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getByName(host))) {
+      return socket.isBound();
+    } catch (BindException unavailable) {
+      return false;
     }
   }
 
