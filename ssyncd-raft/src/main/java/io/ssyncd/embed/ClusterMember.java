@@ -3,6 +3,7 @@ package io.ssyncd.embed;
 import io.ssyncd.embed.internal.ListenerQueue;
 import io.ssyncd.embed.internal.MapCommand;
 import io.ssyncd.embed.internal.MapLimits;
+import io.ssyncd.log.AddressRange;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LogStatus;
@@ -18,6 +19,7 @@ import io.ssyncd.session.Kind;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -265,6 +267,8 @@ public final class ClusterMember implements AutoCloseable {
     private final String cluster;
     private final String member;
     private SortedMap<String, LogConfig.MemberAddress> members = new TreeMap<>();
+    private LogConfig.@Nullable MemberAddress listen;
+    private List<AddressRange> allow = List.of();
     private @Nullable Path directory;
     private @Nullable UnaryOperator<LogConfig> security;
     private List<EndpointFactory> endpoints = List.of();
@@ -280,10 +284,31 @@ public final class ClusterMember implements AutoCloseable {
     /**
      * Lists all members, including this one, each as {@code NAME=HOST:PORT}. Once the cluster
      * exists, only {@link SyncNode#addMember} and {@link SyncNode#removeMember} change its
-     * membership.
+     * membership. To move members, restart all members with the new addresses.
      */
     public Builder members(String... namesAndAddresses) {
       members = MemberAddresses.parse(List.of(namesAndAddresses));
+      return this;
+    }
+
+    /**
+     * Listens on a local {@code HOST:PORT}, such as {@code 0.0.0.0:7777}, instead of on this
+     * member's address in {@link #members}. That address may then belong to a NAT gateway or a
+     * proxy, and need not resolve on this host.
+     */
+    public Builder listen(String hostAndPort) {
+      listen = MemberAddresses.parseListenAddress(hostAndPort);
+      return this;
+    }
+
+    /**
+     * Accepts connections from these IP addresses or CIDR ranges, in addition to the members'
+     * addresses. Use it if NAT or a sidecar changes the source address. {@code 0.0.0.0/0} and
+     * {@code ::/0} allow all addresses, and require {@link #tls}. Replaces the ranges of an earlier
+     * call.
+     */
+    public Builder allow(String... addressRanges) {
+      allow = Arrays.stream(addressRanges).map(AddressRange::parse).toList();
       return this;
     }
 
@@ -366,7 +391,8 @@ public final class ClusterMember implements AutoCloseable {
     /**
      * Starts the member, without waiting for the others.
      *
-     * @throws IllegalStateException if a required setting is missing
+     * @throws IllegalStateException if a required setting is missing, or if all addresses are
+     *     allowed without TLS
      * @throws LogRefusedException if the directory, the address or a certificate is unusable
      */
     public ClusterMember start() throws LogRefusedException {
@@ -387,7 +413,16 @@ public final class ClusterMember implements AutoCloseable {
             "Call tls(...), or plainText() on a network that you trust.");
       }
       LogConfig logConfig =
-          security.apply(new LogConfig(member, directory.resolve("log"), cluster, members));
+          security.apply(
+              new LogConfig(member, directory.resolve("log"), cluster, members).withAllow(allow));
+      if (logConfig.tls().isEmpty() && allow.stream().anyMatch(range -> range.prefix() == 0)) {
+        throw new IllegalStateException(
+            "Allowing all addresses in plain text would let any host act as a member. Call"
+                + " tls(...), or pass narrower ranges to allow(...).");
+      }
+      if (listen != null) {
+        logConfig = logConfig.withListen(listen);
+      }
 
       Set<Kind> kinds = endpoints.stream().map(EndpointFactory::kind).collect(Collectors.toSet());
       List<Feed> feeds = kinds.stream().map(kind -> new Feed(kind, Feed.ALL_TABLES)).toList();

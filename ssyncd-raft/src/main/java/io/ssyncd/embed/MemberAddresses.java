@@ -3,6 +3,7 @@ package io.ssyncd.embed;
 import io.ssyncd.log.LogConfig;
 import java.util.Collection;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
@@ -13,8 +14,8 @@ import java.util.regex.Pattern;
  */
 final class MemberAddresses {
   private static final Pattern NAME = Pattern.compile("[\\w.-]{1,63}");
-  private static final Pattern MEMBER =
-      Pattern.compile("([^=]+)=\\s*(?:\\[([^]\\s]+)]|([\\w.-]+)):([1-9]\\d{0,4})");
+  private static final Pattern ADDRESS =
+      Pattern.compile("(?:\\[([^]\\s]+)]|([\\w.-]+)):([1-9]\\d{0,4})");
   private static final int MAX_PORT = 65_535;
 
   private MemberAddresses() {}
@@ -32,23 +33,42 @@ final class MemberAddresses {
   static SortedMap<String, LogConfig.MemberAddress> parse(Collection<String> members) {
     SortedMap<String, LogConfig.MemberAddress> parsed = new TreeMap<>();
     for (String member : members) {
-      Matcher parts = MEMBER.matcher(member.strip());
-      if (!parts.matches() || Integer.parseInt(parts.group(4)) > MAX_PORT) {
-        throw new IllegalArgumentException(
-            "The member \""
-                + member
-                + "\" must have the form NAME=HOST:PORT, such as n1=10.0.0.1:7777 or"
-                + " n1=[fd00::1]:7777.");
-      }
-      String host = Objects.requireNonNullElse(parts.group(2), parts.group(3));
+      int equalsSign = member.indexOf('=');
       LogConfig.MemberAddress address =
-          new LogConfig.MemberAddress(host, Integer.parseInt(parts.group(4)));
+          parseAddress(member.substring(equalsSign + 1))
+              .filter(unused -> equalsSign > 0)
+              .orElseThrow(
+                  () ->
+                      new IllegalArgumentException(
+                          "The member \""
+                              + member
+                              + "\" must have the form NAME=HOST:PORT, such as n1=10.0.0.1:7777 or"
+                              + " n1=[fd00::1]:7777."));
       if (parsed.containsValue(address)
-          || parsed.put(requireName(parts.group(1).strip()), address) != null) {
+          || parsed.put(requireName(member.substring(0, equalsSign).strip()), address) != null) {
         throw new IllegalArgumentException(
             "The member \"" + member + "\" repeats the name or address of another member.");
       }
     }
     return parsed;
+  }
+
+  static LogConfig.MemberAddress parseListenAddress(String text) {
+    return parseAddress(text)
+        .orElseThrow(
+            () ->
+                new IllegalArgumentException(
+                    "The listen address \""
+                        + text
+                        + "\" must have the form HOST:PORT, such as 0.0.0.0:7777 or [::]:7777."));
+  }
+
+  private static Optional<LogConfig.MemberAddress> parseAddress(String text) {
+    Matcher parts = ADDRESS.matcher(text.strip());
+    if (!parts.matches() || Integer.parseInt(parts.group(3)) > MAX_PORT) {
+      return Optional.empty();
+    }
+    String host = Objects.requireNonNullElse(parts.group(1), parts.group(2));
+    return Optional.of(new LogConfig.MemberAddress(host, Integer.parseInt(parts.group(3))));
   }
 }

@@ -27,6 +27,8 @@ import java.util.TreeMap;
  *     to use only {@code members}
  * @param key the shared key that authenticates plain-text connections; if empty, the key of {@code
  *     pairing} is used, if any
+ * @param listen the local address to listen on, or empty to use this member's address in {@code
+ *     members}
  */
 public record LogConfig(
     String member,
@@ -39,7 +41,8 @@ public record LogConfig(
     Optional<TlsFiles> tls,
     List<AddressRange> allow,
     Optional<Pairing> pairing,
-    Optional<SharedKey> key) {
+    Optional<SharedKey> key,
+    Optional<MemberAddress> listen) {
 
   /** The maximum cluster size. It also bounds the size of the stored member list. */
   public static final int MAX_MEMBERS = 31;
@@ -65,6 +68,34 @@ public record LogConfig(
               + MAX_MEMBERS
               + " are supported");
     }
+  }
+
+  /** Creates a configuration in which this member listens on its address in {@code members}. */
+  public LogConfig(
+      String member,
+      Path directory,
+      String cluster,
+      SortedMap<String, MemberAddress> members,
+      Duration electionTimeout,
+      Duration heartbeat,
+      Durability durability,
+      Optional<TlsFiles> tls,
+      List<AddressRange> allow,
+      Optional<Pairing> pairing,
+      Optional<SharedKey> key) {
+    this(
+        member,
+        directory,
+        cluster,
+        members,
+        electionTimeout,
+        heartbeat,
+        durability,
+        tls,
+        allow,
+        pairing,
+        key,
+        Optional.empty());
   }
 
   /**
@@ -128,17 +159,17 @@ public record LogConfig(
 
   /** Returns a copy that uses mutual TLS. */
   public LogConfig withTls(TlsFiles files) {
-    return copyWithNetworkSettings(Optional.of(files), allow, pairing, key);
+    return copyWithNetworkSettings(Optional.of(files), allow, pairing, key, listen);
   }
 
   /** Returns a copy that also accepts connections from the given address ranges. */
   public LogConfig withAllow(List<AddressRange> ranges) {
-    return copyWithNetworkSettings(tls, ranges, pairing, key);
+    return copyWithNetworkSettings(tls, ranges, pairing, key, listen);
   }
 
   /** Returns a copy that lets a second member join automatically (pair mode). */
   public LogConfig withPairing(Pairing pairingConfig) {
-    return copyWithNetworkSettings(tls, allow, Optional.of(pairingConfig), key);
+    return copyWithNetworkSettings(tls, allow, Optional.of(pairingConfig), key, listen);
   }
 
   /**
@@ -147,14 +178,23 @@ public record LogConfig(
    * @param shared the pre-shared secret
    */
   public LogConfig withKey(SharedKey shared) {
-    return copyWithNetworkSettings(tls, allow, pairing, Optional.of(shared));
+    return copyWithNetworkSettings(tls, allow, pairing, Optional.of(shared), listen);
+  }
+
+  /**
+   * Returns a copy that listens on a local address other than the one that the other members dial,
+   * as is needed behind NAT or a proxy.
+   */
+  public LogConfig withListen(MemberAddress address) {
+    return copyWithNetworkSettings(tls, allow, pairing, key, Optional.of(address));
   }
 
   private LogConfig copyWithNetworkSettings(
       Optional<TlsFiles> tlsFiles,
       List<AddressRange> allowedRanges,
       Optional<Pairing> pairingConfig,
-      Optional<SharedKey> sharedKey) {
+      Optional<SharedKey> sharedKey,
+      Optional<MemberAddress> listenAddress) {
     return new LogConfig(
         member,
         directory,
@@ -166,7 +206,8 @@ public record LogConfig(
         tlsFiles,
         allowedRanges,
         pairingConfig,
-        sharedKey);
+        sharedKey,
+        listenAddress);
   }
 
   /**
@@ -182,7 +223,7 @@ public record LogConfig(
   public record Pairing(Optional<SharedKey> key, boolean alone) {}
 
   /**
-   * The address on which a member listens for other members.
+   * The address of a member.
    *
    * @param host a host name or IP address
    * @param port the TCP port, from 1 to 65535
@@ -200,7 +241,12 @@ public record LogConfig(
     }
   }
 
-  /** Returns the local member's address. */
+  /** Returns the address on which the local member listens. */
+  public MemberAddress listenAddress() {
+    return listen.orElseGet(this::self);
+  }
+
+  /** Returns the address at which the other members reach the local member. */
   public MemberAddress self() {
     return Objects.requireNonNull(
         members.get(member), "this member is missing from the member list");

@@ -202,7 +202,7 @@ final class LocalRaftMember {
       transport.enableJoinRequests(
           new PairModeJoinHandler(config, membership, this::changeMembershipWithoutForce));
     }
-    log.info("{} listens on {} for other members.", config.member(), transport.boundAddress());
+    new OwnAddressUpdater(config, this, transport, membership).start();
   }
 
   /**
@@ -351,7 +351,7 @@ final class LocalRaftMember {
               "inbound-blocked",
               String.join(" and ", blocked)
                   + " cannot connect to this host on port "
-                  + config.self().port()
+                  + config.listenAddress().port()
                   + ", although connections in the opposite direction work. Replication or the next"
                   + " election can fail. Allow that TCP port in the firewalls of this host and of"
                   + " each member named here."));

@@ -191,7 +191,7 @@ final class PairModeJoinHandler implements JoinService {
                 localAddress.getHostAddress(), ownAddress.port(), ownAddress.witness())));
   }
 
-  private static boolean isWildcardAddress(MemberAddress address) {
+  static boolean isWildcardAddress(MemberAddress address) {
     return address.host().replaceAll("[0.:]", "").isEmpty();
   }
 

@@ -17,7 +17,7 @@ import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import io.ssyncd.log.tls.CredentialsException;
 import java.io.IOException;
-import java.net.UnknownHostException;
+import java.net.BindException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -135,23 +135,32 @@ final class RaftMemberFactory {
                     name, new TransportIdentity.MemberEndpoint(address.host(), address.port())));
     try {
       TransportIdentity identity =
-          new TransportIdentity(config.cluster(), config.member(), members);
+          new TransportIdentity(
+              config.cluster(),
+              config.member(),
+              members,
+              config
+                  .listen()
+                  .map(at -> new TransportIdentity.MemberEndpoint(at.host(), at.port()))
+                  .orElse(null));
       Transport transport = createTransport(identity);
       transport.start();
       return transport;
     } catch (CredentialsException e) {
       throw new LogRefusedException("cluster.tls." + e.part().word() + ": " + e.getMessage(), e);
-    } catch (UnknownHostException e) {
-      throw new LogRefusedException(
-          String.format(
-              "Cannot listen on %s, the address of %s, because the host name does not resolve.",
-              config.self().text(), config.member()),
-          e);
     } catch (IOException | IllegalArgumentException e) {
+      boolean mayNeedListen = config.listen().isEmpty() && e instanceof BindException;
       throw new LogRefusedException(
           String.format(
-              "Cannot listen on %s, the address of %s: %s.",
-              config.self().text(), config.member(), e.getMessage()),
+              "Cannot listen on %s, the %s of %s: %s.%s",
+              config.listenAddress().text(),
+              config.listen().isPresent() ? "listen address" : "address",
+              config.member(),
+              e.getMessage(),
+              mayNeedListen
+                  ? " If NAT or a proxy forwards that address to this host, set the local address"
+                      + " with cluster.listen or Builder.listen."
+                  : ""),
           e);
     }
   }

@@ -1292,6 +1292,16 @@ public enum WarningCatalogue {
           + " loopback address. The other hosts are not at fault.",
       "Put the host's non-loopback IP address in `cluster.members`, or correct `/etc/hosts`. Then"
           + " restart this daemon."),
+  NOT_LISTENING(
+      WarningTopic.HOST,
+      Severity.DEGRADED,
+      WarningPrivacy.PRIVATE,
+      "This member does not listen on its address",
+      "Correct this member's DNS record, or set cluster.listen.",
+      "The host name on which this member should listen does not resolve yet, or now resolves to an"
+          + " address that the member cannot bind. The member retries every second.",
+      "Correct the DNS record or `/etc/hosts`. Alternatively, set `cluster.listen` to a local IP"
+          + " address and restart."),
   ADDRESS_UNRESOLVED(
       WarningTopic.HOST,
       Severity.NOTICE,

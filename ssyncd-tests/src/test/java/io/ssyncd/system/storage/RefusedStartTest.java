@@ -86,13 +86,11 @@ class RefusedStartTest {
 
   @Test
   void unavailableListenAddressCausesRetryableExitCode() {
-    for (String host : List.of("192.0.2.1", "no-such-host.invalid")) {
-      TestClusterMember member = singleMember(spec());
-      member.replaceInConfigFile(member.host().address(), host);
+    TestClusterMember member = singleMember(spec());
+    member.replaceInConfigFile(member.host().address(), "192.0.2.1");
 
-      assertThat(startAndAwaitExit(member)).isEqualTo(TRY_AGAIN);
-      assertThat(member.readDaemonLog()).contains("Cannot listen on " + host);
-    }
+    assertThat(startAndAwaitExit(member)).isEqualTo(TRY_AGAIN);
+    assertThat(member.readDaemonLog()).contains("Cannot listen on 192.0.2.1", "cluster.listen");
   }
 
   @Test

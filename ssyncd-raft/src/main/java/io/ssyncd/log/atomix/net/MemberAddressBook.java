@@ -1,32 +1,118 @@
 package io.ssyncd.log.atomix.net;
 
+import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
+import io.ssyncd.log.net.HostLookup;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Holds the current members and their addresses. The map is replaced atomically when the membership
- * changes. Thread-safe.
+ * Holds the current members, the routes to them and the IP addresses of their hosts. The cluster's
+ * member list decides who is a member. A member's routes are its address in that list and, as a
+ * fallback, its address in the local configuration. Thread-safe; no method waits for DNS.
  */
 final class MemberAddressBook {
-  private volatile Map<String, TransportIdentity.MemberEndpoint> members;
+  private static final Logger log = LoggerFactory.getLogger(MemberAddressBook.class);
 
-  MemberAddressBook(Map<String, TransportIdentity.MemberEndpoint> members) {
-    this.members = Map.copyOf(members);
+  private final TransportIdentity identity;
+  private final Executor resolver;
+
+  /** The last known IP addresses of each host. A future is pending only during the first lookup. */
+  private final Map<String, CompletableFuture<List<InetAddress>>> addresses =
+      new ConcurrentHashMap<>();
+
+  private final Set<String> lookupsInProgress = ConcurrentHashMap.newKeySet();
+  private volatile Map<String, MemberEndpoint> members;
+
+  /**
+   * Starts with the configured members.
+   *
+   * @param resolver runs lookups in parallel, so that a slow name does not delay the others
+   */
+  MemberAddressBook(TransportIdentity identity, Executor resolver) {
+    this.identity = identity;
+    this.resolver = resolver;
+    this.members = identity.members();
   }
 
-  Map<String, TransportIdentity.MemberEndpoint> members() {
-    return members;
-  }
-
-  void replaceAllMembers(Map<String, TransportIdentity.MemberEndpoint> newMembers) {
+  void replaceAllMembers(Map<String, MemberEndpoint> newMembers) {
     members = Map.copyOf(newMembers);
+    refreshAddresses();
   }
 
   boolean contains(String member) {
     return members.containsKey(member);
   }
 
-  TransportIdentity.@Nullable MemberEndpoint addressOf(String member) {
-    return members.get(member);
+  /** Returns the routes to a member, the preferred one first, or none for a non-member. */
+  List<MemberEndpoint> routesTo(String member) {
+    MemberEndpoint listed = members.get(member);
+    MemberEndpoint configured = identity.members().get(member);
+    if (listed == null) {
+      return List.of();
+    }
+    return configured == null || configured.equals(listed)
+        ? List.of(listed)
+        : List.of(listed, configured);
+  }
+
+  /** Returns the last known IP addresses of all routes to a member. */
+  List<InetAddress> knownAddressesOf(String member) {
+    return routesTo(member).stream().flatMap(route -> knownAddresses(route).stream()).toList();
+  }
+
+  boolean isAddressOfAnyMember(InetAddress address) {
+    return members.keySet().stream().anyMatch(name -> knownAddressesOf(name).contains(address));
+  }
+
+  /** Returns the host's last known IP addresses, or none if it has never resolved. */
+  List<InetAddress> knownAddresses(MemberEndpoint endpoint) {
+    return awaitAddresses(endpoint).getNow(List.of());
+  }
+
+  /** Like {@link #knownAddresses}, but completes only after the host's first lookup. */
+  CompletableFuture<List<InetAddress>> awaitAddresses(MemberEndpoint endpoint) {
+    return addresses.getOrDefault(endpoint.host(), CompletableFuture.completedFuture(List.of()));
+  }
+
+  /** Starts to resolve all hosts again. IP literals take effect before this method returns. */
+  synchronized void refreshAddresses() {
+    Set<String> hosts = new HashSet<>(Set.of(identity.listenEndpoint().host()));
+    members.keySet().forEach(name -> routesTo(name).forEach(route -> hosts.add(route.host())));
+    addresses.keySet().retainAll(hosts);
+    for (String host : hosts) {
+      if (lookupsInProgress.add(host)) {
+        CompletableFuture<List<InetAddress>> last =
+            addresses.computeIfAbsent(host, unused -> new CompletableFuture<>());
+        Executor executor = HostLookup.isLiteral(host) ? Runnable::run : resolver;
+        try {
+          executor.execute(() -> lookUp(host, last));
+        } catch (RejectedExecutionException e) {
+          log.debug("Skipping the lookup of {} because the transport has stopped.", host, e);
+        }
+      }
+    }
+  }
+
+  private void lookUp(String host, CompletableFuture<List<InetAddress>> last) {
+    List<InetAddress> found = last.getNow(List.of());
+    try {
+      found = HostLookup.resolve(host);
+    } catch (UnknownHostException e) {
+      log.debug("Cannot resolve {}. Keeping its last known addresses {}.", host, found, e);
+    } finally {
+      addresses.put(host, CompletableFuture.completedFuture(found));
+      lookupsInProgress.remove(host);
+      last.complete(found);
+    }
   }
 }

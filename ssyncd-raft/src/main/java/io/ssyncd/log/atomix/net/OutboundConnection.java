@@ -7,18 +7,21 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
+import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
 import io.ssyncd.log.concurrent.DeadlineTimer;
+import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -58,9 +61,10 @@ final class OutboundConnection {
   private final NonMemberRejectionTracker rejections;
   private final String peerName;
   private final Bootstrap bootstrap;
-  private final Executor resolver;
+  private final ListeningSocket listeningSocket;
   private final NetworkFaultInjector partitionFilter;
   private final TransportCounters counters;
+  private final PeerAuthentication authentication;
   private final @Nullable Tls tls;
   private final PendingRequests pending;
   private final DeadlineTimer timeoutTimer;
@@ -69,6 +73,7 @@ final class OutboundConnection {
 
   private final Object lock = new Object();
   private @Nullable Channel channel;
+  private @Nullable MemberEndpoint channelRoute;
   private boolean ready;
   private boolean connecting;
   private boolean closed;
@@ -86,7 +91,7 @@ final class OutboundConnection {
       NonMemberRejectionTracker rejections,
       String peerName,
       Bootstrap bootstrap,
-      Executor resolver,
+      ListeningSocket listeningSocket,
       NetworkFaultInjector partitionFilter,
       TransportCounters counters,
       PeerAuthentication authentication) {
@@ -94,23 +99,14 @@ final class OutboundConnection {
     this.addressBook = addressBook;
     this.rejections = rejections;
     this.peerName = peerName;
-    this.bootstrap = bootstrap.clone();
-    this.resolver = resolver;
+    this.bootstrap = bootstrap;
+    this.listeningSocket = listeningSocket;
     this.partitionFilter = partitionFilter;
     this.counters = counters;
+    this.authentication = authentication;
     this.tls = authentication.tls();
     this.pending = new PendingRequests(peerName, counters);
     this.timeoutTimer = DeadlineTimer.on(bootstrap.config().group(), this::checkTimeouts);
-    this.bootstrap.handler(
-        new ChannelInitializer<Channel>() {
-          @Override
-          protected void initChannel(Channel newChannel) {
-            HandshakeRequest hello =
-                new HandshakeRequest(identity.cluster(), identity.self(), peerName);
-            new ClientHandshake(hello, authentication, counters, new HandshakeListener())
-                .addHandlersToPipeline(newChannel);
-          }
-        });
   }
 
   CompletableFuture<byte[]> sendRequest(String subject, byte[] payload, Duration timeout) {
@@ -138,7 +134,7 @@ final class OutboundConnection {
     Channel open;
     synchronized (lock) {
       open = ready ? channel : null;
-      if (open == null && !tryStartConnect(request.sentAtNanos())) {
+      if (open == null && !tryStartConnect(request.sentAtNanos(), addressBook.routesTo(peerName))) {
         pending.fail(
             request, new ConnectException("no connection to " + peerName + ": " + lastFailure));
       }
@@ -153,7 +149,7 @@ final class OutboundConnection {
    * Starts a connection attempt unless one is in progress. Returns false if this object is closed
    * or the last attempt was too recent.
    */
-  private boolean tryStartConnect(long now) {
+  private boolean tryStartConnect(long now, List<MemberEndpoint> routes) {
     if (connecting) {
       return true;
     }
@@ -164,7 +160,7 @@ final class OutboundConnection {
     lastAttemptNanos = now;
     attemptTlsGeneration = certificateReloadCount();
     try {
-      resolver.execute(this::resolveAndConnect);
+      bootstrap.config().group().execute(new ConnectAttempt(routes)::tryNextRoute);
       return true;
     } catch (RejectedExecutionException e) {
       connecting = false;
@@ -172,72 +168,52 @@ final class OutboundConnection {
     }
   }
 
-  /**
-   * Resolves the peer's host name and starts to connect. Runs on the resolver thread, because a DNS
-   * lookup may block for seconds.
-   */
-  private void resolveAndConnect() {
-    TransportIdentity.MemberEndpoint endpoint = addressBook.addressOf(peerName);
-    if (endpoint == null) {
-      failPendingRequests(peerName + " is no longer a member");
-      return;
-    }
-    try {
-      InetSocketAddress address =
-          new InetSocketAddress(InetAddress.getByName(endpoint.host()), endpoint.port());
-      InetSocketAddress from = localBindAddress();
-      boolean loopbackToRemote =
-          from != null
-              && from.getAddress().isLoopbackAddress()
-              && !address.getAddress().isLoopbackAddress()
-              && !address.getAddress().isAnyLocalAddress();
-      var unused =
-          bootstrap
-              .connect(address, from)
-              .addListener(
-                  done -> {
-                    blockedByLoopback = loopbackToRemote && !done.isSuccess();
-                    if (!done.isSuccess()) {
-                      // Forget any earlier handshake rejection from this peer. The peer is now
-                      // unreachable, so the rejection may be out of date.
-                      rejections.clearRejectionByPeer(peerName);
-                      failPendingRequests(
-                          loopbackToRemote
-                              ? "this member uses a loopback address, from which it cannot reach "
-                                  + address.getAddress().getHostAddress()
-                              : String.valueOf(done.cause().getMessage()));
-                    }
-                  });
-    } catch (UnknownHostException e) {
-      failPendingRequests("the host name " + endpoint.host() + " does not resolve");
-    } catch (RuntimeException e) {
-      failPendingRequests(e.toString());
-    }
-  }
-
   private long certificateReloadCount() {
     return tls == null ? 0 : tls.certificateReloadCount();
   }
 
-  /**
-   * Returns this member's configured address as the source address, because peers allow connections
-   * by address. Returns null for a wildcard address.
-   */
-  private @Nullable InetSocketAddress localBindAddress() throws UnknownHostException {
-    TransportIdentity.MemberEndpoint ownEndpoint =
-        Objects.requireNonNull(identity.members().get(identity.self()));
-    InetAddress address = InetAddress.getByName(ownEndpoint.host());
-    return address.isAnyLocalAddress() ? null : new InetSocketAddress(address, 0);
+  /** Returns the first route that leads to the address of the open connection, if any. */
+  Optional<MemberEndpoint> routeInUse() {
+    synchronized (lock) {
+      return addressBook.routesTo(peerName).stream().filter(this::isConnectedOver).findFirst();
+    }
   }
 
-  /** Closes the connection, so that the next request connects to the member's new address. */
-  void onPeerAddressChanged() {
-    Channel open;
+  /** The caller must hold the lock. */
+  private boolean isConnectedOver(MemberEndpoint route) {
+    return ready
+        && channel != null
+        && channel.remoteAddress() instanceof InetSocketAddress remote
+        && remote.getPort() == route.port()
+        && addressBook.knownAddresses(route).contains(remote.getAddress());
+  }
+
+  /**
+   * Tries to replace a connection that uses the fallback route, or an address that the peer's name
+   * no longer has. The old connection stays in use until a new one works.
+   */
+  void reconnectIfBetterRouteExists() {
     synchronized (lock) {
-      open = channel;
+      List<MemberEndpoint> better =
+          addressBook.routesTo(peerName).stream()
+              .takeWhile(route -> !isConnectedOver(route))
+              .toList();
+      if (ready && !better.isEmpty()) {
+        tryStartConnect(System.nanoTime(), better);
+      }
     }
-    if (open != null) {
-      NettyChannels.close(open);
+  }
+
+  /** Closes a connection over a former route, so that the next request uses a current one. */
+  void closeIfRouteWasRemoved() {
+    Channel outdated;
+    synchronized (lock) {
+      boolean removed =
+          channelRoute != null && !addressBook.routesTo(peerName).contains(channelRoute);
+      outdated = removed ? channel : null;
+    }
+    if (outdated != null) {
+      NettyChannels.close(outdated);
     }
   }
 
@@ -260,7 +236,7 @@ final class OutboundConnection {
         request -> new ConnectException("no connection to " + peerName + ": " + reason));
   }
 
-  private void switchToNewChannel(Channel newChannel) {
+  private void switchToNewChannel(Channel newChannel, MemberEndpoint route) {
     boolean drop;
     Channel previousChannel = null;
     synchronized (lock) {
@@ -271,6 +247,7 @@ final class OutboundConnection {
         drainingChannel = previousChannel;
         channelTlsGeneration = attemptTlsGeneration;
         channel = newChannel;
+        channelRoute = route;
         ready = true;
         loggedFailureReasons.clear();
         lastContactNanos = System.nanoTime();
@@ -339,7 +316,7 @@ final class OutboundConnection {
       if (ready
           && channelTlsGeneration != certificateReloadCount()
           && now - lastAttemptNanos > RENEWAL_RETRY_NANOS) {
-        tryStartConnect(now);
+        tryStartConnect(now, addressBook.routesTo(peerName));
       }
     }
   }
@@ -435,8 +412,99 @@ final class OutboundConnection {
     }
   }
 
-  /** Handles the handshake result of one connection attempt. */
-  private final class HandshakeListener implements ClientHandshake.HandshakeCallback {
+  /**
+   * Tries the routes to the peer in order, until a handshake succeeds. Pending requests fail only
+   * after the last route, because an outdated address may now belong to another host. Runs on the
+   * network thread.
+   */
+  private final class ConnectAttempt implements ClientHandshake.HandshakeCallback {
+    private final List<MemberEndpoint> routes;
+
+    /** One reason for each failed route, so its size is the index of the current route. */
+    private final List<String> failures = new ArrayList<>();
+
+    private boolean reachedAnyHost;
+    private @Nullable HandshakeResponse nonMemberRejection;
+
+    ConnectAttempt(List<MemberEndpoint> routes) {
+      this.routes = routes;
+    }
+
+    private MemberEndpoint route() {
+      return routes.get(Math.min(failures.size(), routes.size() - 1));
+    }
+
+    void tryNextRoute() {
+      if (failures.size() < routes.size()) {
+        var unused =
+            addressBook
+                .awaitAddresses(route())
+                .thenAcceptAsync(this::connect, bootstrap.config().group());
+        return;
+      }
+      if (nonMemberRejection != null && reasonNotConnected() != null) {
+        rejections.recordRejectionByPeer(peerName, nonMemberRejection);
+      } else if (!reachedAnyHost) {
+        // The peer is unreachable, so an earlier rejection may be out of date.
+        rejections.clearRejectionByPeer(peerName);
+      }
+      failPendingRequests(
+          routes.isEmpty() ? peerName + " is no longer a member" : String.join("; ", failures));
+    }
+
+    private void failRoute(String reason) {
+      failures.add(routes.size() == 1 ? reason : "at " + route().text() + ": " + reason);
+      tryNextRoute();
+    }
+
+    private void connect(List<InetAddress> addresses) {
+      if (addresses.isEmpty()) {
+        failRoute("the host name " + route().host() + " does not resolve");
+        return;
+      }
+      InetAddress target = addresses.get(0);
+      try {
+        InetSocketAddress from = listeningSocket.sourceAddressFor(target);
+        boolean loopbackToRemote =
+            from != null
+                && from.getAddress().isLoopbackAddress()
+                && !target.isLoopbackAddress()
+                && !target.isAnyLocalAddress();
+        var unused =
+            bootstrap
+                .clone()
+                .handler(newHandshakeInitializer())
+                .connect(new InetSocketAddress(target, route().port()), from)
+                .addListener(
+                    done -> {
+                      blockedByLoopback = loopbackToRemote && !done.isSuccess();
+                      if (done.isSuccess()) {
+                        reachedAnyHost = true;
+                      } else {
+                        failRoute(
+                            loopbackToRemote
+                                ? "this member uses a loopback address, from which it cannot reach "
+                                    + target.getHostAddress()
+                                : String.valueOf(done.cause().getMessage()));
+                      }
+                    });
+      } catch (IOException | RuntimeException e) {
+        failRoute(Objects.requireNonNullElse(e.getMessage(), e.toString()));
+      }
+    }
+
+    private ChannelInitializer<Channel> newHandshakeInitializer() {
+      return new ChannelInitializer<>() {
+        @Override
+        protected void initChannel(Channel newChannel) {
+          HandshakeRequest hello =
+              new HandshakeRequest(identity.cluster(), identity.self(), peerName);
+          new ClientHandshake(hello, authentication, counters, ConnectAttempt.this)
+              .addHandlersToPipeline(newChannel);
+        }
+      };
+    }
+
     @Override
     public void onAccepted(Channel newChannel) {
       newChannel
@@ -450,7 +518,7 @@ final class OutboundConnection {
                   0,
                   4))
           .addLast("answers", new ResponseHandler());
-      OutboundConnection.this.switchToNewChannel(newChannel);
+      switchToNewChannel(newChannel, route());
     }
 
     @Override
@@ -461,12 +529,11 @@ final class OutboundConnection {
             loggedFailureReasons.size() < MAX_DISTINCT_WARNINGS && loggedFailureReasons.add(reason);
       }
       if (first) {
-        TransportIdentity.MemberEndpoint endpoint = addressBook.addressOf(peerName);
         log.warn(
             "{} cannot connect to {} at {}: {}.",
             identity.self(),
             peerName,
-            endpoint == null ? "an unknown address" : endpoint.host() + ":" + endpoint.port(),
+            route().text(),
             reason);
       }
     }
@@ -474,14 +541,14 @@ final class OutboundConnection {
     @Override
     public void onRejectedByPeer(HandshakeResponse response) {
       if (response.isRejectedAsNonMember() || response.isClusterDissolved()) {
-        rejections.recordRejectionByPeer(peerName, response);
+        nonMemberRejection = response;
       }
       onFailed("the peer refused the connection: " + response.text());
     }
 
     @Override
     public void onConnectionLost(Channel closedChannel, String reason) {
-      OutboundConnection.this.onChannelClosed(closedChannel, reason);
+      failRoute(reason);
     }
   }
 

@@ -11,7 +11,6 @@ import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.nio.NioEventLoopGroup;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
-import io.netty.util.NetUtil;
 import io.ssyncd.log.AddressRange;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.SharedKey;
@@ -20,13 +19,11 @@ import io.ssyncd.log.tls.CredentialsException;
 import io.ssyncd.log.tls.MemberName;
 import io.ssyncd.log.tls.TlsFiles;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
@@ -39,8 +36,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends requests to other members and serves their requests. It listens only on this member's
- * configured address. Thread-safe; responses complete on network threads.
+ * Sends requests to other members and serves their requests. It listens on one address only.
+ * Thread-safe; responses complete on network threads.
  */
 public final class Transport {
   private static final Logger log = LoggerFactory.getLogger(Transport.class);
@@ -52,6 +49,9 @@ public final class Transport {
   private static final int THREADS = 1;
 
   private static final long CERTIFICATE_CHECK_MILLIS = 2000;
+
+  /** How often host names are resolved again, and connections are compared with their routes. */
+  private static final long ADDRESS_CHECK_MILLIS = 1000;
 
   private final TransportIdentity identity;
   private final NetworkFaultInjector partitionFilter;
@@ -69,7 +69,7 @@ public final class Transport {
   private final AtomicBoolean certificateCheckPending = new AtomicBoolean();
   private final EventLoopGroup loops;
   private final ExecutorService resolver;
-  private volatile @Nullable Channel server;
+  private final ListeningSocket server;
   private volatile @Nullable JoinService joinService;
   private volatile SubjectRouter router = new SubjectRouter() {};
 
@@ -134,10 +134,11 @@ public final class Transport {
         new NioEventLoopGroup(
             THREADS, Threads.numberedDaemonFactory("ssyncd-net-" + identity.self()));
     this.resolver =
-        Executors.newSingleThreadExecutor(
+        Executors.newCachedThreadPool(
             Threads.numberedDaemonFactory("ssyncd-dns-" + identity.self()));
-    this.addressBook = new MemberAddressBook(identity.members());
-    this.allowlist = new PeerAddressAllowlist(identity.self(), allow, addressBook, resolver);
+    this.addressBook = new MemberAddressBook(identity, resolver);
+    this.allowlist = new PeerAddressAllowlist(identity.self(), allow, addressBook);
+    this.server = new ListeningSocket(identity, addressBook, newServerBootstrap());
     this.bootstrap =
         new Bootstrap()
             .group(loops)
@@ -156,9 +157,7 @@ public final class Transport {
    * need not contain the local member.
    */
   public synchronized void setMembers(Map<String, TransportIdentity.MemberEndpoint> newMembers) {
-    Map<String, TransportIdentity.MemberEndpoint> before = addressBook.members();
     addressBook.replaceAllMembers(newMembers);
-    allowlist.refreshAddresses();
     for (String member : newMembers.keySet()) {
       OutboundConnection known = outgoing.get(member);
       if (member.equals(identity.self())) {
@@ -173,12 +172,12 @@ public final class Transport {
                 rejections,
                 member,
                 bootstrap,
-                resolver,
+                server,
                 partitionFilter,
                 counters,
                 authentication));
-      } else if (!newMembers.get(member).equals(before.get(member))) {
-        known.onPeerAddressChanged();
+      } else {
+        known.closeIfRouteWasRemoved();
       }
     }
     for (String member : List.copyOf(outgoing.keySet())) {
@@ -222,6 +221,13 @@ public final class Transport {
     return connection == null ? null : connection.reasonNotConnected();
   }
 
+  /** Returns the {@code HOST:PORT} at which the member is connected, or empty if it is not. */
+  public Optional<String> routeInUse(String member) {
+    return Optional.ofNullable(outgoing.get(member))
+        .flatMap(OutboundConnection::routeInUse)
+        .map(TransportIdentity.MemberEndpoint::text);
+  }
+
   /**
    * Creates a transport that uses mutual TLS.
    *
@@ -246,49 +252,53 @@ public final class Transport {
   }
 
   /**
-   * Starts listening on this member's address.
+   * Starts listening. If the host name to listen on does not resolve, listening starts once it
+   * does.
    *
    * @throws IOException if the address cannot be bound; the transport is then stopped
    */
   public void start() throws IOException {
-    TransportIdentity.MemberEndpoint ownEndpoint =
-        Objects.requireNonNull(identity.members().get(identity.self()));
     try {
-      InetSocketAddress address =
-          new InetSocketAddress(InetAddress.getByName(ownEndpoint.host()), ownEndpoint.port());
-      server =
-          new ServerBootstrap()
-              .group(loops)
-              .channel(NioServerSocketChannel.class)
-              .option(ChannelOption.SO_REUSEADDR, true)
-              .option(ChannelOption.SO_BACKLOG, 128)
-              .childOption(ChannelOption.TCP_NODELAY, true)
-              .childOption(ChannelOption.SO_KEEPALIVE, true)
-              .childOption(
-                  ChannelOption.WRITE_BUFFER_WATER_MARK,
-                  new WriteBufferWaterMark(SEND_BUFFER_LIMIT_BYTES / 2, SEND_BUFFER_LIMIT_BYTES))
-              .childHandler(
-                  new ChannelInitializer<Channel>() {
-                    @Override
-                    protected void initChannel(Channel channel) {
-                      acceptIncomingConnection(channel);
-                    }
-                  })
-              .bind(address)
-              .syncUninterruptibly()
-              .channel();
-    } catch (Exception e) {
+      server.open();
+    } catch (IOException | RuntimeException e) {
       stop(Duration.ofSeconds(1));
-      // Netty rethrows checked exceptions without declaring them.
-      if (e instanceof IOException known) {
-        throw known;
-      }
-      throw new IOException(e);
+      throw e;
     }
-
+    var unused =
+        loops.scheduleWithFixedDelay(
+            this::followAddressChanges,
+            ADDRESS_CHECK_MILLIS,
+            ADDRESS_CHECK_MILLIS,
+            TimeUnit.MILLISECONDS);
     if (tls != null) {
       scheduleCertificateChecks(tls);
     }
+  }
+
+  private void followAddressChanges() {
+    server.followHostName();
+    outgoing.values().forEach(OutboundConnection::reconnectIfBetterRouteExists);
+    addressBook.refreshAddresses();
+  }
+
+  private ServerBootstrap newServerBootstrap() {
+    return new ServerBootstrap()
+        .group(loops)
+        .channel(NioServerSocketChannel.class)
+        .option(ChannelOption.SO_REUSEADDR, true)
+        .option(ChannelOption.SO_BACKLOG, 128)
+        .childOption(ChannelOption.TCP_NODELAY, true)
+        .childOption(ChannelOption.SO_KEEPALIVE, true)
+        .childOption(
+            ChannelOption.WRITE_BUFFER_WATER_MARK,
+            new WriteBufferWaterMark(SEND_BUFFER_LIMIT_BYTES / 2, SEND_BUFFER_LIMIT_BYTES))
+        .childHandler(
+            new ChannelInitializer<Channel>() {
+              @Override
+              protected void initChannel(Channel channel) {
+                acceptIncomingConnection(channel);
+              }
+            });
   }
 
   private void acceptIncomingConnection(Channel channel) {
@@ -327,7 +337,7 @@ public final class Transport {
 
   /**
    * Reloads changed certificates, and closes connections whose peer certificate is no longer valid.
-   * Runs on the resolver thread, which may block on file I/O.
+   * Runs on a resolver thread, which may block on file I/O.
    */
   private void reloadCertificatesAndRevalidatePeers(Tls tlsContext) {
     try {
@@ -356,8 +366,8 @@ public final class Transport {
         loops.scheduleWithFixedDelay(
             () -> {
               if (!certificateCheckPending.compareAndSet(false, true)) {
-                // The previous certificate check has not finished, probably because its thread is
-                // busy with a slow DNS lookup. Do not queue another check.
+                // The previous certificate check has not finished, probably because the disk
+                // is slow. Do not queue another check.
                 return;
               }
               try {
@@ -419,6 +429,10 @@ public final class Transport {
   public List<LogWarning> tlsAndNetworkWarnings() {
     List<LogWarning> all =
         new ArrayList<>(tls == null ? List.of() : tls.certificateAndKeyWarnings());
+    String listenProblem = server.problem();
+    if (listenProblem != null) {
+      all.add(new LogWarning("not-listening", listenProblem));
+    }
     if (outgoing.values().stream().anyMatch(OutboundConnection::isBlockedByLoopbackBindAddress)) {
       all.add(
           new LogWarning(
@@ -429,12 +443,9 @@ public final class Transport {
     return all;
   }
 
-  /** Returns the bound address and port, or null before {@link #start}. */
+  /** Returns the bound address and port, or null if this member does not listen yet. */
   public @Nullable String boundAddress() {
-    Channel listening = server;
-    return listening != null && listening.localAddress() instanceof InetSocketAddress at
-        ? NetUtil.toSocketAddressString(NetUtil.toAddressString(at.getAddress()), at.getPort())
-        : null;
+    return server.boundAddress();
   }
 
   /**
@@ -443,10 +454,7 @@ public final class Transport {
    */
   public void stop(Duration timeout) {
     handlers.clear();
-    Channel listening = server;
-    if (listening != null) {
-      listening.close().awaitUninterruptibly(timeout.toMillis());
-    }
+    server.close(timeout);
     outgoing.values().forEach(OutboundConnection::close);
     connectionLimiter.openChannels().forEach(NettyChannels::close);
     resolver.shutdownNow();

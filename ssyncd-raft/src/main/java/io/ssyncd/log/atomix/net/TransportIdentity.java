@@ -1,15 +1,24 @@
 package io.ssyncd.log.atomix.net;
 
+import io.ssyncd.log.LogConfig;
 import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The local member's identity and the initial member addresses for a transport.
+ * The local member's identity and the configured member addresses for a transport.
  *
  * @param cluster the cluster's name
  * @param self this member's name, a key of {@code members}
  * @param members the addresses of all members, by name
+ * @param listen the local address to listen on, or null to use this member's entry in {@code
+ *     members}
  */
-public record TransportIdentity(String cluster, String self, Map<String, MemberEndpoint> members) {
+public record TransportIdentity(
+    String cluster,
+    String self,
+    Map<String, MemberEndpoint> members,
+    @Nullable MemberEndpoint listen) {
   /** The maximum length of a cluster or member name in UTF-8 bytes. */
   public static final int MAX_NAME_BYTES = 255;
 
@@ -22,13 +31,26 @@ public record TransportIdentity(String cluster, String self, Map<String, MemberE
     members.keySet().forEach(name -> requireValidNameLength("member", name));
   }
 
+  /** Creates the identity of a member that listens on its address in {@code members}. */
+  public TransportIdentity(String cluster, String self, Map<String, MemberEndpoint> members) {
+    this(cluster, self, members, null);
+  }
+
+  MemberEndpoint listenEndpoint() {
+    return listen != null ? listen : Objects.requireNonNull(members.get(self));
+  }
+
   /**
-   * The address on which a member listens.
+   * The address of a member.
    *
    * @param host a host name or IP address
    * @param port the TCP port, from 1 to 65535
    */
-  public record MemberEndpoint(String host, int port) {}
+  public record MemberEndpoint(String host, int port) {
+    String text() {
+      return new LogConfig.MemberAddress(host, port).text();
+    }
+  }
 
   private static void requireValidNameLength(String nameType, String name) {
     int bytes = name.getBytes(java.nio.charset.StandardCharsets.UTF_8).length;

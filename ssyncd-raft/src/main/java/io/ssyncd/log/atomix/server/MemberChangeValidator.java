@@ -39,6 +39,10 @@ public final class MemberChangeValidator {
 
   /**
    * Returns the reason for rejecting a membership change, or null if the change may be proposed.
+   *
+   * @param force for a removal, skips the quorum check. For an address, marks the update by a
+   *     member that has moved. That member may take an address that is still listed for another
+   *     member, because members that swap addresses update their entries one at a time
    */
   public @Nullable MemberChangeResult findReasonToRejectChange(
       MemberListChange change, boolean force) {
@@ -49,6 +53,12 @@ public final class MemberChangeValidator {
               + " elected");
     }
     if (change instanceof MemberListChange.AddOrUpdateMember put) {
+      if (force) {
+        MemberAddress known = membership.memberList().members().get(put.name());
+        return known != null && known.witness() == put.address().witness()
+            ? null
+            : MemberChangeResult.ofInvalidChange(put.name() + " was removed from this cluster");
+      }
       MemberChangeResult rejection = validateAddition(put.name(), put.address());
       return rejection != null ? rejection : rejectIfAnotherChangeIsPending(put.name());
     } else if (change instanceof MemberListChange.RemoveMember remove) {

@@ -25,16 +25,20 @@ class PeerAddressAllowlistTest {
 
   @Test
   void memberHostnameStaysAllowedDuringDnsRefresh() {
+    Map<String, TransportIdentity.MemberEndpoint> endpoints =
+        Map.of("a", new TransportIdentity.MemberEndpoint("localhost", 1));
     MemberAddressBook members =
-        new MemberAddressBook(Map.of("b", new TransportIdentity.MemberEndpoint("localhost", 1)));
-    PeerAddressAllowlist allowed = new PeerAddressAllowlist("a", List.of(), members, resolver::add);
-    allowed.refreshAddresses();
+        new MemberAddressBook(new TransportIdentity("test", "a", endpoints), resolver::add);
+    PeerAddressAllowlist allowed = new PeerAddressAllowlist("a", List.of(), members);
+    members.refreshAddresses();
     resolver.remove().run();
     assertThat(allowed.rejectionIfAddressNotAllowed(from("127.0.0.1"))).isNull();
 
     assertThat(allowed.rejectionIfAddressNotAllowed(from("192.0.2.1"))).isNotNull();
 
-    assertThat(resolver).as("it is looked up anew").hasSize(1);
+    members.refreshAddresses();
+    members.refreshAddresses();
+    assertThat(resolver).as("only one lookup of a name runs at a time").hasSize(1);
     assertThat(allowed.rejectionIfAddressNotAllowed(from("127.0.0.1"))).isNull();
   }
 }
