@@ -15,6 +15,7 @@ import io.ssyncd.daemon.settings.SettingsFile;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.io.DiskErrors;
 import io.ssyncd.log.io.ErrorText;
+import io.ssyncd.log.net.HostLookup;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import java.io.IOException;
@@ -22,6 +23,7 @@ import java.net.BindException;
 import java.net.UnknownHostException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Path;
+import java.security.Security;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -119,6 +121,12 @@ public final class Main implements Callable<Integer> {
       // Keep log lines out of the demo's output. The level must be set before logging is
       // initialized.
       System.setProperty("ssyncd.log", "ERROR");
+    }
+    if (!HostLookup.isCacheConfigured()) {
+      // A changed DNS record must take effect within seconds. The JVM reads these properties once,
+      // at its first lookup.
+      Security.setProperty("networkaddress.cache.ttl", "1");
+      Security.setProperty("networkaddress.cache.negative.ttl", "1");
     }
     CommandLine line = commandLine();
     line.setExecutionExceptionHandler(

@@ -51,7 +51,7 @@ public final class HostRequirementsCheck {
       }
     }
     boolean datasets = !witness && settings.data().filter(d -> !d.sets().isEmpty()).isPresent();
-    String listens = addresses.describeOwnAddress();
+    String listens = addresses.describeListenAddress();
     if (datasets) {
       settings.data().orElseThrow().sets().forEach(set -> subjects.add("dataset " + set.name()));
       listens += ", and on port " + settings.data().orElseThrow().port() + " for datasets";

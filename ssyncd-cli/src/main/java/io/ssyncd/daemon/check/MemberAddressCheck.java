@@ -23,6 +23,7 @@ import java.util.TreeMap;
 final class MemberAddressCheck {
   private final LogConfig log;
   private final Map<String, HostNameResolver.LookupResult> resolved = new TreeMap<>();
+  private final HostNameResolver.LookupResult listenResult;
 
   /**
    * Resolves the host names of all members in parallel. Blocks for at most {@link
@@ -32,6 +33,7 @@ final class MemberAddressCheck {
     this.log = log;
     Map<String, HostNameResolver> lookups = new TreeMap<>();
     log.members().forEach((name, at) -> lookups.put(name, HostNameResolver.start(at.host())));
+    listenResult = HostNameResolver.start(log.listenAddress().host()).awaitResultOrTimeout();
     lookups.forEach((name, lookup) -> resolved.put(name, lookup.awaitResultOrTimeout()));
   }
 
@@ -40,7 +42,11 @@ final class MemberAddressCheck {
         resolved.values().stream().anyMatch(MemberAddressCheck::appearsToBeOnSeparateHost);
     List<Warning> all = new ArrayList<>();
     log.members()
-        .forEach((name, at) -> checkMemberAddress(name, at, spansHosts).ifPresent(all::add));
+        .forEach(
+            (name, at) ->
+                checkMemberAddress(
+                        name, name.equals(log.member()) ? log.listenAddress() : at, spansHosts)
+                    .ifPresent(all::add));
     return all;
   }
 
@@ -58,8 +64,8 @@ final class MemberAddressCheck {
 
   private Optional<Warning> checkMemberAddress(
       String name, MemberAddress memberAddress, boolean clusterSpansMultipleHosts) {
-    HostNameResolver.LookupResult result = cachedDnsResultForMember(name);
     boolean self = name.equals(log.member());
+    HostNameResolver.LookupResult result = self ? listenResult : cachedDnsResultForMember(name);
     if (result.timedOut()) {
       return createWarningAboutMember(
           WarningCatalogue.NOT_CHECKED,
@@ -75,9 +81,12 @@ final class MemberAddressCheck {
               .formatted(
                   memberAddress.host(),
                   name,
-                  self ? "the daemon cannot start" : "this member cannot connect to it"));
+                  self
+                      ? "the daemon cannot accept connections yet"
+                      : "this member cannot connect to it"));
     }
-    if (result.isLoopback() && clusterSpansMultipleHosts) {
+    // A sidecar forwards connections to a listen address on loopback.
+    if (result.isLoopback() && clusterSpansMultipleHosts && !(self && log.listen().isPresent())) {
       return createWarningAboutMember(
           WarningCatalogue.ADDRESS_LOOPBACK,
           name,
@@ -106,8 +115,8 @@ final class MemberAddressCheck {
       return createWarningAboutMember(
           WarningCatalogue.ADDRESS_NOT_LOCAL,
           log.member(),
-          "No interface of this host has the address %s of member %s, so the other members cannot reach it. Check the settings node and cluster.members."
-              .formatted(describeOwnAddress(), log.member()));
+          "No interface of this host has the address %s of member %s, so the other members cannot reach it. Check the settings node, cluster.members and cluster.listen."
+              .formatted(describeListenAddress(), log.member()));
     } catch (SocketException e) {
       return createWarningAboutMember(
           WarningCatalogue.NOT_CHECKED,
@@ -117,11 +126,11 @@ final class MemberAddressCheck {
   }
 
   /**
-   * Returns this member's address, such as {@code 10.0.0.1:7777}, followed by the configured host
-   * name if there is one.
+   * Returns the address to listen on, such as {@code 10.0.0.1:7777}, followed by the configured
+   * host name if there is one.
    */
-  String describeOwnAddress() {
-    return formatAddressWithHostName(log.self(), cachedDnsResultForMember(log.member()));
+  String describeListenAddress() {
+    return formatAddressWithHostName(log.listenAddress(), listenResult);
   }
 
   private HostNameResolver.LookupResult cachedDnsResultForMember(String member) {

@@ -83,6 +83,7 @@ final class ClusterSection {
         cluster.readSizeInBytes(
             "min-free", minFree, MIN_FREE_LOWER_LIMIT_BYTES, MIN_FREE_UPPER_LIMIT_BYTES);
     List<AddressRange> allow = readAllowedRanges(cluster);
+    Optional<LogConfig.MemberAddress> listen = readListenAddress(cluster);
     cluster.has("digest-interval");
     cluster.has("commit-interval");
     cluster.has("clock-limit");
@@ -92,7 +93,8 @@ final class ClusterSection {
             : Optional.empty();
     Optional<SharedKey> key = TransportSecuritySettings.readSharedKey(cluster);
     Optional<TlsFiles> tls =
-        new TransportSecuritySettings(warnings).readTls(cluster, members, self);
+        new TransportSecuritySettings(warnings)
+            .readTls(cluster, TransportSecuritySettings.allAddresses(members, listen), self);
     if (!SettingsFile.isValidClusterOrMemberName(name)) {
       cluster.wrong(
           "name",
@@ -107,11 +109,21 @@ final class ClusterSection {
     if (!members.containsKey(memberName)) {
       return Optional.empty();
     }
-    LogConfig plain =
+    LogConfig base =
         new LogConfig(
                 memberName, dataDir.resolve("log"), name, members, election, heartbeat, durability)
             .withAllow(allow);
+    LogConfig plain = listen.map(base::withListen).orElse(base);
     return Optional.of(tls.map(plain::withTls).or(() -> key.map(plain::withKey)).orElse(plain));
+  }
+
+  private static Optional<LogConfig.MemberAddress> readListenAddress(ConfigSection cluster) {
+    String text = cluster.string("listen", "");
+    Optional<HostPort> address = HostPort.parse(text, 1);
+    if (address.isEmpty() && !text.isEmpty()) {
+      cluster.wrong("listen", HostPort.EXPECTED + ", not \"" + text + "\"");
+    }
+    return address.map(at -> new LogConfig.MemberAddress(at.host(), at.port()));
   }
 
   private static List<AddressRange> readAllowedRanges(ConfigSection cluster) {

@@ -39,7 +39,7 @@ final class DatasetsSection {
       @Nullable LogConfig clusterConfig,
       ReplicatedPathValidator reservedPaths) {
     int port = data.integer("port", 7778, 1, 65535);
-    if (clusterConfig != null && clusterConfig.self().port() == port) {
+    if (clusterConfig != null && clusterConfig.listenAddress().port() == port) {
       data.wrong(
           "port", "is " + port + ", which is already this member's Raft port; choose another port");
     }

@@ -66,7 +66,7 @@ final class LegacyCompatibilitySection {
 
   private static void checkPortDiffersFromRaft(
       ConfigSection legacy, HostPort legacyAddress, @Nullable LogConfig log) {
-    if (log != null && log.self().port() == legacyAddress.port()) {
+    if (log != null && log.listenAddress().port() == legacyAddress.port()) {
       legacy.wrong(
           "listen",
           "needs its own port, because " + legacyAddress.port() + " is this member's Raft port");

@@ -131,9 +131,15 @@ final class SettingDescriptions {
             + " member gives up leadership and stops replicating until space is freed. If less than"
             + " twice this amount is free, ssyncdctl status shows a warning.");
     describeKey(
+        "cluster.listen",
+        "Sets the local HOST:PORT, such as 0.0.0.0:7777, on which this member accepts connections"
+            + " from other members. Set it if this member's address in cluster.members belongs to a"
+            + " NAT gateway or a proxy. By default, the member listens on that address.");
+    describeKey(
         "cluster.allow",
         "Lists CIDR ranges, such as 10.0.0.0/24, that may connect to the Raft port in addition to"
-            + " the members' own addresses.");
+            + " the members' own addresses. They also apply to data.port. Allow all addresses"
+            + " (0.0.0.0/0 and ::/0) only with TLS.");
     describeKey(
         "cluster.key-file",
         "Names the file with the shared key that authenticates members when TLS is disabled."

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * Reads and validates {@code cluster.tls} and {@code cluster.key-file}. Plain text between hosts
@@ -60,9 +61,7 @@ final class TransportSecuritySettings {
    * @return the TLS files, or empty for plain text
    */
   Optional<TlsFiles> readTls(
-      ConfigSection cluster,
-      SortedMap<String, LogConfig.MemberAddress> members,
-      Optional<MemberName> self) {
+      ConfigSection cluster, List<LogConfig.MemberAddress> addresses, Optional<MemberName> self) {
     ConfigSection tls = cluster.section("tls");
     boolean enabled = tls.bool("enabled", /* fallback= */ true);
     boolean files = tls.has("certificate") | tls.has("key") | tls.has("ca");
@@ -79,7 +78,7 @@ final class TransportSecuritySettings {
       return read;
     }
     tls.reportUnknownKeys();
-    rejectOrWarnAboutUnencryptedTransport(cluster, tls.present(), members);
+    rejectOrWarnAboutUnencryptedTransport(cluster, tls.present(), addresses);
     return Optional.empty();
   }
 
@@ -124,15 +123,13 @@ final class TransportSecuritySettings {
   }
 
   private void rejectOrWarnAboutUnencryptedTransport(
-      ConfigSection cluster,
-      boolean tlsSectionPresent,
-      SortedMap<String, LogConfig.MemberAddress> members) {
+      ConfigSection cluster, boolean tlsSectionPresent, List<LogConfig.MemberAddress> addresses) {
     // If the section cluster.tls is missing, wait for DNS without a timeout. Such a configuration
     // is valid only if all members resolve to loopback addresses, so a lookup that timed out would
     // make a valid configuration fail.
     boolean loopback =
         areAllMembersOnLoopback(
-            members,
+            addresses,
             tlsSectionPresent
                 ? HostNameResolver::awaitResultOrTimeout
                 : HostNameResolver::awaitWithoutTimeout);
@@ -162,7 +159,15 @@ final class TransportSecuritySettings {
    */
   static boolean isUnencryptedOnNetwork(LogConfig log) {
     return log.tls().isEmpty()
-        && !areAllMembersOnLoopback(log.members(), HostNameResolver::awaitResultOrTimeout);
+        && !areAllMembersOnLoopback(
+            allAddresses(log.members(), log.listen()), HostNameResolver::awaitResultOrTimeout);
+  }
+
+  /** Includes the listen address, because it can expose members that are listed on loopback. */
+  static List<LogConfig.MemberAddress> allAddresses(
+      SortedMap<String, LogConfig.MemberAddress> members,
+      Optional<LogConfig.MemberAddress> listen) {
+    return Stream.concat(members.values().stream(), listen.stream()).toList();
   }
 
   /** Rethrows a disk I/O error, so that it is not reported as a configuration mistake. */
@@ -173,11 +178,11 @@ final class TransportSecuritySettings {
   }
 
   private static boolean areAllMembersOnLoopback(
-      SortedMap<String, LogConfig.MemberAddress> members,
+      List<LogConfig.MemberAddress> addresses,
       Function<HostNameResolver, HostNameResolver.LookupResult> awaitLookup) {
     // Start all lookups before waiting for any, so that their timeouts overlap.
     List<HostNameResolver> lookups =
-        members.values().stream().map(member -> HostNameResolver.start(member.host())).toList();
+        addresses.stream().map(member -> HostNameResolver.start(member.host())).toList();
     return lookups.stream().map(awaitLookup).allMatch(HostNameResolver.LookupResult::isLoopback);
   }
 }

@@ -1,10 +1,12 @@
 package io.ssyncd.daemon.check;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.log.LogConfig;
 import io.ssyncd.node.Warning;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -49,6 +51,42 @@ class HostRequirementsCheckTest {
     assertThat(findings("203.0.113.1", "127.0.1.1"))
         .containsExactly("address-not-local lb1", "address-loopback lb2");
     assertThat(findings("0.0.0.0", "203.0.113.2")).isEmpty();
+  }
+
+  @Test
+  void checksTheListenAddressInsteadOfTheForwardedAddress() throws SettingsException {
+    Settings sidecar =
+        settings("203.0.113.1", "203.0.113.2", "cluster.listen = \"127.0.0.1:7000\"");
+    Settings mistyped = onLoopback("cluster.listen = \"203.0.113.9:7000\"");
+
+    assertThat(sidecar.node().log().listen())
+        .contains(new LogConfig.MemberAddress("127.0.0.1", 7000));
+    assertThat(new HostRequirementsCheck(sidecar).warnings()).isEmpty();
+    assertThat(new HostRequirementsCheck(sidecar).summarizeConfiguration())
+        .endsWith("It listens on 127.0.0.1:7000.");
+    assertThat(new HostRequirementsCheck(mistyped).warnings())
+        .extracting(Warning::code)
+        .contains("address-not-local");
+  }
+
+  @Test
+  void rejectsAMalformedListenAddress() {
+    assertThatThrownBy(() -> onLoopback("cluster.listen = \"0.0.0.0\""))
+        .hasMessageContaining("cluster.listen must be HOST:PORT");
+  }
+
+  @Test
+  void listeningOnTheNetworkNeedsAnExplicitTlsSetting() {
+    String text =
+        """
+        ssyncd {
+          node = lb1
+          cluster { listen = "0.0.0.0:7777", members.lb1.address = "127.0.0.1:7777" }
+        }
+        """;
+
+    assertThatThrownBy(() -> SettingsFile.parse(text, "test.conf"))
+        .hasMessageContaining("cluster.tls is missing");
   }
 
   @Test

@@ -8,6 +8,8 @@ import io.ssyncd.data.stream.DatasetTls;
 import io.ssyncd.data.stream.TransferThrottle;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.net.HostLookup;
+import io.ssyncd.log.net.SourceAddress;
 import io.ssyncd.log.tls.MemberName;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.session.Bytes;
@@ -15,9 +17,10 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
-import java.util.Arrays;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -123,16 +126,27 @@ final class DatasetClusterGateway {
         link.host(memberName)
             .orElseThrow(() -> new IOException(memberName + " is not a member of the cluster"));
     int port = lastReportedStatus(memberName).map(DatasetMemberStatus::port).orElse(config.port());
+    InetAddress target = HostLookup.resolve(host).get(0);
     return new DatasetStreamClient(
-        memberName,
-        new InetSocketAddress(logConfig.self().host(), 0),
-        new InetSocketAddress(host, port),
-        tls());
+        memberName, sourceAddressFor(target), new InetSocketAddress(target, port), tls());
+  }
+
+  private @Nullable InetSocketAddress sourceAddressFor(InetAddress target) throws IOException {
+    if (logConfig.listen().isEmpty()) {
+      return new InetSocketAddress(listenAddress(), 0);
+    }
+    List<InetAddress> candidates = new ArrayList<>(addressesOf(self));
+    candidates.add(listenAddress());
+    return SourceAddress.choose(candidates, target);
+  }
+
+  private InetAddress listenAddress() throws UnknownHostException {
+    return HostLookup.resolve(logConfig.listenAddress().host()).get(0);
   }
 
   DatasetStreamServer listenOnDataPort(DatasetStreamServer.Handler handler) throws IOException {
     return new DatasetStreamServer(
-        new InetSocketAddress(logConfig.self().host(), config.port()),
+        new InetSocketAddress(listenAddress(), config.port()),
         tls(),
         this::acceptsConnectionsFrom,
         handler);
@@ -147,17 +161,25 @@ final class DatasetClusterGateway {
 
   private boolean acceptsConnectionsFrom(InetAddress address) {
     return logConfig.allow().stream().anyMatch(range -> range.contains(address))
-        || balancerMembers().stream()
-            .flatMap(each -> link.host(each.name()).stream())
-            .anyMatch(host -> resolvesTo(host, address));
+        || balancerMembers().stream().anyMatch(each -> addressesOf(each.name()).contains(address));
   }
 
-  private static boolean resolvesTo(String host, InetAddress address) {
+  /** Resolves a member's hosts in the cluster's member list and in the local configuration. */
+  private List<InetAddress> addressesOf(String member) {
+    return Stream.concat(
+            link.host(member).stream(),
+            Stream.ofNullable(logConfig.members().get(member)).map(LogConfig.MemberAddress::host))
+        .distinct()
+        .flatMap(host -> resolveOrEmpty(host).stream())
+        .toList();
+  }
+
+  private static List<InetAddress> resolveOrEmpty(String host) {
     try {
-      return Arrays.asList(InetAddress.getAllByName(host)).contains(address);
+      return HostLookup.resolve(host);
     } catch (UnknownHostException e) {
       log.debug("Cannot resolve the host name {}.", host, e);
-      return false;
+      return List.of();
     }
   }
 }

@@ -14,6 +14,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Sends dataset requests to one other balancer, with one connection for each concurrent request.
@@ -26,7 +27,7 @@ public final class DatasetStreamClient implements AutoCloseable {
   private static final int MAX_RESPONSE_BYTES = 8 << 20;
 
   private final String member;
-  private final InetSocketAddress from;
+  private final @Nullable InetSocketAddress from;
   private final InetSocketAddress to;
   private final DatasetTls tls;
   private final Set<Socket> open = ConcurrentHashMap.newKeySet();
@@ -36,10 +37,11 @@ public final class DatasetStreamClient implements AutoCloseable {
   /**
    * Creates a client that connects on the first request.
    *
-   * @param from the local address to bind, by which the other member recognises this one
+   * @param from the local address to bind, by which the other member recognises this one, or null
+   *     to let the kernel choose
    */
   public DatasetStreamClient(
-      String member, InetSocketAddress from, InetSocketAddress to, DatasetTls tls) {
+      String member, @Nullable InetSocketAddress from, InetSocketAddress to, DatasetTls tls) {
     this.member = member;
     this.from = from;
     this.to = to;
