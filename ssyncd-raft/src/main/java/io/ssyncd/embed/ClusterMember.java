@@ -7,6 +7,7 @@ import io.ssyncd.log.AddressRange;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.atomix.AtomixLog;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.tls.TlsFiles;
@@ -62,6 +63,8 @@ public final class ClusterMember implements AutoCloseable {
   /** The resolution of timeouts, expiry and leadership notifications. */
   private static final long TICK_MS = 50;
 
+  private static final Duration INCOMPLETE_REPLICA_WAIT = Duration.ofSeconds(2);
+
   private static final int MAX_MAP_NAME_BYTES = 255;
 
   final AtomixLog raft;
@@ -108,13 +111,32 @@ public final class ClusterMember implements AutoCloseable {
         node.halted().thenAccept(why -> client.pipeline.close("the member has halted: " + why));
     var unusedTimer =
         timer.scheduleWithFixedDelay(this::tick, TICK_MS, TICK_MS, TimeUnit.MILLISECONDS);
+    client.refreshReplicaState();
+    if (raft.replicaState() == ReplicaState.INCOMPLETE) {
+      catchUpIfClusterIsRunning();
+    }
     return this;
+  }
+
+  /** Keeps local reads from failing when a member is upgraded while the others are running. */
+  private void catchUpIfClusterIsRunning() {
+    try {
+      if (!catchUp(INCOMPLETE_REPLICA_WAIT.toNanos())) {
+        log.warn(
+            "Member {} cannot tell which of its stored writes were committed. Until it reaches a"
+                + " leader, local reads return older values or fail.",
+            name);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
   }
 
   private void tick() {
     try {
       boolean finished = client.pipeline.closeReason().isPresent() && client.pipeline.isIdle();
       client.pipeline.tick(client.service.state().hasExpiredEntries());
+      client.refreshReplicaState();
       announceLeadership();
       if (finished) {
         timer.shutdown();
@@ -389,7 +411,8 @@ public final class ClusterMember implements AutoCloseable {
     }
 
     /**
-     * Starts the member, without waiting for the others.
+     * Starts the member and loads its stored maps. It does not wait for the others, except for up
+     * to 2 s after a power failure or an upgrade from 1.1.0, see {@link ReplicatedMap#get}.
      *
      * @throws IllegalStateException if a required setting is missing, or if all addresses are
      *     allowed without TLS

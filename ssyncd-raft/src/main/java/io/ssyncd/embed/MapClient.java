@@ -6,6 +6,7 @@ import io.ssyncd.embed.internal.MapLimits;
 import io.ssyncd.embed.internal.MapService;
 import io.ssyncd.embed.internal.MapState;
 import io.ssyncd.embed.internal.RequestPipeline;
+import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.NodeStatus;
@@ -42,12 +43,20 @@ final class MapClient implements StatusPart {
           new SynchronousQueue<>(),
           Threads.numberedDaemonFactory("ssyncd-callback"));
 
+  private final ReplicatedLog raft;
   private final MapLimits limits;
   private final AtomicLong entryRefusals = new AtomicLong();
   private final AtomicLong byteRefusals = new AtomicLong();
 
+  /** Spares local reads a look at the Raft state. They look only while this says "removed". */
+  private volatile boolean removed;
+
+  /** Whether the replica holds everything that it held before the member started. */
+  private volatile boolean complete;
+
   MapClient(
       ReplicatedLog raft, MapLimits limits, Duration timeout, ScheduledExecutorService timer) {
+    this.raft = raft;
     this.limits = limits;
     this.pipeline = new RequestPipeline(raft, limits, timeout, callbackThreads, timer);
     this.service = new MapService(pipeline::onApplied);
@@ -78,6 +87,7 @@ final class MapClient implements StatusPart {
         new RequestPipeline.Callback() {
           @Override
           public void onResult(MapCommand.Result result, @Nullable Bytes value) {
+            complete = true;
             String full = countAndDescribeIfFull(command, result);
             if (full == null) {
               future.complete(mapper.map(result, value));
@@ -141,7 +151,7 @@ final class MapClient implements StatusPart {
         : new NotAppliedException("The write was not applied, because " + reason + ".");
   }
 
-  /** Returns the local replica, unless it has stopped following the cluster for good. */
+  /** Returns the local replica, unless it has stopped following the cluster. */
   MapState requireState() {
     pipeline
         .closeReason()
@@ -149,7 +159,45 @@ final class MapClient implements StatusPart {
             reason -> {
               throw new IllegalStateException("The map cannot be read, because " + reason + ".");
             });
+    if (removed && raft.replicaState() == ReplicaState.REMOVED) {
+      throw new IllegalStateException(
+          "The map cannot be read, because this member is no longer part of the cluster: "
+              + pipeline.describeMissingQuorum()
+              + ".");
+    }
     return service.state();
+  }
+
+  /** Like {@link #requireState}, for reads that imply that all other keys are absent. */
+  MapState requireCompleteState() {
+    boolean wasComplete = isReplicaComplete();
+    MapState state = requireState();
+    if (!wasComplete) {
+      throw incompleteReplica();
+    }
+    return state;
+  }
+
+  static ClusterUnavailableException incompleteReplica() {
+    return new ClusterUnavailableException(
+        "The read failed, because this member cannot tell which of its stored writes were"
+            + " committed until it reaches a leader. This happens after an upgrade or a power"
+            + " failure. Call awaitLeader(...) first.");
+  }
+
+  boolean isReplicaComplete() {
+    if (!complete) {
+      refreshReplicaState();
+    }
+    return complete;
+  }
+
+  void refreshReplicaState() {
+    ReplicaState now = raft.replicaState();
+    removed = now == ReplicaState.REMOVED;
+    if (!removed && now != ReplicaState.INCOMPLETE) {
+      complete = true;
+    }
   }
 
   @Override

@@ -55,11 +55,21 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
    * Reads this member's replica. It contains this member's completed writes, but may lack those of
    * others, especially without a quorum or before {@link ClusterMember#awaitLeader} has returned.
    *
-   * @throws IllegalStateException if the member is closed or has halted
+   * <p>After a power failure or an upgrade from 1.1.0, the replica may be older until the member
+   * reaches a leader. It then returns the values that it has, but reports no key as absent.
+   *
+   * @throws IllegalStateException if the member is closed, has halted or was removed
+   * @throws ClusterUnavailableException if such an older replica lacks the key
    */
   public Optional<V> get(K key) {
+    // Check this first, because the replica may catch up just after the lookup.
+    boolean complete = client.isReplicaComplete();
     StoredEntry entry = client.requireState().entries(name).get(encodeKey(key));
-    return decodeValue(entry == null || entry.hasExpired() ? null : entry.value());
+    Bytes value = entry == null || entry.hasExpired() ? null : entry.value();
+    if (value == null && !complete) {
+      throw MapClient.incompleteReplica();
+    }
+    return decodeValue(value);
   }
 
   /**
@@ -128,14 +138,20 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
     return write(MapCommand.Type.REMOVE_IF_EQUAL, key, encodeValue(expected), Bytes.EMPTY, 0);
   }
 
-  /** Returns the local number of entries, including expired ones until the leader removes them. */
+  /**
+   * Returns the local number of entries, including expired ones until the leader removes them.
+   * Throws like {@link #get} of an absent key.
+   */
   public int size() {
-    return client.requireState().entries(name).size();
+    return client.requireCompleteState().entries(name).size();
   }
 
-  /** Returns the local entries in no particular order. Concurrent changes may or may not appear. */
+  /**
+   * Returns the local entries in no particular order. Concurrent changes may or may not appear.
+   * Throws like {@link #get} of an absent key.
+   */
   public Stream<Map.Entry<K, V>> stream() {
-    return client.requireState().entries(name).values().stream()
+    return client.requireCompleteState().entries(name).values().stream()
         .filter(entry -> !entry.hasExpired())
         .map(
             entry ->

@@ -176,7 +176,7 @@ public final class TestCluster implements AutoCloseable {
 
   /**
    * Stops a member if necessary, and starts it from its data. Get its maps from the returned
-   * instance, and call {@link #awaitLeader} before you read them locally.
+   * instance, and call {@link #awaitLeader} before you read what others wrote meanwhile.
    */
   public synchronized ClusterMember restart(String name) {
     if (closed) {

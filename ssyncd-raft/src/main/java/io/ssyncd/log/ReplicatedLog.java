@@ -149,6 +149,15 @@ public interface ReplicatedLog extends AutoCloseable {
   /** Returns the local member's Raft state. Never blocks. */
   LogStatus status();
 
+  /** Returns how far local reads can be trusted. Never blocks. */
+  default ReplicaState replicaState() {
+    LogStatus now = status();
+    if (now.quorum()) {
+      return ReplicaState.FOLLOWING;
+    }
+    return now.commitIndex() == 0 ? ReplicaState.INCOMPLETE : ReplicaState.CUT_OFF;
+  }
+
   /**
    * Returns the time since the Raft thread last made progress. The value is close to zero when the
    * thread is healthy, and zero if no such thread runs. Never blocks.

@@ -5,6 +5,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogFigures;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.diff.TableDiff;
@@ -191,6 +192,11 @@ public final class SyncNode implements AutoCloseable {
   /** Returns the replicated state as applied on this member. */
   public TableView table() {
     return table;
+  }
+
+  /** Returns whether {@link #table} follows the cluster, may be behind, or is no longer updated. */
+  public ReplicaState replicaState() {
+    return raft.replicaState();
   }
 
   /**

@@ -257,6 +257,17 @@ public final class CliContext {
     }
   }
 
+  /**
+   * Prints the daemon's warning that its records may be behind, if there is one. The warning is
+   * removed from the result, because it is not part of the JSON output.
+   */
+  public void warnIfReplicaMayBeBehind(DaemonResponse response) {
+    JsonNode notice = response.result().remove("notice");
+    if (notice != null) {
+      err.println("ssyncdctl: warning: " + notice.asText());
+    }
+  }
+
   /** Prints a failure on standard error and, in the JSON format, on standard output too. */
   public void printError(ControlException failure) {
     if (isJsonOutput()) {

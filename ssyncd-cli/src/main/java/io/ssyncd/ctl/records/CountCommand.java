@@ -28,7 +28,7 @@ import picocli.CommandLine.Parameters;
       "  ssyncdctl count recent      count entries by xt_recent table",
       "  ssyncdctl count nft         count elements by nftables map",
       "",
-      "Exit codes: 0 success, even if there are no records."
+      "Exit codes: 0 success, even if there are no records; 75 this member was removed."
     })
 public final class CountCommand extends BaseCommand {
 
@@ -57,6 +57,7 @@ public final class CountCommand extends BaseCommand {
     ItemPrinter printer = EmptyResultNotice.withNoticeIfEmpty(context, kind, name, plain);
     DaemonResponse response = context.sendRequest(request, printer::printItem);
     printer.finish();
+    context.warnIfReplicaMayBeBehind(response);
     return response.exitCode();
   }
 }

@@ -40,8 +40,8 @@ import picocli.CommandLine.Parameters;
       "  ssyncdctl show http --reveal           include secret session keys",
       "  ssyncdctl show mode                    print master or backup",
       "",
-      "Exit codes: 0 success, even if there are no records; 77 no permission to use",
-      "--reveal."
+      "Exit codes: 0 success, even if there are no records; 75 this member was removed;",
+      "77 no permission to use --reveal."
     })
 public final class ShowCommand extends BaseCommand {
 
@@ -89,6 +89,7 @@ public final class ShowCommand extends BaseCommand {
     ItemPrinter printer = EmptyResultNotice.withNoticeIfEmpty(context, kindOrMode, name, plain);
     DaemonResponse response = context.sendRequest(request, printer::printItem);
     printer.finish();
+    context.warnIfReplicaMayBeBehind(response);
     return response.exitCode();
   }
 }

@@ -12,6 +12,7 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.StateMachine;
@@ -293,6 +294,12 @@ public final class AtomixLog implements ReplicatedLog {
   public LogStatus status() {
     LocalRaftMember member = localMember;
     return member == null ? NOT_STARTED : member.status();
+  }
+
+  @Override
+  public ReplicaState replicaState() {
+    LocalRaftMember member = localMember;
+    return member == null ? ReplicaState.INCOMPLETE : member.replicaState();
   }
 
   @Override

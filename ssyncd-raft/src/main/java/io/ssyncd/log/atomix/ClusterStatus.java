@@ -4,6 +4,7 @@ import io.ssyncd.log.ClockOffset;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.atomix.base.AppliedIndexTracker;
 import io.ssyncd.log.atomix.base.LastContactTracker;
@@ -74,6 +75,19 @@ final class ClusterStatus {
         Math.max(appliedIndex, raftServer.commitIndex()),
         appliedIndex,
         hasQuorum(view));
+  }
+
+  /** Returns the state of the replica, assuming that the member has not been removed. */
+  ReplicaState replicaState() {
+    if (raftServer.recovery.isIncomplete()) {
+      return ReplicaState.INCOMPLETE;
+    }
+    if (hasQuorum(raftServer.roleLeaderAndTerm())) {
+      return ReplicaState.FOLLOWING;
+    }
+    return raftServer.commitIndex() > raftServer.recovery.recoveredIndex()
+        ? ReplicaState.CUT_OFF
+        : ReplicaState.RECOVERED;
   }
 
   private boolean hasQuorum(RaftRoleLeaderAndTerm raftState) {

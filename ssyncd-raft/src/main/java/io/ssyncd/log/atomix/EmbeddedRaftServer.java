@@ -43,6 +43,7 @@ import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.server.RaftMessaging;
 import io.ssyncd.log.atomix.server.RaftStateReader;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
+import io.ssyncd.log.atomix.storage.CommittedStateRecovery;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.IdleLogReaderAdvancer;
 import io.ssyncd.log.atomix.storage.LogFiles;
@@ -81,6 +82,7 @@ final class EmbeddedRaftServer {
   /** The longest interval of the periodic tasks while no entry is committed. */
   private static final Duration MAX_IDLE_TICK_INTERVAL = Duration.ofMillis(250);
 
+  final CommittedStateRecovery recovery;
   private final ServerContext context;
   private final VoteAndAckFiles ledgers;
   private final DurabilityTrackingLogWriter.LogWriteComponents guards;
@@ -161,6 +163,8 @@ final class EmbeddedRaftServer {
                 "raft-service-" + config.member() + "-%d", SERVICE_THREADS, log),
             dependencies.voteAndAckFiles().votes(),
             dependencies.logWriteComponents());
+    recovery = new CommittedStateRecovery(config, context, guards.fatalErrorHandler());
+    context.setLogObserver(recovery);
     // Remove the group and other permissions from the log directory and its files, because Atomix
     // creates world-readable files. Despite its name, this call closes no file.
     OwnFiles.close(config.directory());
@@ -260,6 +264,7 @@ final class EmbeddedRaftServer {
             context.getThreadContext()::schedule, TICK_INTERVAL, idleInterval, periodicTasks::run);
     context.setCommitListener(
         () -> {
+          recovery.onCommit();
           commitNotifier.onCommit();
           commits.recordCommitProgress();
           ticker.onEvent();
@@ -272,7 +277,7 @@ final class EmbeddedRaftServer {
 
   /**
    * Starts the periodic tasks. If this member has already joined a cluster, it also starts taking
-   * part in Raft.
+   * part in Raft. Returns once the entries that are known to be committed have been applied.
    */
   void start(Duration timeout) throws TimeoutException {
     LeaderHeartbeats heartbeats = eligibility.heartbeats();
@@ -290,6 +295,7 @@ final class EmbeddedRaftServer {
           context.setTerm(ledgers.highestTerm());
           lastProgressNanos = System.nanoTime();
           started = true;
+          recovery.start();
           if (joinState.hasJoined()) {
             context.transition(context.getCluster().getMember().getType());
           }
@@ -297,6 +303,7 @@ final class EmbeddedRaftServer {
           refreshRoleLeaderAndTerm();
         },
         timeout);
+    recovery.awaitRecovery();
   }
 
   ClusterJoiner clusterJoiner() {
@@ -482,6 +489,7 @@ final class EmbeddedRaftServer {
     electionTimer.stop();
     shutdown
         .runStep("the Raft membership", context.getCluster()::close)
+        .runStep("the commit index file", recovery::close)
         .runStep("the Raft files", context::close)
         .runStep("the log segment preallocator", guards.preallocator()::close);
   }

@@ -7,6 +7,7 @@ import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.LogWarning;
+import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.base.AppliedIndexTracker;
@@ -90,6 +91,7 @@ final class LocalRaftMember {
   private final MemberChangeClient changeClient;
   final EmbeddedRaftServer raftServer;
   private final ClusterStatus status;
+  private final RemovalTracker removal;
   final ProposalPipeline proposals;
 
   /**
@@ -127,6 +129,9 @@ final class LocalRaftMember {
     membership = new Membership(config);
     peers = new RaftPeerProber(config, transport, probeThread);
     directRequests = new MemberToMemberRpc(transport);
+    removal =
+        new RemovalTracker(
+            config, membership, transport, peers, this::hasJoined, () -> status().quorum());
     membership.addChangeListener(this::onMembersChanged);
     onMembersChanged(membership.memberList());
     FatalErrorHandler halt = new FatalErrorHandler(this::onHalt);
@@ -189,7 +194,10 @@ final class LocalRaftMember {
   void start() throws TimeoutException {
     var unused =
         listenerThread.scheduleWithFixedDelay(
-            diskSpaceMonitor,
+            () -> {
+              diskSpaceMonitor.run();
+              removal.update();
+            },
             DISK_CHECK_INTERVAL.toMillis(),
             DISK_CHECK_INTERVAL.toMillis(),
             TimeUnit.MILLISECONDS);
@@ -270,6 +278,10 @@ final class LocalRaftMember {
           + "` on a current member";
     }
     String refused = transport.membershipRejectionReason();
+    String rejectingPeer = removal.rejectingPeer();
+    if (refused == null && rejectingPeer != null) {
+      refused = rejectingPeer + " refused the last connection";
+    }
     if (refused == null || raftServer.roleLeaderAndTerm().leader() != null) {
       return clusterBootstrap.reasonNotJoined();
     }
@@ -328,6 +340,14 @@ final class LocalRaftMember {
 
   LogStatus status() {
     return status.status();
+  }
+
+  private boolean hasJoined() {
+    return raftServer.clusterJoiner().hasJoined();
+  }
+
+  ReplicaState replicaState() {
+    return removal.isRemoved() ? ReplicaState.REMOVED : status.replicaState();
   }
 
   List<LogMember> members() {

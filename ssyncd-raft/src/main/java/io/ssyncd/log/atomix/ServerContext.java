@@ -26,6 +26,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.Field;
 import java.nio.file.Path;
+import java.util.Objects;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import org.jspecify.annotations.Nullable;
 
@@ -144,6 +145,10 @@ public final class ServerContext extends RaftContext {
   /** Sets the listener that runs on the Raft thread whenever the commit index advances. */
   public void setCommitListener(Runnable listener) {
     commitListener = listener;
+  }
+
+  void setLogObserver(DurabilityTrackingLogWriter.Observer observer) {
+    Objects.requireNonNull(writer).setObserver(observer);
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.ssyncd.node.base;
 
+import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableView;
@@ -14,11 +15,11 @@ import org.slf4j.LoggerFactory;
 /**
  * Provides the newest records that this member has without a quorum.
  *
- * <p>A restarted member applies no log entry until a leader sends the commit index, so its
- * replicated state is empty. This class then builds a temporary copy from the stored snapshot and
- * log. The copy is only written to, and compared with, the proxies and the kernel. Its last entries
- * may be uncommitted, so it can include sessions or deletions that a later leader discards.
- * Thread-safe.
+ * <p>A restarted member applies only the entries that it knows to be committed. The newest sessions
+ * may be in the rest of its log, so this class builds a temporary copy from the stored snapshot and
+ * the whole log. The copy is only written to, and compared with, the proxies and the kernel. Its
+ * last entries may be uncommitted, so it can include sessions or deletions that a later leader
+ * discards. Thread-safe.
  */
 public final class LastKnownReplica {
   private static final Logger log = LoggerFactory.getLogger(LastKnownReplica.class);
@@ -28,6 +29,7 @@ public final class LastKnownReplica {
   private final Set<Integer> serviceCodes;
   private final BooleanSupplier caughtUp;
   private final AtomicReference<@Nullable TableView> copy = new AtomicReference<>();
+  private boolean logWasRead;
 
   /**
    * @param serviceCodes the codes of the other state machines in the log, which the copy omits
@@ -52,12 +54,17 @@ public final class LastKnownReplica {
 
   /** Builds the copy if this member needs one, and returns whether it did. Blocks on disk I/O. */
   public synchronized boolean loadIfNeeded() throws IOException, InterruptedException {
-    if (copy.get() != null || replicated.appliedIndex() > 0 || caughtUp.getAsBoolean()) {
+    ReplicaState state = raft.replicaState();
+    if (logWasRead
+        || state == ReplicaState.FOLLOWING
+        || state == ReplicaState.CUT_OFF
+        || caughtUp.getAsBoolean()) {
       return false;
     }
     SessionTable loaded = SessionTable.omittingServices(serviceCodes);
     raft.replayStoredEntries(loaded);
-    if (loaded.appliedIndex() == 0) {
+    logWasRead = true;
+    if (isObsolete(loaded)) {
       return false;
     }
     copy.set(loaded);

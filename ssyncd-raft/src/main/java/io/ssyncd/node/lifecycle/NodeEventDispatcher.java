@@ -105,6 +105,8 @@ public final class NodeEventDispatcher {
    * Call after the Raft log has started.
    */
   public void openEndpointsAndStartPeriodicTasks() {
+    // Applying the stored log can take seconds, which is not a stall of the node thread.
+    tickedNanos = System.nanoTime();
     NodeLoop loop = components.threads.node();
     if (!components.config.witness()) {
       loop.execute(components.feeds::reconcileEndpointsWithReplicationState);

@@ -2,6 +2,7 @@ package io.ssyncd.node.status;
 
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.DigestReport;
@@ -252,7 +253,8 @@ public final class NodeStatusAssembler {
    * reached a leader and on which members are reachable.
    */
   private String describeMissingQuorum(LogStatus log, List<NodeStatus.MemberStatus> all) {
-    if (log.commitIndex() == 0) {
+    ReplicaState replica = raft.replicaState();
+    if (replica == ReplicaState.RECOVERED || replica == ReplicaState.INCOMPLETE) {
       return "This member has not reached a leader since it started. A majority of the members must"
           + " be running and able to connect to each other.";
     }

@@ -188,8 +188,8 @@ class DamagedFilesTest {
     int number = 0;
     for (String file : names(pristine)) {
       // Skip recoverable files: the vote and acknowledgement ledgers duplicate the .meta file, and
-      // the log and snapshot contain the membership.
-      if (file.endsWith(".lock") || file.matches(".*meta|.*conf|configuration|members")) {
+      // the log and snapshot contain the membership. A leader sends the commit index again.
+      if (file.endsWith(".lock") || file.matches(".*meta|.*conf|configuration|members|committed")) {
         continue;
       }
       Path dataDirectory = copy(number++);

@@ -5,9 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.RecordingMachine;
+import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.atomix.disk.CommitIndexFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -39,6 +42,7 @@ class StoredLogReplayTest {
       cluster.awaitConvergence();
       List<RecordingMachine.Applied> committed = cluster.node("m1").machine().appliedEntries();
       cluster.names().forEach(cluster::kill);
+      Files.delete(cluster.config("m1").directory().resolve(CommitIndexFile.FILE));
 
       LogCluster.Node alone = cluster.start("m1");
       RecordingMachine copy = new RecordingMachine();
@@ -46,8 +50,8 @@ class StoredLogReplayTest {
 
       assertThat(copy.appliedEntries()).hasSize(40).isEqualTo(committed);
       assertThat(copy.restoreCount()).isEqualTo(withSnapshot ? 1 : 0);
-      assertThat(alone.machine().size()).isZero();
-      assertThat(alone.log().status().commitIndex()).isZero();
+      assertThat(alone.machine().size()).isLessThanOrEqualTo(withSnapshot ? 21 : 0);
+      assertThat(alone.log().replicaState()).isEqualTo(ReplicaState.INCOMPLETE);
 
       cluster.start("m2");
       cluster.leader();

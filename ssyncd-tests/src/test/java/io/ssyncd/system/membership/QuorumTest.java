@@ -70,4 +70,36 @@ class QuorumTest {
       assertThat(survivor.pound("f1").sessions()).isEqualTo(sessions);
     }
   }
+
+  @Test
+  void readCommandsWarnAfterARestartWithoutQuorumAndFailOnARemovedMember() throws IOException {
+    try (DaemonCluster cluster =
+        ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
+      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
+      leader.pound("f1").simulateClientRequests("client-", 3);
+      cluster.awaitSessionCount("f1", 3);
+      TestClusterMember removed = cluster.followers().get(0);
+      ExternalCommand.ExitCodeAndOutput before = leader.runCtl("show", "http").assertSuccess();
+      assertThat(before.stderr()).isEmpty();
+
+      leader.runCtl("member", "remove", removed.name()).assertSuccess();
+      cluster.awaitThat("count fails", () -> removed.runCtl("count", "http").exitCode() == 75);
+      assertThat(removed.runCtl("find", "client-1").stderr()).contains("no longer part of");
+
+      cluster.killAll();
+      leader.start();
+      cluster.awaitThat("the daemon responds", () -> leader.status().isPresent());
+      ExternalCommand.ExitCodeAndOutput shown = leader.runCtl("show", "http").assertSuccess();
+      assertThat(shown.stdout()).isEqualTo(before.stdout());
+      assertThat(shown.stderr()).contains("may be behind");
+      assertThat(leader.runCtl("count", "http").assertSuccess().stderr()).contains("may be behind");
+      ExternalCommand.ExitCodeAndOutput found =
+          leader.runCtl("-o", "json", "find", "client-1").assertSuccess();
+      assertThat(found.stderr()).contains("may be behind");
+      assertThat(JSON.readTree(found.stdout()).fieldNames())
+          .toIterable()
+          .containsExactly("version", "matches", "more", "log");
+      assertThat(leader.runCtl("status").exitCode()).isEqualTo(2);
+    }
+  }
 }

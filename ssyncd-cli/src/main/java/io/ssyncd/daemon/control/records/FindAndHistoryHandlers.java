@@ -1,7 +1,6 @@
 package io.ssyncd.daemon.control.records;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
@@ -32,7 +31,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class FindAndHistoryHandlers {
   private static final int DEFAULT_CHANGE_LIMIT = 50;
-  private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
   private final SyncNode node;
 
@@ -48,10 +46,10 @@ public final class FindAndHistoryHandlers {
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     Predicate<SessionKey> keyFilter = parseKeyFilter(request, redactor);
+    ObjectNode document = LocalReplicaRead.begin(node).put("version", 1);
     List<SessionRecord> found =
         RecordDisplayOrder.sortForDisplay(node.find(keyFilter, Histories.MAX_RECORDS), redactor);
     Map<SessionKey, RecordHistory> historyByKey = new HashMap<>();
-    ObjectNode document = JSON.objectNode().put("version", 1);
     ArrayNode matches = document.putArray("matches");
     document.put("more", found.size() == Histories.MAX_RECORDS);
     ObjectNode log = document.putObject("log");
@@ -110,8 +108,8 @@ public final class FindAndHistoryHandlers {
           "the limit must be between 1 and " + Histories.MAX_CHANGES);
     }
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
+    ObjectNode document = LocalReplicaRead.begin(node).put("version", 1);
     LogHistory history = node.history(parseKeyFilter(request, redactor), limit);
-    ObjectNode document = JSON.objectNode().put("version", 1);
     document.putObject("log").put("from", history.from()).put("to", history.to());
     ArrayNode records = document.putArray("records");
     for (RecordHistory record : history.records()) {

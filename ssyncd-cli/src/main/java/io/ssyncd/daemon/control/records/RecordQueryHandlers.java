@@ -9,6 +9,7 @@ import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.NotPermittedException;
 import io.ssyncd.daemon.control.api.RecordJsonConverter;
 import io.ssyncd.daemon.control.api.SecretRedactor;
+import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -37,7 +38,8 @@ public final class RecordQueryHandlers {
   }
 
   private void handleShowRecords(ObjectNode request, ControlResponse reply)
-      throws IOException, NotPermittedException {
+      throws IOException, LogUnavailableException, NotPermittedException {
+    ObjectNode result = LocalReplicaRead.begin(node);
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     for (Scope scope : countRequestedRecords(request).keySet()) {
       for (SessionRecord session :
@@ -45,14 +47,16 @@ public final class RecordQueryHandlers {
         reply.sendItem(redactor.recordToJson(session));
       }
     }
-    reply.sendResult(ExitCode.OK, JSON.objectNode());
+    reply.sendResult(ExitCode.OK, result);
   }
 
-  private void handleCount(ObjectNode request, ControlResponse reply) throws IOException {
+  private void handleCount(ObjectNode request, ControlResponse reply)
+      throws IOException, LogUnavailableException {
+    ObjectNode result = LocalReplicaRead.begin(node);
     for (Map.Entry<Scope, Integer> each : countRequestedRecords(request).entrySet()) {
       reply.sendItem(recordCountJson(each.getKey(), each.getValue()));
     }
-    reply.sendResult(ExitCode.OK, JSON.objectNode());
+    reply.sendResult(ExitCode.OK, result);
   }
 
   /** Returns the record count of each farm, table or map that the request selects. */

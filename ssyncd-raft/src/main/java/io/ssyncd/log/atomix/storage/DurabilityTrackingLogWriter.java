@@ -10,6 +10,7 @@ import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.disk.SegmentPreallocator;
 import java.io.IOException;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Wraps Atomix's log writer to keep the Raft log durable. Runs on the Raft thread.
@@ -31,6 +32,15 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
   private final LogSyncer syncer;
   private final RaftLogEventCounters counters;
   private final FatalErrorHandler halt;
+  private @Nullable Observer observer;
+
+  /** Is told about changes of the log, on the Raft thread. */
+  public interface Observer {
+    void beforeAppend(long index);
+
+    /** Called when a leader tries to replace the committed entry at {@code index}. */
+    void onCommittedEntryConflict(long index);
+  }
 
   /**
    * The components that take part in each log write.
@@ -73,6 +83,10 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
     eraseStaleBytesAndSync();
   }
 
+  public void setObserver(Observer newObserver) {
+    observer = newObserver;
+  }
+
   private interface LogWriteOperation {
     void run() throws IOException;
   }
@@ -89,6 +103,9 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
   @Override
   public <T extends RaftLogEntry> Indexed<T> append(T entry) {
     runAndHaltOnIoError(preallocator::preallocateSpaceForNextEntry);
+    if (observer != null) {
+      observer.beforeAppend(delegate.getNextIndex());
+    }
     Indexed<T> appended;
     try {
       appended = delegate.append(entry);
@@ -116,6 +133,9 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
   public void truncate(long index) {
     if (index < delegate.getLastIndex()) {
       if (index < commitIndex.getAsLong()) {
+        if (observer != null) {
+          observer.onCommittedEntryConflict(index + 1);
+        }
         // Reject the truncation of committed entries. Atomix would reject it too, but by then
         // the call below would already have lowered the acknowledged index on disk.
         throw new IndexOutOfBoundsException(

@@ -1,0 +1,176 @@
+package io.ssyncd.log.atomix.storage;
+
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.impl.RaftServiceManager;
+import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
+import io.atomix.protocols.raft.storage.snapshot.Snapshot;
+import io.atomix.storage.journal.Indexed;
+import io.ssyncd.log.Durability;
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.disk.CommitIndexFile;
+import io.ssyncd.log.atomix.disk.CommitIndexFile.Content;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.lang.reflect.Method;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps the {@link CommitIndexFile} current, and applies the entries that it proves committed when
+ * the member starts. Atomix would leave the state machine empty until a leader commits an entry.
+ *
+ * <p>Runs on the Raft thread, unless a method says otherwise.
+ */
+public final class CommittedStateRecovery implements DurabilityTrackingLogWriter.Observer {
+  private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
+
+  private final LogConfig config;
+  private final RaftContext context;
+  private final FatalErrorHandler halt;
+  private final CompletableFuture<Void> recovered = new CompletableFuture<>();
+  private @Nullable CommitIndexFile file;
+  private Content content = Content.NONE;
+  private long boot;
+  private volatile long recoveredIndex;
+
+  /** The highest index that the member may have applied before it stopped. */
+  private volatile long formerIndex;
+
+  public CommittedStateRecovery(LogConfig config, RaftContext context, FatalErrorHandler halt) {
+    this.config = config;
+    this.context = context;
+    this.halt = halt;
+  }
+
+  /** Starts to load the snapshot and to apply the committed entries. Call before the first role. */
+  public void start() {
+    try {
+      file = new CommitIndexFile(config.directory());
+      OwnFiles.closeOne(config.directory().resolve(CommitIndexFile.FILE));
+      // Without fsync, a power failure of a majority can undo commits. The leader then replaces
+      // those entries, so this member must not apply them after a reboot.
+      if (config.durability() == Durability.OS && Files.isReadable(BOOT_ID)) {
+        boot = UUID.fromString(Files.readAllLines(BOOT_ID).get(0)).getLeastSignificantBits();
+      }
+      content =
+          file.read()
+              .filter(stored -> stored.boot() == 0 || stored.boot() == boot)
+              .orElse(Content.NONE);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    long lastIndex = context.getLogWriter().getLastIndex();
+    long committed =
+        context.getCluster().getConfiguration() == null
+            ? 0
+            : content.committedPrefixOf(lastLogTerm(), lastIndex);
+    Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();
+    long snapshotIndex = snapshot == null ? 0 : snapshot.index();
+    recoveredIndex = Math.max(committed, snapshotIndex);
+    formerIndex = Math.max(content.index(), lastIndex > content.logEnd() ? lastIndex : 0);
+    if (committed > snapshotIndex) {
+      context.setCommitIndex(committed);
+      // The entry's own result, such as an expired Atomix session, is not a failure of the member.
+      var unused =
+          context.getServiceManager().apply(committed).handle((ok, e) -> recovered.complete(null));
+    } else if (snapshot != null) {
+      context.getServiceManager().executor().execute(() -> load(snapshot));
+    } else {
+      recovered.complete(null);
+    }
+  }
+
+  /** Atomix loads a snapshot only when it applies the next entry, and will then load it again. */
+  private void load(Snapshot snapshot) {
+    try {
+      Method install = RaftServiceManager.class.getDeclaredMethod("install", Snapshot.class);
+      install.setAccessible(true);
+      install.invoke(context.getServiceManager(), snapshot);
+      recovered.complete(null);
+    } catch (ReflectiveOperationException e) {
+      throw halt.halt("cannot load the snapshot at index " + snapshot.index() + ": " + e, e);
+    }
+  }
+
+  /** Blocks until the stored state is applied or the member stops. Call on another thread. */
+  public void awaitRecovery() {
+    recovered.join();
+  }
+
+  /** Returns the commit index that the member knew without a leader. Thread-safe. */
+  public long recoveredIndex() {
+    return recoveredIndex;
+  }
+
+  /** Returns whether the replica may lack entries that it held before the restart. Thread-safe. */
+  public boolean isIncomplete() {
+    return Math.max(recoveredIndex, context.getLastApplied()) < formerIndex;
+  }
+
+  /** Stores a new commit index. Call before the entries are applied, and so acknowledged. */
+  public void onCommit() {
+    long lastIndex = context.getLogWriter().getLastIndex();
+    long index = Math.min(context.getCommitIndex(), lastIndex);
+    // The current term proves nothing about the recovered index, because no leader confirmed it.
+    if (index > recoveredIndex) {
+      store(new Content(index, context.getTerm(), lastLogTerm(), 0, boot), lastIndex);
+    }
+  }
+
+  @Override
+  public void beforeAppend(long index) {
+    // An append within the former log replaces entries, which were therefore never applied.
+    formerIndex = Math.min(formerIndex, Math.max(index, content.index()));
+    store(content, index);
+  }
+
+  @Override
+  public void onCommittedEntryConflict(long index) {
+    // Forget the commit index, so that the member accepts the leader's log after a restart.
+    store(Content.NONE, 0);
+    close();
+    if (index <= recoveredIndex) {
+      String reason =
+          "the leader lacks the committed log entry "
+              + index
+              + ", probably because a majority of the members lost data; restart this member to"
+              + " adopt the leader's log";
+      throw halt.halt(reason, new IllegalStateException(reason));
+    }
+  }
+
+  private void store(Content newContent, long logEnd) {
+    boolean complete = Math.max(recoveredIndex, newContent.index()) >= formerIndex;
+    content = newContent.withLogEnd(complete ? logEnd : 0);
+    try {
+      if (file != null) {
+        file.write(content);
+      }
+    } catch (IOException e) {
+      throw halt.halt("cannot write the commit index to disk: " + e, e);
+    }
+  }
+
+  private long lastLogTerm() {
+    Indexed<RaftLogEntry> last = context.getLogWriter().getLastEntry();
+    return last == null ? 0 : last.entry().term();
+  }
+
+  /** Stops updating the file, and ends {@link #awaitRecovery}. Idempotent. */
+  public void close() {
+    if (!recovered.isDone()) {
+      formerIndex = Long.MAX_VALUE;
+      recovered.complete(null);
+    }
+    try (CommitIndexFile unused = file) {
+      file = null;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+}
