@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +32,32 @@ public interface ReplicatedLog extends AutoCloseable {
    * @throws LogRefusedException if the configuration or the directory prevents the start
    */
   void start(StateMachine machine, LogListener listener) throws LogRefusedException;
+
+  /** Returns whether this member has never joined a cluster. May be called before the start. */
+  default boolean isEmpty() {
+    return true;
+  }
+
+  /**
+   * Supplies the state with which a new cluster starts. Call this before {@link #start}. It has no
+   * effect unless the log is empty, and a member that finds a running cluster joins that instead.
+   */
+  default void restoreFrom(InitialState state) {
+    throw new UnsupportedOperationException("This log cannot start from a backup.");
+  }
+
+  /**
+   * Returns the random identity of the cluster's history. It is empty before this member has
+   * joined, and until all members run a release that supports identities.
+   */
+  default Optional<String> identity() {
+    return Optional.empty();
+  }
+
+  /** Returns the last log index of the backup from which the cluster was formed, or 0. */
+  default long restoredIndex() {
+    return 0;
+  }
 
   /**
    * Proposes an entry; any member may call this. Entries are committed one at a time in call order.

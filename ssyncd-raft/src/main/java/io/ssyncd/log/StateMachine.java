@@ -6,8 +6,9 @@ import java.io.InputStream;
 import java.io.OutputStream;
 
 /**
- * The state machine to which the replicated log applies committed entries. One thread calls the
- * methods, one at a time. They must be deterministic, so that all members reach the same state.
+ * The state machine to which the replicated log applies committed entries. The methods are called
+ * one at a time, and only a backup calls {@link #takeSnapshot} from another thread than the log's.
+ * They must be deterministic, so that all members reach the same state.
  */
 public interface StateMachine {
   /**

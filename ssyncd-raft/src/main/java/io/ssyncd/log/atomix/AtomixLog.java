@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.Committed;
 import io.ssyncd.log.Durability;
+import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogCursor;
 import io.ssyncd.log.LogFigures;
@@ -20,8 +21,10 @@ import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.client.PendingOperation;
 import io.ssyncd.log.atomix.net.NetworkFaultInjector;
 import io.ssyncd.log.atomix.peers.RaftPeer;
+import io.ssyncd.log.atomix.roster.ClusterIdentity;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.MemberListChange;
+import io.ssyncd.log.atomix.storage.BackupInstaller;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
@@ -33,6 +36,7 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -61,6 +65,7 @@ public final class AtomixLog implements ReplicatedLog {
   private final LogSyncer.@Nullable FsyncTarget disk;
   private final AtomicBoolean startCalled = new AtomicBoolean();
   private volatile @Nullable LocalRaftMember localMember;
+  private volatile @Nullable InitialState backup;
   private volatile byte[] statusMessage = new byte[0];
   private volatile Comparator<LogMember> successorRanking = LeadershipTransfer.BY_NAME;
   private volatile @Nullable Questions requestHandler;
@@ -99,12 +104,38 @@ public final class AtomixLog implements ReplicatedLog {
   }
 
   @Override
+  public boolean isEmpty() {
+    return !BackupInstaller.hasJoinedCluster(config.directory());
+  }
+
+  @Override
+  public void restoreFrom(InitialState state) {
+    backup = state;
+  }
+
+  @Override
+  public Optional<String> identity() {
+    return Optional.ofNullable(localMember)
+        .map(LocalRaftMember::identity)
+        .map(ClusterIdentity::text);
+  }
+
+  @Override
+  public long restoredIndex() {
+    return Optional.ofNullable(localMember)
+        .map(LocalRaftMember::identity)
+        .map(ClusterIdentity::restoredIndex)
+        .orElse(0L);
+  }
+
+  @Override
   public void start(StateMachine machine, LogListener listener) throws LogRefusedException {
     if (!startCalled.compareAndSet(false, true)) {
       throw new IllegalStateException("the Raft log was already started");
     }
     LocalRaftMember member =
-        new RaftMemberFactory(config, tuning, partitionFilter, disk).open(machine, listener);
+        new RaftMemberFactory(config, tuning, partitionFilter, disk, backup)
+            .open(machine, listener);
     member.peers.setLocalStatusMessage(statusMessage);
     member.setSuccessorRanking(successorRanking);
     localMember = member;

@@ -1,103 +1,117 @@
 package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.LogConfig;
-import io.ssyncd.log.atomix.codec.LastLogPosition;
+import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.formation.FormationBallot;
+import io.ssyncd.log.atomix.formation.IdentityGuard;
+import io.ssyncd.log.atomix.formation.JoinDecision;
+import io.ssyncd.log.atomix.formation.JoinPolicy;
+import io.ssyncd.log.atomix.formation.PeerState;
+import io.ssyncd.log.atomix.formation.PeerStatePoller;
+import io.ssyncd.log.atomix.formation.StateRequest;
 import io.ssyncd.log.atomix.net.Transport;
-import io.ssyncd.log.atomix.peers.RaftPeerProber;
-import io.ssyncd.log.atomix.roster.ClusterStateResponse;
+import io.ssyncd.log.atomix.roster.ClusterIdentity;
+import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.Membership;
-import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
+import io.ssyncd.log.atomix.server.ClusterJoiner;
+import io.ssyncd.log.atomix.storage.BackupInstaller;
+import java.io.IOException;
+import java.security.SecureRandom;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.HashMap;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.SortedSet;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Forms or joins a cluster when this member starts without a Raft log. It polls the configured
- * members until one of these cases applies:
- *
- * <ul>
- *   <li>A majority, including this member, has no log, and no reachable member has one. These
- *       members form a new cluster from the configuration. A peer that rejected this member as a
- *       non-member counts as having a log until it reports otherwise.
- *   <li>Another member has a log, and its member list includes this member. This member adopts that
- *       list and copies the log.
- * </ul>
- *
- * <p>If the cluster already counts this member as a voter, the member may have lost an earlier log.
- * Before it joins, it waits until enough other voters have reported where their logs end. It votes
- * normally only once it has caught up with them; see {@link VotingRestrictionAfterLogLoss}.
- *
- * <p>A member that is not listed, or gets no responses, keeps polling and never forms a cluster
- * alone. Runs on the thread of {@link RaftPeerProber}.
+ * Forms or joins a cluster when this member starts without a Raft log. It polls the members, and
+ * does what {@link JoinPolicy} decides. One round runs at a time, on the thread of the probes.
  */
 final class ClusterBootstrap {
   private static final Logger log = LoggerFactory.getLogger(ClusterBootstrap.class);
 
-  private static final String SUBJECT = "ssyncd-meet";
   private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
-  private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(1);
-  private static final byte[] NONE = new byte[0];
+
+  /** The rounds that a founder waits for each founder with a lower name, to avoid duels. */
+  private static final int ROUNDS_PER_RANK = 3;
+
+  private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
 
   private final LogConfig config;
   private final Transport transport;
   private final Membership membership;
-  private final EmbeddedRaftServer raftServer;
+  private final ClusterJoiner joiner;
+  private final BackupInstaller backup;
+  private final FatalErrorHandler halt;
   private final ScheduledExecutorService thread;
-  private final Map<String, ClusterStateResponse> responses = new HashMap<>();
-
-  /** The members for which at least one request has succeeded or failed. */
-  private final Set<String> polled = new HashSet<>();
+  private final RandomGenerator random = new SecureRandom();
+  final PeerStatePoller poller;
+  final IdentityGuard guard;
 
   /** Each peer's rejection of this host as a non-member, kept until that peer sends its state. */
   private final Map<String, String> rejections = new ConcurrentHashMap<>();
 
-  private volatile boolean joined;
+  private int roundsWaited;
   private volatile @Nullable String waitReason;
 
   ClusterBootstrap(
       LogConfig config,
       Transport transport,
       Membership membership,
-      EmbeddedRaftServer raftServer,
+      ClusterJoiner joiner,
+      FatalErrorHandler halt,
       ScheduledExecutorService thread) {
     this.config = config;
     this.transport = transport;
     this.membership = membership;
-    this.raftServer = raftServer;
+    this.joiner = joiner;
+    this.backup = joiner.backup();
+    this.halt = halt;
     this.thread = thread;
-  }
-
-  /**
-   * Starts serving cluster state requests. If this member has no Raft log, also starts forming or
-   * joining a cluster.
-   */
-  void start() {
-    transport.registerHandler(
-        SUBJECT,
-        (from, bytes) ->
-            raftServer.clusterJoiner().clusterInfo().thenApply(ClusterStateResponse::encode));
-    if (raftServer.clusterJoiner().hasJoined()) {
-      joined = true;
-    } else if (config.members().size() == 1) {
-      completeJoin(null, LastLogPosition.EMPTY, 0);
+    poller = new PeerStatePoller(config.member(), transport, joiner::handle);
+    guard = new IdentityGuard(config.member(), membership, poller);
+    if (joiner.hasJoined()) {
+      guard.onJoined();
     } else {
-      thread.execute(this::pollClusterInfoUntilJoined);
+      // A crash may have interrupted a join, before this member took part in Raft.
+      membership.identities().setIdentity(null);
     }
   }
 
+  /** Starts serving state requests. If this member has no Raft log, also starts the rounds. */
+  void start() {
+    transport.registerHandler(StateRequest.SUBJECT, (from, bytes) -> handle(bytes));
+    if (!joiner.hasJoined()) {
+      thread.execute(this::runRound);
+    }
+  }
+
+  private CompletableFuture<byte[]> handle(byte[] request) {
+    if (request.length > 0) {
+      return joiner.handle(StateRequest.decode(request)).thenApply(PeerState::encode);
+    }
+    return joiner
+        .handle(StateRequest.QUERY)
+        .thenApply(
+            state -> {
+              if (state.identity() != null) {
+                throw new IllegalStateException("a member must be upgraded to join this cluster");
+              }
+              return state.cluster().encode();
+            });
+  }
+
   void stop() {
-    transport.unregisterHandler(SUBJECT);
+    transport.unregisterHandler(StateRequest.SUBJECT);
   }
 
   /**
@@ -105,7 +119,7 @@ final class ClusterBootstrap {
    * responded.
    */
   @Nullable String reasonNotJoined() {
-    if (joined) {
+    if (joiner.hasJoined()) {
       return null;
     }
     String reason = waitReason;
@@ -122,141 +136,122 @@ final class ClusterBootstrap {
             .orElse(null);
   }
 
-  /** Returns whether this member has formed or joined its cluster. */
-  boolean hasJoinedCluster() {
-    return joined;
-  }
-
-  private void pollClusterInfoUntilJoined() {
-    if (joined || thread.isShutdown()) {
-      return;
-    }
-    List<String> others = otherMembers(membership.memberList().members().keySet());
-    responses.keySet().retainAll(others);
-    rejections.keySet().retainAll(others);
-    for (String other : others) {
-      var unused =
-          transport
-              .sendRequest(other, SUBJECT, NONE, RESPONSE_TIMEOUT)
-              .whenCompleteAsync((bytes, error) -> onClusterStateResponse(other, bytes), thread);
-    }
+  private void runRound() {
+    Set<String> members = new HashSet<>(membership.memberList().members().keySet());
+    members.add(config.member());
     var unused =
-        thread.schedule(
-            this::pollClusterInfoUntilJoined, POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+        poller
+            .poll(members, StateRequest.QUERY)
+            .thenComposeAsync(responses -> act(members, responses), thread)
+            .whenComplete((done, error) -> onRoundEnded(error));
   }
 
-  private List<String> otherMembers(Iterable<String> members) {
-    List<String> others = new ArrayList<>();
-    members.forEach(
-        member -> {
-          if (!member.equals(config.member())) {
-            others.add(member);
-          }
-        });
-    return others;
-  }
-
-  private void onClusterStateResponse(String respondingMember, byte @Nullable [] bytes) {
-    if (joined) {
-      return;
-    }
-    polled.add(respondingMember);
-    rememberRejections();
-    try {
-      if (bytes == null) {
-        responses.remove(respondingMember);
-      } else {
-        rejections.remove(respondingMember);
-        responses.put(respondingMember, ClusterStateResponse.decode(bytes));
-        tryToJoinOrFormCluster();
-      }
-    } catch (IllegalArgumentException e) {
-      log.warn("Ignoring an invalid response from {}: {}.", respondingMember, e.getMessage());
-    } catch (RuntimeException e) {
-      log.error("This member failed to join its cluster.", e);
+  private void onRoundEnded(@Nullable Throwable error) {
+    if (thread.isShutdown()) {
+      log.debug("The attempt to join the cluster ends because the Raft log is closed.", error);
+    } else if (error != null) {
+      Throwable cause = Objects.requireNonNullElse(error.getCause(), error);
+      var unused = halt.halt("cannot join or form the cluster: " + cause.getMessage(), cause);
+    } else if (!joiner.hasJoined()) {
+      var unused = thread.schedule(this::runRound, POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
     }
   }
 
-  private void rememberRejections() {
+  private CompletableFuture<Void> act(Set<String> polled, Map<String, PeerState> responses) {
+    PeerState own = responses.get(config.member());
+    if (own == null) {
+      return DONE;
+    }
     for (String peer : polled) {
-      String rejection = transport.membershipRejectionReason(peer);
-      if (rejection != null) {
-        rejections.put(peer, rejection);
-      }
+      rejections.compute(
+          peer,
+          (name, earlier) -> {
+            String latest = transport.membershipRejectionReason(name);
+            return responses.containsKey(name) ? null : latest != null ? latest : earlier;
+          });
     }
-  }
-
-  private void tryToJoinOrFormCluster() {
-    ClusterStateResponse newestInfo =
-        responses.values().stream()
-            .filter(ClusterStateResponse::isClusterFormed)
-            .max(Comparator.comparing((ClusterStateResponse one) -> one.configuration().index()))
-            .orElse(null);
-    if (newestInfo != null) {
-      joinExistingCluster(newestInfo);
-    } else if (responses.size() + 1 > config.members().size() / 2
-        && !mayBelongToExistingCluster()) {
-      log.info("{} is forming a new cluster with {}.", config.member(), responses.keySet());
-      completeJoin(null, LastLogPosition.EMPTY, 0);
+    rejections.keySet().retainAll(polled);
+    JoinDecision decision =
+        JoinPolicy.decide(
+            config.member(), config.members().keySet(), responses, !rejections.isEmpty());
+    if (decision instanceof JoinDecision.Join join) {
+      return join(join, own, null);
     }
-  }
-
-  /**
-   * Returns whether a configured member may already run this cluster without this member. Two hosts
-   * that await their addition to a cluster of one would otherwise form a second cluster.
-   */
-  private boolean mayBelongToExistingCluster() {
-    return !rejections.isEmpty()
-        || !polled.containsAll(otherMembers(membership.memberList().members().keySet()));
-  }
-
-  private void joinExistingCluster(ClusterStateResponse newestInfo) {
-    membership.replaceMemberListIfNewer(newestInfo.memberList());
-    String self = config.member();
-    if (!newestInfo.configuration().memberTypes().containsKey(self)) {
-      waitReason = self + " is not a member of this cluster yet";
-    } else if (!newestInfo.configuration().isVoter(self)) {
-      log.info("{} was added to the cluster and is copying the Raft log from the leader.", self);
-      completeJoin(newestInfo, LastLogPosition.EMPTY, newestInfo.term());
-    } else {
-      rejoinAsVoter(newestInfo);
+    if (decision instanceof JoinDecision.Form form) {
+      waitReason = null;
+      return form(form.founders(), responses, own);
     }
-  }
-
-  private void rejoinAsVoter(ClusterStateResponse newestInfo) {
-    List<String> voters = otherMembers(newestInfo.configuration().voters());
-    int needed = Math.min(voters.size(), (voters.size() + 1) / 2 + 1);
-    List<ClusterStateResponse> voterResponses =
-        voters.stream().map(responses::get).filter(java.util.Objects::nonNull).toList();
-    if (voterResponses.size() < needed) {
-      waitReason =
-          String.format(
-              "%s is new or has lost its Raft log, so it waits until %d of the members %s are"
-                  + " reachable (reachable now: %d)",
-              config.member(), needed, voters, voterResponses.size());
-      return;
+    JoinDecision.Wait wait = (JoinDecision.Wait) decision;
+    if (wait.reason() != null && !wait.reason().equals(waitReason)) {
+      log.info("{} cannot join its cluster yet: {}.", config.member(), wait.reason());
     }
-    LastLogPosition catchUpTarget =
-        voterResponses.stream()
-            .map(ClusterStateResponse::lastEntry)
-            .max(Comparator.naturalOrder())
-            .orElse(LastLogPosition.EMPTY);
-    long term = voterResponses.stream().mapToLong(ClusterStateResponse::term).max().orElse(0);
-    log.info(
-        "{} is rejoining with an empty Raft log. It votes normally again once it has copied the log"
-            + " up to entry {}.",
-        config.member(),
-        catchUpTarget.index());
-    completeJoin(newestInfo, catchUpTarget, term);
+    waitReason = wait.reason();
+    PeerState cluster = wait.cluster();
+    guard.awaitCluster(cluster == null ? null : cluster.identity());
+    membership.useUntilJoined(
+        cluster == null ? MemberList.fromConfig(config) : cluster.cluster().memberList());
+    return DONE;
   }
 
-  private void completeJoin(
-      @Nullable ClusterStateResponse clusterInfo, LastLogPosition catchUpTarget, long term) {
-    joined = true;
-    waitReason = null;
-    raftServer
-        .clusterJoiner()
-        .joinOrFormCluster(
-            clusterInfo == null ? null : clusterInfo.configuration(), catchUpTarget, term);
+  private CompletableFuture<Void> form(
+      SortedSet<String> founders, Map<String, PeerState> responses, PeerState own) {
+    if (roundsWaited++ < ROUNDS_PER_RANK * founders.headSet(config.member()).size()) {
+      return DONE;
+    }
+    roundsWaited = 0;
+    // Do the slow work first, or another founder's ballot would overtake each of this member's.
+    prepareBackup();
+    FormationBallot ballot =
+        new FormationBallot(
+            FormationBallot.nextNumber(responses.values(), random),
+            config.members().size(),
+            random.nextLong(),
+            backup.fingerprint(),
+            backup.index());
+    return poller
+        .poll(founders, ballot.prepareRequest())
+        .thenCompose(
+            promises -> {
+              StateRequest accept = ballot.acceptRequest(promises);
+              return accept == null
+                  ? DONE
+                  : poller
+                      .poll(founders, accept)
+                      .thenComposeAsync(
+                          votes ->
+                              ballot.isChosen(votes)
+                                      && JoinPolicy.isFounder(
+                                          config.member(), own, accept.proposal())
+                                  ? join(
+                                      JoinDecision.Join.newCluster(accept.proposal()), own, ballot)
+                                  : DONE,
+                          thread);
+            });
+  }
+
+  private CompletableFuture<Void> join(
+      JoinDecision.Join join, PeerState own, @Nullable FormationBallot ballot) {
+    ClusterIdentity identity = join.identity();
+    boolean fromThisBackup =
+        own.backup() != 0 && identity != null && identity.backup() == own.backup();
+    // Other members copy the state from the leader, unless no member has it any more.
+    boolean restore =
+        fromThisBackup
+            && (JoinPolicy.isFounder(config.member(), own, identity)
+                || join.catchUpTarget().index() <= backup.index() + 1);
+    if (restore) {
+      prepareBackup();
+    } else if (own.backup() != 0 && !fromThisBackup) {
+      log.warn("{} found a running cluster. It joins it, and ignores the backup.", config.member());
+    }
+    return joiner.join(join, restore, ballot, guard::onJoined);
+  }
+
+  private void prepareBackup() {
+    try {
+      backup.prepare();
+    } catch (IOException e) {
+      throw new IllegalStateException("the backup cannot be restored: " + e.getMessage(), e);
+    }
   }
 }

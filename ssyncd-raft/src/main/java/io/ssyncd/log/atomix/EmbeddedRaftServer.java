@@ -8,6 +8,7 @@ import io.atomix.protocols.raft.storage.log.RaftLog;
 import io.atomix.protocols.raft.storage.snapshot.Snapshot;
 import io.atomix.protocols.raft.storage.snapshot.SnapshotReader;
 import io.atomix.utils.concurrent.ThreadModel;
+import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.OwnFiles;
@@ -43,6 +44,7 @@ import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.server.RaftMessaging;
 import io.ssyncd.log.atomix.server.RaftStateReader;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
+import io.ssyncd.log.atomix.storage.BackupInstaller;
 import io.ssyncd.log.atomix.storage.CommittedStateRecovery;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.IdleLogReaderAdvancer;
@@ -125,7 +127,8 @@ final class EmbeddedRaftServer {
       DurabilityTrackingLogWriter.LogWriteComponents logWriteComponents,
       Predicate<String> isReachable,
       Function<PendingOperation, CompletableFuture<ProposalResponse.Success>> submitOperation,
-      Consumer<RaftRoleLeaderAndTerm> onViewChanged) {}
+      Consumer<RaftRoleLeaderAndTerm> onViewChanged,
+      @Nullable InitialState backup) {}
 
   /**
    * Opens the log files without contacting any other member.
@@ -190,11 +193,11 @@ final class EmbeddedRaftServer {
     joinState =
         new ClusterJoiner(
             context,
-            thread,
             configurations,
             lostLog,
             eligibility,
             membership,
+            new BackupInstaller(config, context, guards.ackRecorder(), dependencies.backup()),
             this::refreshRoleLeaderAndTerm);
     reconfiguration =
         new RaftConfigurationReconciler(
@@ -472,6 +475,7 @@ final class EmbeddedRaftServer {
           }
         });
     snapshots.stop();
+    joinState.backup().discardPrepared();
     view = RaftRoleLeaderAndTerm.NONE;
   }
 

@@ -9,13 +9,17 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
+import io.ssyncd.log.atomix.roster.ClusterIdentity;
+import io.ssyncd.log.atomix.roster.IdentityStore;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import io.ssyncd.log.atomix.storage.RaftConfigurationFile;
 import java.io.UncheckedIOException;
+import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,8 +31,8 @@ import org.slf4j.LoggerFactory;
  * majority.
  *
  * <p>The rewrite violates Raft's membership rules (Raft paper, section 6), because the former
- * members could still form a majority. It is safe only with a new cluster name, which makes this
- * member and the former members reject each other.
+ * members could still form a majority. It is safe only with a new cluster name or identity, which
+ * makes this member and the former members reject each other.
  */
 final class ForceNewCluster {
   private static final Logger log = LoggerFactory.getLogger(ForceNewCluster.class);
@@ -57,6 +61,7 @@ final class ForceNewCluster {
         // membership to rewrite.
         return;
       }
+      replaceIdentity(config);
       Serializer serializer = Serializer.using(RaftKryoRegistrations.STORAGE);
       Configuration raft = serializer.decode(storedConfiguration);
       // Give the new member list the highest known log index. Log replay ignores membership changes
@@ -101,6 +106,20 @@ final class ForceNewCluster {
           before.members().keySet());
     } catch (UncheckedIOException | IllegalArgumentException e) {
       throw new LogRefusedException(String.valueOf(e.getMessage()), e);
+    }
+  }
+
+  /** A log without an identity gets none, because the other host may run an older release. */
+  private static void replaceIdentity(LogConfig config) {
+    IdentityStore store = new IdentityStore(config.directory());
+    ClusterIdentity old = store.identity();
+    if (old != null) {
+      store.setIdentity(
+          new ClusterIdentity(
+              new SecureRandom().nextLong(),
+              Map.of(config.member(), store.directoryId()),
+              old.backup(),
+              old.restoredIndex()));
     }
   }
 }

@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix;
 
 import io.atomix.cluster.MemberId;
+import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogListener;
 import io.ssyncd.log.LogMember;
@@ -28,6 +29,7 @@ import io.ssyncd.log.atomix.net.TransportIdentity;
 import io.ssyncd.log.atomix.peers.MemberToMemberRpc;
 import io.ssyncd.log.atomix.peers.RaftPeer;
 import io.ssyncd.log.atomix.peers.RaftPeerProber;
+import io.ssyncd.log.atomix.roster.ClusterIdentity;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
@@ -65,7 +67,7 @@ final class LocalRaftMember {
 
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(2);
-  private static final Duration DISK_CHECK_INTERVAL = Duration.ofMillis(500);
+  private static final Duration CHECK_INTERVAL = Duration.ofMillis(500);
 
   private final LogConfig config;
   private final AtomixTuning tuning;
@@ -88,6 +90,7 @@ final class LocalRaftMember {
   final MemberToMemberRpc directRequests;
   private final Membership membership;
   private final ClusterBootstrap clusterBootstrap;
+  private final IdentityMonitor identityMonitor;
   private final MemberChangeClient changeClient;
   final EmbeddedRaftServer raftServer;
   private final ClusterStatus status;
@@ -114,7 +117,8 @@ final class LocalRaftMember {
       VoteAndAckFiles ledgers,
       LogEndTracker logEnd,
       StateMachine machine,
-      LogListener listener) {
+      LogListener listener,
+      @Nullable InitialState backup) {
     this.config = config;
     this.tuning = tuning;
     this.transport = transport;
@@ -171,11 +175,18 @@ final class LocalRaftMember {
                     preallocator, logEnd, ledger, syncer, counters, halt),
                 peers::isReachable,
                 proposals::submit,
-                this::onRaftStateChanged));
+                this::onRaftStateChanged,
+                backup));
     status =
         new ClusterStatus(
             config, tuning.proposalTimeout(), membership, raftServer, peers, lastContact, applied);
-    clusterBootstrap = new ClusterBootstrap(config, transport, membership, raftServer, probeThread);
+    clusterBootstrap =
+        new ClusterBootstrap(
+            config, transport, membership, raftServer.clusterJoiner(), halt, probeThread);
+    transport.setRouter(clusterBootstrap.guard);
+    identityMonitor =
+        new IdentityMonitor(
+            config, membership, raftServer, clusterBootstrap.poller, peers::isReachable);
     changeClient = new MemberChangeClient(config, this, transport);
   }
 
@@ -197,9 +208,10 @@ final class LocalRaftMember {
             () -> {
               diskSpaceMonitor.run();
               removal.update();
+              identityMonitor.run();
             },
-            DISK_CHECK_INTERVAL.toMillis(),
-            DISK_CHECK_INTERVAL.toMillis(),
+            CHECK_INTERVAL.toMillis(),
+            CHECK_INTERVAL.toMillis(),
             TimeUnit.MILLISECONDS);
     proposals.start();
     peers.start(tuning.probeInterval(), raftServer::takeOverLeadership);
@@ -249,6 +261,10 @@ final class LocalRaftMember {
    * ReplicatedLog#failure}.
    */
   @Nullable String connectionFailure(String member) {
+    String rejection = identityMonitor.rejection(member);
+    if (rejection != null) {
+      return rejection;
+    }
     String failure = transport.reasonNotConnected(member);
     RaftPeer peer = peers.peer(member);
     LogConfig.MemberAddress address = membership.memberList().members().get(member);
@@ -289,9 +305,9 @@ final class LocalRaftMember {
       return refused
           + "; this member's former cluster "
           + config.cluster()
-          + " no longer exists; to join the new cluster, restart this member with an empty"
-          + " directory in place of "
-          + config.directory();
+          + " no longer exists; to join the new cluster, stop this member, move "
+          + config.directory()
+          + " aside, and start it again";
     }
     return refused
         + "; this host was removed or has not been added yet; to add it, run `ssyncdctl member add "
@@ -358,12 +374,18 @@ final class LocalRaftMember {
     Map<String, Long> all = new LinkedHashMap<>();
     counters.snapshot().forEach((name, count) -> all.put("log_" + name, count));
     transport.counters().snapshot().forEach((name, count) -> all.put("net_" + name, count));
+    all.put("net_other_cluster", clusterBootstrap.guard.refusals());
     return all;
+  }
+
+  @Nullable ClusterIdentity identity() {
+    return membership.identities().identity();
   }
 
   List<LogWarning> warnings() {
     List<LogWarning> all = new ArrayList<>(transport.tlsAndNetworkWarnings());
     diskSpaceMonitor.lowSpaceWarning().ifPresent(text -> all.add(new LogWarning("disk-low", text)));
+    identityMonitor.warning().ifPresent(all::add);
     List<String> blocked = peers.membersUnableToReachThisMember();
     if (!blocked.isEmpty()) {
       all.add(

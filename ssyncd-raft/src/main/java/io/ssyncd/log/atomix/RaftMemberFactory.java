@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix;
 
 import com.esotericsoftware.kryo.Kryo;
 import io.atomix.utils.time.LogicalTimestamp;
+import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogListener;
 import io.ssyncd.log.LogRefusedException;
@@ -12,6 +13,7 @@ import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.net.NetworkFaultInjector;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.net.TransportIdentity;
+import io.ssyncd.log.atomix.storage.BackupInstaller;
 import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
@@ -35,6 +37,7 @@ final class RaftMemberFactory {
   private final AtomixTuning tuning;
   private final NetworkFaultInjector partitionFilter;
   private final LogSyncer.@Nullable FsyncTarget disk;
+  private final @Nullable InitialState backup;
 
   /**
    * Creates a factory for the local Raft member.
@@ -45,11 +48,13 @@ final class RaftMemberFactory {
       LogConfig config,
       AtomixTuning tuning,
       NetworkFaultInjector partitionFilter,
-      LogSyncer.@Nullable FsyncTarget disk) {
+      LogSyncer.@Nullable FsyncTarget disk,
+      @Nullable InitialState backup) {
     this.config = config;
     this.tuning = tuning;
     this.partitionFilter = partitionFilter;
     this.disk = disk;
+    this.backup = backup;
   }
 
   /**
@@ -62,6 +67,7 @@ final class RaftMemberFactory {
     requireSunMiscUnsafeAccess();
     LogFiles files = new LogFiles(config);
     files.ensureWritableDirectory();
+    BackupInstaller.discardInterruptedRestore(config.directory());
     FreeSpace space = new FreeSpace(config.directory(), tuning.minFreeBytes());
     requireFreeSpace(space);
     VoteAndAckFiles ledgers = VoteAndAckFiles.open(config.directory());
@@ -117,7 +123,15 @@ final class RaftMemberFactory {
     Transport transport = startTransport();
     try {
       return new LocalRaftMember(
-          config, tuning, transport, disk, voteAndAckFiles, logEndTracker, machine, listener);
+          config,
+          tuning,
+          transport,
+          disk,
+          voteAndAckFiles,
+          logEndTracker,
+          machine,
+          listener,
+          backup);
     } catch (RuntimeException e) {
       transport.stop(STOP_TIMEOUT);
       throw new LogRefusedException(

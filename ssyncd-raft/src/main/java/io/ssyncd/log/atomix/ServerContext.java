@@ -4,6 +4,7 @@ import io.atomix.cluster.ClusterMembershipService;
 import io.atomix.cluster.MemberId;
 import io.atomix.primitive.PrimitiveTypeRegistry;
 import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.impl.RaftServiceManager;
 import io.atomix.protocols.raft.protocol.RaftServerProtocol;
 import io.atomix.protocols.raft.storage.RaftStorage;
 import io.atomix.protocols.raft.storage.log.RaftLog;
@@ -45,6 +46,8 @@ import org.jspecify.annotations.Nullable;
  * Figure 2). Pre-votes are not stored.
  */
 public final class ServerContext extends RaftContext {
+  private static final long MAX_USUAL_COMMIT_STEP = 1000;
+
   /**
    * A load monitor that always reports high load. This suppresses Atomix's automatic snapshots,
    * which Atomix postpones under high load. The monitor's constructor requires a thread, but the
@@ -153,11 +156,30 @@ public final class ServerContext extends RaftContext {
 
   @Override
   public long setCommitIndex(long commitIndex) {
+    if (commitIndex - getCommitIndex() > MAX_USUAL_COMMIT_STEP) {
+      skipEntriesBeforeLogStart();
+    }
     long previous = super.setCommitIndex(commitIndex);
     if (commitIndex > previous && commitListener != null) {
       commitListener.run();
     }
     return previous;
+  }
+
+  /**
+   * Stops Atomix from queueing a task for every index that a snapshot has replaced. A member that
+   * joins a cluster with a hundred million past entries would run out of memory.
+   */
+  private void skipEntriesBeforeLogStart() {
+    try {
+      Field enqueued = RaftServiceManager.class.getDeclaredField("lastEnqueued");
+      enqueued.setAccessible(true);
+      long beforeLog = getLogReader().getFirstIndex() - 1;
+      enqueued.setLong(
+          getServiceManager(), Math.max(beforeLog, enqueued.getLong(getServiceManager())));
+    } catch (ReflectiveOperationException e) {
+      throw new IllegalStateException("unsupported Atomix version; ssyncd requires 3.1.12", e);
+    }
   }
 
   @Override

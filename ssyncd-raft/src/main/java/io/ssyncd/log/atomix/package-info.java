@@ -31,13 +31,8 @@
  * <ul>
  *   <li>A membership change takes effect as soon as it is appended to the log. Followers undo the
  *       change if a new leader's log lacks it.
- *   <li>Members with empty logs form a new cluster only if they are a quorum and no reachable
- *       member has a log.
- *   <li>A voter that lost its data directory has forgotten which entries it acknowledged. The voter
- *       therefore asks the other members where their logs end. The voter waits until a quorum has
- *       responded, not counting itself (in a cluster of two, until the other member has responded).
- *       Until its own log has caught up, a voter that lost its data does not stand for election and
- *       votes only for candidates whose logs reach the log ends that the other members reported.
+ *   <li>{@link io.ssyncd.log.atomix.formation} describes how members with empty logs form or join a
+ *       cluster.
  * </ul>
  */
 @NullMarked

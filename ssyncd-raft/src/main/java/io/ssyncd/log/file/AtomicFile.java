@@ -2,7 +2,8 @@ package io.ssyncd.log.file;
 
 import io.ssyncd.log.OwnFiles;
 import java.io.IOException;
-import java.nio.ByteBuffer;
+import java.io.OutputStream;
+import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,9 +13,9 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Objects;
 
 /**
- * Replaces a small file by writing a temporary file and renaming it, so that a reader sees either
- * the old or the new content. The temporary file must be in the same directory, and it is left
- * behind after a failure. Callers must not write the same file concurrently.
+ * Replaces a file by writing a temporary file and renaming it, so that a reader sees either the old
+ * or the new content. The temporary file must be in the same directory, and it is left behind after
+ * a failure. Callers must not write the same file concurrently.
  */
 public final class AtomicFile {
   /**
@@ -42,6 +43,12 @@ public final class AtomicFile {
     void run() throws IOException;
   }
 
+  /** Writes a file's content to an unbuffered stream, which it must not close. */
+  @FunctionalInterface
+  public interface Content {
+    void writeTo(OutputStream to) throws IOException;
+  }
+
   private AtomicFile() {}
 
   /**
@@ -61,11 +68,15 @@ public final class AtomicFile {
   public static void replace(
       Path file, Path temporary, byte[] content, FsyncMode sync, BeforeRenameHook beforeRename)
       throws IOException {
+    replace(file, temporary, to -> to.write(content), sync, beforeRename);
+  }
+
+  /** Like the other variants, for content that is too large for memory. */
+  public static void replace(
+      Path file, Path temporary, Content content, FsyncMode sync, BeforeRenameHook beforeRename)
+      throws IOException {
     try (FileChannel channel = OwnFiles.create(temporary)) {
-      ByteBuffer buffer = ByteBuffer.wrap(content);
-      while (buffer.hasRemaining()) {
-        int unused = channel.write(buffer);
-      }
+      content.writeTo(Channels.newOutputStream(channel));
       if (sync != FsyncMode.NONE) {
         channel.force(true);
       }

@@ -176,7 +176,7 @@ public final class DataDirectory implements AutoCloseable {
               + found.text()
               + "], but this member is ["
               + wanted.text()
-              + "]. Give each member its own directory, or empty this one to join the cluster"
+              + "]. Give each member its own directory, or move this one aside to join the cluster"
               + " again.");
     }
   }

@@ -34,6 +34,9 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
    */
   public static final int LABELS = 1;
 
+  /** Marks a release that can store a cluster identity. No log entry header carries this code. */
+  private static final int IDENTITY = 126;
+
   /**
    * For this long after startup, a member that has sent no status message is not yet reported as
    * blocking an upgrade.
@@ -68,6 +71,7 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
     this.table = table;
     SortedSet<Integer> formats = new TreeSet<>(services);
     formats.add(LABELS);
+    formats.add(IDENTITY);
     for (Kind kind : Kind.values()) {
       if (!kind.isReadByAll()) {
         formats.add(kind.code());

@@ -67,7 +67,18 @@ public enum WarningCatalogue {
       "The other members do not recognise this daemon. Either this daemon has not been added yet,"
           + " or it was removed, or a disaster recovery gave the cluster a new name.",
       "Follow the message, which gives either the command that adds this member or the steps to"
-          + " rejoin with an empty data directory. If the removal was intended, stop this daemon."),
+          + " move its data directory aside and rejoin. If the removal was intended, stop this"
+          + " daemon."),
+  CLUSTER_DIFFERS(
+      WarningTopic.CLUSTER,
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "Members hold the histories of different clusters",
+      "Choose one history, and move the other members' data directories aside.",
+      "The members that the message names have different cluster identities, so they reject each"
+          + " other. Usually a majority started with empty directories or from a backup, and a"
+          + " member of the old cluster has returned. No data was changed.",
+      "See [Choose one of two histories](../operations/backup.md#choose-one-of-two-histories)."),
   MEMBERS_DIFFER(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
@@ -171,8 +182,10 @@ public enum WarningCatalogue {
       "The replicated state differs between members at the same log index. The message names the"
           + " members and the affected farms, tables or maps.",
       "`ssyncdctl digest` compares the members' checksums again, and `ssyncdctl diff MEMBER MEMBER`"
-          + " lists the records that differ. Stop the member that differs from the majority, empty"
-          + " its data directory and start it. That member then copies the state from the others."),
+          + " lists the records that differ. The majority is not always right, so first run"
+          + " `ssyncdctl snapshot save` on each member. Then stop the member whose state you give"
+          + " up, move its data directory aside and start it. That member copies the state from the"
+          + " others."),
   RESTORE_UNFINISHED(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,

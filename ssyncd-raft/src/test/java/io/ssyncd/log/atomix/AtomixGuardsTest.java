@@ -394,6 +394,7 @@ class AtomixGuardsTest {
       cluster.awaitConvergence();
       cluster.names().forEach(cluster::kill);
       Transport fakeLeader = transport(cluster.config("m1"), "m1");
+      fakeLeader.setRouter(FakeMembers.routerOf(cluster.config("m1")));
       fakeLeader.start();
       try {
         cluster.start("m2");
@@ -450,6 +451,7 @@ class AtomixGuardsTest {
         cluster.start("m2");
         cluster.start("m3");
         cluster.leader();
+        accomplice.setRouter(FakeMembers.routerOf(cluster.config(cluster.leader().name())));
         JoinRequest request =
             JoinRequest.builder()
                 .withMember(

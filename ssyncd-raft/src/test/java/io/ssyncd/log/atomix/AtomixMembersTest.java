@@ -179,6 +179,7 @@ class AtomixMembersTest extends MembersContract {
       cluster.awaitConvergence();
       cluster.names().forEach(cluster::kill);
       Transport fakeLeader = fakeLeaderTransport(cluster.config("m1"));
+      fakeLeader.setRouter(FakeMembers.routerOf(cluster.config("m1")));
       fakeLeader.start();
       Node second;
       try {

@@ -76,7 +76,8 @@ class MemberShutdownTest {
             new LogEndTracker(
                 ledgers.acks().acknowledgedTerm(), files.verifyAndRecoverLog(ledgers)),
             new RecordingMachine(),
-            new RecordingListener());
+            new RecordingListener(),
+            null);
     member.start();
 
     // The interrupt makes the wait for the Raft server thread throw during shutdown.

@@ -163,6 +163,7 @@ class SingleMemberClusterTest {
       propose(a, "entry " + i);
     }
     a.abort();
+    String identity = b.identity().orElseThrow();
     long term = b.status().term();
     long index = b.status().commitIndex();
     b.close();
@@ -170,6 +171,7 @@ class SingleMemberClusterTest {
     AtomixLog survivor = startSingleMember("pair-2", "b", 2, true);
 
     assertThat(names(survivor)).containsExactly("b");
+    assertThat(survivor.identity().orElseThrow()).isNotEqualTo(identity);
     propose(survivor, "alone");
     assertThat(survivor.status().term()).isGreaterThan(term);
     assertThat(survivor.status().commitIndex()).isGreaterThan(index);
@@ -181,7 +183,7 @@ class SingleMemberClusterTest {
     await()
         .atMost(Duration.ofSeconds(30))
         .until(() -> String.valueOf(old.outside()).contains("cluster pair-2, not pair-1"));
-    assertThat(old.outside()).contains("with an empty directory");
+    assertThat(old.outside()).contains("aside, and start it again");
     assertThat(old.status().quorum()).isFalse();
     old.abort();
 
@@ -189,6 +191,7 @@ class SingleMemberClusterTest {
     AtomixLog back = start(config(empty.cluster(), empty.name(), empty.members(), false));
     awaitVoters(survivor, 2);
     assertThat(back.status().quorum()).isTrue();
+    assertThat(back.identity()).isEqualTo(survivor.identity());
   }
 
   @Test

@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
 public final class RaftPeerProber {
   private static final Logger log = LoggerFactory.getLogger(RaftPeerProber.class);
 
-  private static final String PROBE_SUBJECT = "ssyncd-probe";
+  public static final String PROBE_SUBJECT = "ssyncd-probe";
   private static final String TAKEOVER_SUBJECT = "ssyncd-lead";
   private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(1);
   private static final int MAX_CLOCK_READINGS = 5;

@@ -3,6 +3,7 @@ package io.ssyncd.log.atomix.roster;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.log.atomix.codec.FieldReader;
 import io.ssyncd.log.atomix.codec.FieldWriter;
+import java.util.Optional;
 import java.util.SortedMap;
 
 /**
@@ -13,6 +14,7 @@ import java.util.SortedMap;
  *   <li>Type 1, add or update: the member.
  *   <li>Type 2, remove: the member's name.
  *   <li>Type 3, initialise: the number of members, then each member.
+ *   <li>Type 4, adopt an identity: the {@link ClusterIdentity}. Releases up to 1.1.0 halt on it.
  * </ul>
  *
  * <p>A format change needs a new version, so that older members halt instead of diverging.
@@ -30,6 +32,9 @@ public sealed interface MemberListChange {
    */
   record Initialize(SortedMap<String, MemberAddress> members) implements MemberListChange {}
 
+  /** Gives an identity to a cluster that an older release formed. Only the first one counts. */
+  record AdoptIdentity(ClusterIdentity identity) implements MemberListChange {}
+
   /** The format version of an encoded membership change. */
   byte VERSION = 1;
 
@@ -45,6 +50,8 @@ public sealed interface MemberListChange {
       to.writeU8(2).writeName(remove.name());
     } else if (this instanceof Initialize begin) {
       to.writeU8(3).writeMembers(begin.members());
+    } else if (this instanceof AdoptIdentity adopt) {
+      ClusterIdentity.write(adopt.identity(), to.writeU8(4));
     }
     return to.toByteArray();
   }
@@ -63,6 +70,10 @@ public sealed interface MemberListChange {
           case 1 -> new AddOrUpdateMember(from.readName(), from.readAddress());
           case 2 -> new RemoveMember(from.readName());
           case 3 -> new Initialize(from.readMembers());
+          case 4 ->
+              new AdoptIdentity(
+                  Optional.ofNullable(ClusterIdentity.read(from))
+                      .orElseThrow(() -> new IllegalArgumentException("the identity is missing")));
           default ->
               throw new IllegalArgumentException(
                   "the membership change code " + code + " is unknown");

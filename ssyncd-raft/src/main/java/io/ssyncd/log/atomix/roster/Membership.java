@@ -31,6 +31,7 @@ public final class Membership implements ClusterMembershipService {
 
   private final LogConfig config;
   private final ChecksummedFile file;
+  private final IdentityStore identities;
   private final List<Consumer<MemberList>> listeners = new CopyOnWriteArrayList<>();
   private volatile MemberList memberList;
 
@@ -44,6 +45,44 @@ public final class Membership implements ClusterMembershipService {
     this.file = new ChecksummedFile(config.directory(), "members", MemberList.MAX_BYTES);
     byte[] stored = file.read();
     this.memberList = stored == null ? MemberList.fromConfig(config) : MemberList.decode(stored);
+    this.identities = new IdentityStore(config.directory());
+  }
+
+  public IdentityStore identities() {
+    return identities;
+  }
+
+  /** Stores the identity that the cluster has committed, unless this member already has one. */
+  public void adoptIdentity(ClusterIdentity identity) {
+    if (identities.adopt(identity)) {
+      log.info(
+          "All members are upgraded, and the cluster now has the identity {}. Members can no longer"
+              + " be downgraded.",
+          identity.text());
+    }
+  }
+
+  /** Uses a list without storing it, because this member may yet join another cluster. */
+  public synchronized void useUntilJoined(MemberList provisional) {
+    if (!provisional.equals(memberList)) {
+      memberList = provisional;
+      listeners.forEach(listener -> listener.accept(provisional));
+    }
+  }
+
+  /**
+   * Replaces any earlier list with that of the cluster that this member joins.
+   *
+   * @param joined null if the cluster is new
+   */
+  public synchronized void onJoin(@Nullable MemberList joined) {
+    if (joined == null || joined.index() == 0) {
+      file.delete();
+      useUntilJoined(MemberList.fromConfig(config));
+    } else {
+      file.write(joined.encode());
+      useUntilJoined(joined);
+    }
   }
 
   public MemberList memberList() {
@@ -65,12 +104,17 @@ public final class Membership implements ClusterMembershipService {
 
   /** Applies a committed membership change. Called on the state machine's thread. */
   public void apply(long index, byte[] change) {
-    replaceMemberListIfNewer(memberList.withChange(index, MemberListChange.decode(change)));
+    MemberListChange decoded = MemberListChange.decode(change);
+    if (decoded instanceof MemberListChange.AdoptIdentity adopt) {
+      adoptIdentity(adopt.identity());
+    } else {
+      replaceMemberListIfNewer(memberList.withChange(index, decoded));
+    }
   }
 
   /**
-   * Stores and uses a member list from the log, a snapshot or another member. A list that is not
-   * newer than the current one is ignored.
+   * Stores and uses a member list from the log or a snapshot. A list that is not newer than the
+   * current one is ignored.
    */
   public synchronized void replaceMemberListIfNewer(MemberList newMemberList) {
     if (newMemberList.index() <= memberList.index()) {

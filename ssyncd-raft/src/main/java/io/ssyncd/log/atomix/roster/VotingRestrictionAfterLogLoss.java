@@ -37,14 +37,20 @@ public final class VotingRestrictionAfterLogLoss {
     catchUpTarget = stored == null ? null : LastLogPosition.decode(stored);
   }
 
-  /**
-   * Stores the catch-up target on disk. The target is the log entry that this member must reach
-   * after losing its log. Until its log reaches the target, the member does not stand for election,
-   * and votes only for candidates whose logs reach the target.
-   */
-  public void persistCatchUpTarget(LastLogPosition target) {
-    file.write(target.encode());
-    catchUpTarget = target;
+  /** Returns the catch-up target, which is empty if this member is not restricted. */
+  public LastLogPosition catchUpTarget() {
+    return catchUpTarget == null ? LastLogPosition.EMPTY : catchUpTarget;
+  }
+
+  /** Stores the catch-up target on disk. An empty target lifts the restriction. */
+  public void setCatchUpTarget(LastLogPosition target) {
+    if (target.equals(LastLogPosition.EMPTY)) {
+      file.delete();
+      catchUpTarget = null;
+    } else {
+      file.write(target.encode());
+      catchUpTarget = target;
+    }
   }
 
   /**

@@ -1,27 +1,37 @@
 package io.ssyncd.log.atomix.server;
 
 import io.atomix.protocols.raft.impl.RaftContext;
-import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
+import io.ssyncd.log.atomix.formation.FormationBallot;
+import io.ssyncd.log.atomix.formation.JoinDecision;
+import io.ssyncd.log.atomix.formation.PeerState;
+import io.ssyncd.log.atomix.formation.StateRequest;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
 import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
+import io.ssyncd.log.atomix.roster.ClusterIdentity;
 import io.ssyncd.log.atomix.roster.ClusterStateResponse;
+import io.ssyncd.log.atomix.roster.IdentityStore;
 import io.ssyncd.log.atomix.roster.Membership;
 import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
+import io.ssyncd.log.atomix.storage.BackupInstaller;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Tracks whether the local member has joined a cluster, performs the join, and reports the cluster
- * state to members without a log.
+ * Joins the local member to a cluster, and responds to the state requests of other members. Both
+ * run on the Raft thread, so a member never votes on an identity after it has joined.
  */
 public final class ClusterJoiner {
+  private static final Logger log = LoggerFactory.getLogger(ClusterJoiner.class);
+
   private final RaftContext context;
-  private final RaftThreadExecutor thread;
   private final RaftConfigurationTracker configurations;
   private final VotingRestrictionAfterLogLoss lostLog;
   private final ElectionEligibility eligibility;
   private final Membership membership;
+  private final BackupInstaller backup;
   private final Runnable onJoined;
 
   /**
@@ -29,18 +39,18 @@ public final class ClusterJoiner {
    */
   public ClusterJoiner(
       RaftContext context,
-      RaftThreadExecutor thread,
       RaftConfigurationTracker configurations,
       VotingRestrictionAfterLogLoss lostLog,
       ElectionEligibility eligibility,
       Membership membership,
+      BackupInstaller backup,
       Runnable onJoined) {
     this.context = context;
-    this.thread = thread;
     this.configurations = configurations;
     this.lostLog = lostLog;
     this.eligibility = eligibility;
     this.membership = membership;
+    this.backup = backup;
     this.onJoined = onJoined;
   }
 
@@ -51,55 +61,117 @@ public final class ClusterJoiner {
     return configurations.hasConfiguration();
   }
 
+  public BackupInstaller backup() {
+    return backup;
+  }
+
   /**
-   * Joins an existing cluster or forms a new one. {@code ClusterBootstrap} decides which of the two
-   * applies.
+   * Joins an existing cluster or forms a new one.
    *
-   * @param existingConfiguration the existing Raft configuration, or null to form a new cluster
-   *     from the configured members
-   * @param catchUpTarget the last log entry that the other members reported. Until its own log
-   *     contains that entry, this member does not stand for election, and votes only for candidates
-   *     whose logs contain the entry.
-   * @param term the highest known term
+   * @param restore whether to install the prepared backup
+   * @param ballot the ballot in which this member has just had the identity chosen, if any. Nothing
+   *     happens if this member has made a later promise.
+   * @param beforeRaftStarts called once everything is stored
    */
-  public void joinOrFormCluster(
-      ClusterStateResponse.@Nullable RaftConfiguration existingConfiguration,
-      LastLogPosition catchUpTarget,
-      long term) {
-    thread.execute(
+  public CompletableFuture<Void> join(
+      JoinDecision.Join join,
+      boolean restore,
+      @Nullable FormationBallot ballot,
+      Runnable beforeRaftStarts) {
+    return eligibility.<Void>callOnRaftThread(
         () -> {
-          if (hasJoined()) {
-            return;
+          if (ballot != null && ballot.number() != membership.identities().vote().promised()) {
+            return null;
           }
-          if (!catchUpTarget.equals(LastLogPosition.EMPTY)) {
-            lostLog.persistCatchUpTarget(catchUpTarget);
+          if (restore) {
+            backup.install(() -> store(join));
+          } else {
+            backup.discardPrepared();
+            store(join);
           }
-          context.setTerm(term);
-          configurations.applyAndPersistConfiguration(
-              existingConfiguration == null
-                  ? configurations.initialConfiguration()
-                  : existingConfiguration.toConfiguration());
+          logJoin(join, restore);
+          beforeRaftStarts.run();
           context.transition(context.getCluster().getMember().getType());
           onJoined.run();
+          return null;
         });
   }
 
-  /** Returns the cluster state to report to a member that has no Raft log. */
-  public CompletableFuture<ClusterStateResponse> clusterInfo() {
+  /** Stores the Raft configuration last, because it marks this member as joined. */
+  private void store(JoinDecision.Join join) {
+    ClusterStateResponse existing = join.existing();
+    membership.identities().setIdentity(join.identity());
+    membership.onJoin(existing == null ? null : existing.memberList());
+    lostLog.setCatchUpTarget(join.catchUpTarget());
+    context.setTerm(join.term());
+    configurations.applyAndPersistConfiguration(
+        existing == null
+            ? configurations.initialConfiguration()
+            : existing.configuration().toConfiguration());
+  }
+
+  private void logJoin(JoinDecision.Join join, boolean restore) {
+    ClusterIdentity identity = join.identity();
+    log.info(
+        "{} has {} cluster{}{}.",
+        context.getName(),
+        join.existing() == null ? "formed a new" : "joined the",
+        identity == null ? "" : " with identity " + identity.text(),
+        restore ? ", and has restored the backup of log entry " + backup.index() : "");
+    if (!join.catchUpTarget().equals(LastLogPosition.EMPTY)) {
+      log.info(
+          "{} started with an empty Raft log. It votes normally once it has copied the log up to"
+              + " entry {}.",
+          context.getName(),
+          join.catchUpTarget().index());
+    }
+  }
+
+  /** Lowers the catch-up target of a member that has lost its log, if the target is higher. */
+  public void lowerCatchUpTarget(LastLogPosition longestLog) {
+    context
+        .getThreadContext()
+        .execute(
+            () -> {
+              if (!longestLog.isAtLeastAsUpToDateAs(lostLog.catchUpTarget())) {
+                log.warn(
+                    "No member has log entry {} any more. The cluster continues from entry {}.",
+                    lostLog.catchUpTarget().index(),
+                    longestLog.index());
+                lostLog.setCatchUpTarget(longestLog);
+              }
+            });
+  }
+
+  /** Votes on a new cluster's identity if asked to, and returns this member's state. */
+  public CompletableFuture<PeerState> handle(StateRequest request) {
     return eligibility.callOnRaftThread(
         () -> {
-          LastLogPosition end = eligibility.lastLogEntry();
-          boolean hasData =
-              end.index() > 0 || context.getSnapshotStore().getCurrentSnapshot() != null;
-          return new ClusterStateResponse(
-              hasData && hasJoined(),
-              context.getTerm(),
-              end,
-              hasJoined()
-                  ? ClusterStateResponse.RaftConfiguration.of(
-                      context.getCluster().getConfiguration())
-                  : ClusterStateResponse.RaftConfiguration.NONE,
-              membership.memberList());
+          IdentityStore identities = membership.identities();
+          if (!hasJoined()) {
+            identities.setVote(identities.vote().after(request.ballot(), request.proposal()));
+          }
+          return new PeerState(
+              /* supportsIdentity= */ true,
+              identities.directoryId(),
+              identities.identity(),
+              identities.vote(),
+              hasJoined() ? 0 : backup.fingerprint(),
+              lostLog.catchUpTarget(),
+              readClusterState());
         });
+  }
+
+  private ClusterStateResponse readClusterState() {
+    LastLogPosition end = eligibility.lastLogEntry();
+    boolean hasData = end.index() > 0 || context.getSnapshotStore().getCurrentSnapshot() != null;
+    return new ClusterStateResponse(
+        hasData && hasJoined(),
+        context.getTerm(),
+        end,
+        hasJoined()
+            ? ClusterStateResponse.RaftConfiguration.of(context.getCluster().getConfiguration())
+            : ClusterStateResponse.RaftConfiguration.NONE,
+        membership.memberList());
   }
 }

@@ -152,15 +152,7 @@ public final class StateMachineAdapter {
     public void writeTo(BufferOutput<?> to) {
       halt.throwIfHalted();
       try {
-        SnapshotFrame.writeHeader(to, index);
-        // Close this writer only on success, because closing writes the marker that declares the
-        // snapshot complete.
-        SnapshotFrame.ChunkWriter out = new SnapshotFrame.ChunkWriter(to);
-        DataOutputStream head = new DataOutputStream(out);
-        head.writeInt(memberList.length);
-        head.write(memberList);
-        machineSnapshot.writeTo(out);
-        out.close();
+        writeSnapshot(to, index, memberList, machineSnapshot);
       } catch (SnapshotTooLargeException e) {
         throw e;
       } catch (Throwable cause) {
@@ -177,6 +169,21 @@ public final class StateMachineAdapter {
               + "); this member stops so that it does not keep an incomplete snapshot",
           cause);
     }
+  }
+
+  /** Writes a {@link SnapshotFrame} with an encoded member list and a state machine's state. */
+  public static void writeSnapshot(
+      BufferOutput<?> to, long index, byte[] memberList, StateMachine.Snapshot state)
+      throws IOException {
+    SnapshotFrame.writeHeader(to, index);
+    // Close this writer only on success, because closing writes the marker that declares the
+    // snapshot complete.
+    SnapshotFrame.ChunkWriter out = new SnapshotFrame.ChunkWriter(to);
+    DataOutputStream head = new DataOutputStream(out);
+    head.writeInt(memberList.length);
+    head.write(memberList);
+    state.writeTo(out);
+    out.close();
   }
 
   void restore(BufferInput<?> from) {

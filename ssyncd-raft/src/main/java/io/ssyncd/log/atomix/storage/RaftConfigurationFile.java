@@ -8,6 +8,7 @@ import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
 import io.ssyncd.log.atomix.disk.CorruptLogRecoveryAdvice;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -52,6 +53,19 @@ public final class RaftConfigurationFile {
    */
   public static ChecksummedFile backupFile(Path directory) {
     return new ChecksummedFile(directory, "configuration", MAX_BYTES);
+  }
+
+  /** Returns whether a Raft configuration is stored. An unreadable file counts as one. */
+  static boolean isStored(Path directory) {
+    RaftConfigurationFile stored = new RaftConfigurationFile(directory);
+    try (InputStream in = Files.newInputStream(stored.file)) {
+      return in.read() == 1 || Files.exists(stored.backupCopy.path());
+    } catch (NoSuchFileException e) {
+      return Files.exists(stored.backupCopy.path());
+    } catch (IOException e) {
+      log.debug("Cannot read {}. Opening the log reports the cause.", stored.file, e);
+      return true;
+    }
   }
 
   /**

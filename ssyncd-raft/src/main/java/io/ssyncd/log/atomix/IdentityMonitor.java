@@ -1,0 +1,199 @@
+package io.ssyncd.log.atomix;
+
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogWarning;
+import io.ssyncd.log.Role;
+import io.ssyncd.log.atomix.codec.LastLogPosition;
+import io.ssyncd.log.atomix.formation.PeerState;
+import io.ssyncd.log.atomix.formation.PeerStatePoller;
+import io.ssyncd.log.atomix.formation.StateRequest;
+import io.ssyncd.log.atomix.roster.ClusterIdentity;
+import io.ssyncd.log.atomix.roster.MemberListChange;
+import io.ssyncd.log.atomix.roster.Membership;
+import java.security.SecureRandom;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BinaryOperator;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Compares the other members' state with the local one, after this member has joined. It sends
+ * nothing while the cluster has an identity and a leader, and all members respond to probes.
+ *
+ * <ul>
+ *   <li>It reports the members that belong to another cluster.
+ *   <li>On the leader of a cluster without an identity, it commits one once all members can read
+ *       it. Until then, any member can be downgraded.
+ *   <li>It lowers a catch-up target that no member can supply any more.
+ * </ul>
+ */
+final class IdentityMonitor implements Runnable {
+  private static final Logger log = LoggerFactory.getLogger(IdentityMonitor.class);
+
+  private final LogConfig config;
+  private final Membership membership;
+  private final EmbeddedRaftServer raftServer;
+  private final PeerStatePoller poller;
+  private final Predicate<String> isReachable;
+  private final AtomicBoolean checking = new AtomicBoolean();
+
+  /** Why each member is rejected, by name. */
+  private volatile Map<String, String> rejected = Map.of();
+
+  private volatile @Nullable String warning;
+
+  IdentityMonitor(
+      LogConfig config,
+      Membership membership,
+      EmbeddedRaftServer raftServer,
+      PeerStatePoller poller,
+      Predicate<String> isReachable) {
+    this.config = config;
+    this.membership = membership;
+    this.raftServer = raftServer;
+    this.poller = poller;
+    this.isReachable = isReachable;
+  }
+
+  /** Returns why requests to and from the member are refused, or null if they are not. */
+  @Nullable String rejection(String member) {
+    return rejected.get(member);
+  }
+
+  Optional<LogWarning> warning() {
+    return Optional.ofNullable(warning).map(text -> new LogWarning("cluster-differs", text));
+  }
+
+  @Override
+  public void run() {
+    Set<String> members = new HashSet<>(membership.memberList().members().keySet());
+    boolean lacksIdentity =
+        membership.identities().identity() == null
+            && raftServer.roleLeaderAndTerm().role() == Role.LEADER;
+    boolean needed =
+        lacksIdentity
+            || warning != null
+            || raftServer.roleLeaderAndTerm().leader() == null
+            || !members.stream()
+                .allMatch(name -> name.equals(config.member()) || isReachable.test(name));
+    if (!needed || !raftServer.clusterJoiner().hasJoined() || checking.getAndSet(true)) {
+      return;
+    }
+    members.add(config.member());
+    var unused =
+        poller
+            .poll(members, StateRequest.QUERY)
+            .thenCompose(responses -> check(responses, members, lacksIdentity))
+            .whenComplete(
+                (done, error) -> {
+                  checking.set(false);
+                  if (error != null) {
+                    log.debug("The check of the cluster's identity will be repeated.", error);
+                  }
+                });
+  }
+
+  private CompletableFuture<Void> check(
+      Map<String, PeerState> responses, Set<String> members, boolean lacksIdentity) {
+    PeerState own = responses.get(config.member());
+    if (own == null) {
+      return CompletableFuture.completedFuture(null);
+    }
+    Map<String, PeerState> foreign = new TreeMap<>(responses);
+    foreign.entrySet().removeIf(each -> isCompatible(own, each.getKey(), each.getValue()));
+    report(own, foreign);
+    if (!responses.keySet().containsAll(members)) {
+      return CompletableFuture.completedFuture(null);
+    }
+    // All members have responded, so an entry that none of them has is lost for good.
+    ClusterIdentity identity = own.identity();
+    raftServer
+        .clusterJoiner()
+        .lowerCatchUpTarget(
+            responses.entrySet().stream()
+                .filter(each -> !foreign.containsKey(each.getKey()))
+                .map(each -> each.getValue().cluster().lastEntry())
+                .reduce(
+                    identity == null ? LastLogPosition.EMPTY : identity.origin(),
+                    BinaryOperator.maxBy(Comparator.naturalOrder())));
+    return lacksIdentity && mayCommitIdentity(responses)
+        ? raftServer.propose(new MemberListChange.AdoptIdentity(newIdentity(responses)))
+        : CompletableFuture.completedFuture(null);
+  }
+
+  private boolean isCompatible(PeerState own, String name, PeerState peer) {
+    if (own.identity() == null) {
+      return peer.identity() == null || own.belongsTo(peer.identity(), config.member());
+    }
+    return peer.belongsTo(own.identity(), name) || (peer.supportsIdentity() && !peer.hasJoined());
+  }
+
+  private boolean mayCommitIdentity(Map<String, PeerState> responses) {
+    // After a promotion in pair mode, the other host may join again with an older release.
+    return membership.memberList().index() > 0
+        && (responses.size() > 1 || config.pairing().isEmpty())
+        && responses.values().stream()
+            .allMatch(
+                peer -> peer.supportsIdentity() && peer.hasJoined() && peer.identity() == null);
+  }
+
+  private static ClusterIdentity newIdentity(Map<String, PeerState> responses) {
+    Map<String, Long> founders = new TreeMap<>();
+    responses.forEach((name, peer) -> founders.put(name, peer.directoryId()));
+    return new ClusterIdentity(new SecureRandom().nextLong(), founders, 0, 0);
+  }
+
+  private void report(PeerState own, Map<String, PeerState> foreign) {
+    Map<String, String> reasons = new TreeMap<>();
+    foreign.forEach(
+        (name, peer) ->
+            reasons.put(
+                name,
+                peer.supportsIdentity()
+                    ? "it holds the history of another cluster with the same name"
+                    : "it runs a release that cannot check the cluster's identity"));
+    String text = foreign.isEmpty() ? null : describe(own, foreign);
+    if (!reasons.equals(rejected) && text != null) {
+      log.error("{}", text);
+    }
+    rejected = reasons;
+    warning = text;
+  }
+
+  private String describe(PeerState own, Map<String, PeerState> foreign) {
+    if (foreign.values().stream().noneMatch(peer -> peer.supportsIdentity() || peer.hasHistory())) {
+      return "The release on %s cannot check this cluster's identity, so it cannot join. Upgrade it."
+          .formatted(String.join(" and ", foreign.keySet()));
+    }
+    return ("These members hold the histories of different clusters with the same name: %s; %s."
+            + " They reject each other and keep their data. This happens when a majority starts"
+            + " with empty directories or from a backup. Choose the history to keep. Then stop all"
+            + " members of the other history, move their data directories aside, and start them"
+            + " again.")
+        .formatted(
+            describe(config.member(), own),
+            foreign.entrySet().stream()
+                .map(each -> describe(each.getKey(), each.getValue()))
+                .collect(Collectors.joining("; ")));
+  }
+
+  private static String describe(String name, PeerState state) {
+    ClusterIdentity identity = state.identity();
+    return "%s has %s and a log up to entry %d%s"
+        .formatted(
+            name,
+            identity == null ? "no identity" : "identity " + identity.text(),
+            state.cluster().lastEntry().index(),
+            state.supportsIdentity() ? "" : ", and must also be upgraded");
+  }
+}

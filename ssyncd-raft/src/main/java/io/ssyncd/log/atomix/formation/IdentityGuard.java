@@ -1,0 +1,109 @@
+package io.ssyncd.log.atomix.formation;
+
+import io.ssyncd.log.atomix.net.SubjectRouter;
+import io.ssyncd.log.atomix.net.TransportRequestHandler;
+import io.ssyncd.log.atomix.peers.RaftPeerProber;
+import io.ssyncd.log.atomix.roster.ClusterIdentity;
+import io.ssyncd.log.atomix.roster.Membership;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.LongAdder;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Refuses every request from a member with another {@link ClusterIdentity}. A member that has an
+ * identity sends each subject as {@code SUBJECT@ID}. Older releases refuse any change to the
+ * handshake, and a cluster can gain its identity while its connections are open. Thread-safe.
+ */
+public final class IdentityGuard implements SubjectRouter {
+  private final String self;
+  private final Membership membership;
+  private final PeerStatePoller poller;
+  private final LongAdder refusals = new LongAdder();
+  private volatile boolean joined;
+  private volatile @Nullable ClusterIdentity awaited;
+
+  public IdentityGuard(String self, Membership membership, PeerStatePoller poller) {
+    this.self = self;
+    this.membership = membership;
+    this.poller = poller;
+  }
+
+  /** Lets a member that waits to join exchange probes with its future cluster. */
+  public void awaitCluster(@Nullable ClusterIdentity identity) {
+    awaited = identity;
+  }
+
+  /** Starts to accept requests other than probes. The stored identity must be final. */
+  public void onJoined() {
+    joined = true;
+  }
+
+  /** Returns how many requests were refused because of their identity. */
+  public long refusals() {
+    return refusals.sum();
+  }
+
+  private String suffix(boolean hasJoined) {
+    ClusterIdentity identity = hasJoined ? membership.identities().identity() : awaited;
+    return identity == null ? "" : "@" + identity.text();
+  }
+
+  @Override
+  public String toWire(String subject) {
+    return subject.equals(StateRequest.SUBJECT) ? subject : subject + suffix(joined);
+  }
+
+  @Override
+  public @Nullable TransportRequestHandler findHandler(
+      String wireSubject, Map<String, TransportRequestHandler> handlers) {
+    int at = wireSubject.indexOf('@');
+    String subject = at < 0 ? wireSubject : wireSubject.substring(0, at);
+    String theirs = wireSubject.substring(subject.length());
+    TransportRequestHandler handler = handlers.get(subject);
+    if (handler == null || subject.equals(StateRequest.SUBJECT)) {
+      return handler;
+    }
+    if (!joined) {
+      return subject.equals(RaftPeerProber.PROBE_SUBJECT) && theirs.equals(suffix(false))
+          ? handler
+          : (from, payload) -> refuse(self + " has not joined its cluster yet");
+    }
+    if (theirs.equals(suffix(true))) {
+      return handler;
+    }
+    return (from, payload) ->
+        adoptIfFounder(from)
+            .thenCompose(
+                done -> {
+                  if (theirs.equals(suffix(true))) {
+                    return handler.handle(from, payload);
+                  }
+                  refusals.increment();
+                  return refuse(self + " and " + from + " belong to different clusters");
+                });
+  }
+
+  /** Learns an identity that the cluster has committed, but that this member has not applied. */
+  private CompletableFuture<Void> adoptIfFounder(String sender) {
+    if (membership.identities().identity() != null) {
+      return CompletableFuture.completedFuture(null);
+    }
+    return poller
+        .poll(List.of(sender), StateRequest.QUERY)
+        .thenAccept(
+            responses -> {
+              PeerState state = responses.get(sender);
+              ClusterIdentity identity = state == null ? null : state.identity();
+              if (identity != null
+                  && identity.hasFounder(self, membership.identities().directoryId())) {
+                membership.adoptIdentity(identity);
+              }
+            });
+  }
+
+  private static CompletableFuture<byte[]> refuse(String reason) {
+    return CompletableFuture.failedFuture(new IllegalStateException(reason));
+  }
+}

@@ -1,0 +1,201 @@
+package io.ssyncd.log.atomix.formation;
+
+import io.ssyncd.log.atomix.codec.LastLogPosition;
+import io.ssyncd.log.atomix.roster.ClusterIdentity;
+import io.ssyncd.log.atomix.roster.ClusterStateResponse;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.BinaryOperator;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides from one round of responses whether a member without a Raft log joins a cluster, forms
+ * one or waits. It uses no clock, thread or I/O. The first rule that applies decides:
+ *
+ * <ol>
+ *   <li>If a majority of some cluster responds, this member joins that cluster.
+ *   <li>If any member was given a backup, clusters that were not formed from such a backup are
+ *       ignored from here on, because the operator is replacing them.
+ *   <li>If members of several clusters respond, the operator must choose.
+ *   <li>If members of one cluster respond, this member joins it.
+ *   <li>A majority of the configured members forms a cluster if it has the same backup, or if no
+ *       member has one.
+ * </ol>
+ */
+public final class JoinPolicy {
+  private final String self;
+  private final PeerState own;
+  private final Set<String> configured;
+  private final SortedMap<String, PeerState> responses;
+
+  /**
+   * @param responses the members that responded, including the local one
+   */
+  private JoinPolicy(String self, Set<String> configured, Map<String, PeerState> responses) {
+    this.self = self;
+    this.own = Objects.requireNonNull(responses.get(self));
+    this.configured = configured;
+    this.responses = new TreeMap<>(responses);
+  }
+
+  /**
+   * @param configured the members in the local configuration
+   * @param responses the members that responded, including the local one
+   * @param rejected whether a peer has rejected this host as a non-member. That peer may run a
+   *     cluster, and two hosts that await their addition to it must not form a second one.
+   */
+  public static JoinDecision decide(
+      String self, Set<String> configured, Map<String, PeerState> responses, boolean rejected) {
+    return new JoinPolicy(self, configured, responses).decide(rejected);
+  }
+
+  /** The responding members of one cluster. */
+  private record Cluster(@Nullable ClusterIdentity identity, SortedMap<String, PeerState> members) {
+    PeerState newest() {
+      return Collections.max(
+          members.values(),
+          Comparator.comparing((PeerState peer) -> peer.cluster().configuration().index())
+              .thenComparing(peer -> peer.cluster().memberList().index()));
+    }
+
+    boolean hasMajority() {
+      List<String> voters = newest().cluster().configuration().voters();
+      return voters.stream().filter(members::containsKey).count() > voters.size() / 2;
+    }
+  }
+
+  private JoinDecision decide(boolean rejected) {
+    List<Cluster> clusters = findClusters();
+    SortedSet<String> restoring = membersThat(peer -> peer.backup() != 0);
+    if (clusters.stream().anyMatch(Cluster::hasMajority)) {
+      clusters.removeIf(cluster -> !cluster.hasMajority());
+    } else if (!restoring.isEmpty()) {
+      clusters.removeIf(cluster -> !isFormedFromAGivenBackup(cluster.identity()));
+    }
+    if (clusters.size() > 1) {
+      return new JoinDecision.Wait(
+          "the members %s hold the histories of different clusters, so %s joins neither; choose one history, then stop each member of the others, move its data directory aside and start it again"
+              .formatted(clusters.stream().map(each -> each.members().keySet()).toList(), self),
+          null);
+    }
+    return clusters.isEmpty() ? form(restoring, rejected) : join(clusters.get(0));
+  }
+
+  private List<Cluster> findClusters() {
+    SortedMap<String, PeerState> left = new TreeMap<>(responses);
+    left.values().removeIf(peer -> !peer.hasHistory());
+    List<Cluster> clusters = new ArrayList<>();
+    while (!left.isEmpty()) {
+      ClusterIdentity identity =
+          left.values().stream()
+              .map(PeerState::identity)
+              .filter(Objects::nonNull)
+              .findFirst()
+              .orElse(null);
+      SortedMap<String, PeerState> members = new TreeMap<>(left);
+      members.entrySet().removeIf(each -> !each.getValue().belongsTo(identity, each.getKey()));
+      left.keySet().removeAll(members.keySet());
+      clusters.add(new Cluster(identity, members));
+    }
+    return clusters;
+  }
+
+  private boolean isFormedFromAGivenBackup(@Nullable ClusterIdentity identity) {
+    return identity != null
+        && identity.backup() != 0
+        && responses.values().stream().anyMatch(peer -> peer.backup() == identity.backup());
+  }
+
+  private JoinDecision form(SortedSet<String> restoring, boolean rejected) {
+    SortedSet<String> founders =
+        membersThat(peer -> !peer.hasHistory() && peer.backup() == own.backup());
+    boolean majority = founders.size() > configured.size() / 2;
+    if (!restoring.isEmpty()) {
+      return majority && own.backup() != 0
+          ? new JoinDecision.Form(founders)
+          : new JoinDecision.Wait(
+              "a cluster is formed from a backup only when %d of the members %s run with an empty directory and the same backup (started with a backup so far: %s)"
+                  .formatted(configured.size() / 2 + 1, new TreeSet<>(configured), restoring),
+              null);
+    }
+    if (!majority || rejected) {
+      return new JoinDecision.Wait(null, null);
+    }
+    // A member of an older release forms the cluster without waiting for an identity.
+    return membersThat(peer -> !peer.supportsIdentity() || peer.hasJoined()).isEmpty()
+        ? new JoinDecision.Form(founders)
+        : JoinDecision.Join.newCluster(null);
+  }
+
+  private JoinDecision join(Cluster cluster) {
+    ClusterIdentity identity = cluster.identity();
+    PeerState newest = cluster.newest();
+    ClusterStateResponse.RaftConfiguration raft = newest.cluster().configuration();
+    if (!raft.memberTypes().containsKey(self)) {
+      return new JoinDecision.Wait(self + " is not a member of this cluster yet", newest);
+    }
+    long term =
+        cluster.members().values().stream().mapToLong(p -> p.cluster().term()).max().orElse(0);
+    if (!raft.isVoter(self) || isFounder(self, own, identity)) {
+      return new JoinDecision.Join(identity, newest.cluster(), LastLogPosition.EMPTY, term);
+    }
+    // This voter may have acknowledged entries that it has lost. Every majority that stored an
+    // entry must therefore include a member that responds and still has its log.
+    List<String> voters = raft.voters();
+    List<String> silent = voters.stream().filter(name -> !responses.containsKey(name)).toList();
+    long intact =
+        responses.entrySet().stream()
+            .filter(each -> voters.contains(each.getKey()))
+            .filter(
+                each ->
+                    cluster.members().containsKey(each.getKey())
+                        || isFounder(each.getKey(), each.getValue(), identity))
+            .count();
+    if (!silent.isEmpty() && intact <= voters.size() / 2) {
+      return new JoinDecision.Wait(
+          "%s is new or has lost its Raft log, so it waits until more members are reachable (unreachable now: %s)"
+              .formatted(self, String.join(", ", silent)),
+          newest);
+    }
+    // A member that is still catching up stands for the silent members that it once heard from.
+    LastLogPosition target =
+        cluster.members().values().stream()
+            .flatMap(
+                peer ->
+                    silent.isEmpty()
+                        ? Stream.of(peer.cluster().lastEntry())
+                        : Stream.of(peer.cluster().lastEntry(), peer.catchUpTarget()))
+            .reduce(
+                identity == null ? LastLogPosition.EMPTY : identity.origin(),
+                BinaryOperator.maxBy(Comparator.naturalOrder()));
+    return new JoinDecision.Join(identity, newest.cluster(), target, term);
+  }
+
+  /** Returns whether a member can start from the beginning of the history as one of its voters. */
+  public static boolean isFounder(String name, PeerState peer, @Nullable ClusterIdentity identity) {
+    return identity != null
+        && peer.belongsTo(identity, name)
+        && (identity.backup() == 0 || identity.backup() == peer.backup());
+  }
+
+  private SortedSet<String> membersThat(Predicate<PeerState> condition) {
+    SortedSet<String> names = new TreeSet<>(responses.keySet());
+    names.removeIf(name -> !configured.contains(name) || !condition.test(stateOf(name)));
+    return names;
+  }
+
+  private PeerState stateOf(String member) {
+    return Objects.requireNonNull(responses.get(member));
+  }
+}
