@@ -17,6 +17,7 @@ import io.ssyncd.node.SyncNode;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,6 +28,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -104,9 +106,13 @@ public final class ClusterMember implements AutoCloseable {
     return new Builder(MemberAddresses.requireName(cluster), MemberAddresses.requireName(member));
   }
 
-  private ClusterMember start() throws LogRefusedException {
+  private ClusterMember start(@Nullable Path backup) throws LogRefusedException {
     node.show(client);
-    node.start();
+    if (backup == null) {
+      node.start();
+    } else {
+      node.start(backup);
+    }
     var unusedHalt =
         node.halted().thenAccept(why -> client.pipeline.close("the member has halted: " + why));
     var unusedTimer =
@@ -254,6 +260,21 @@ public final class ClusterMember implements AutoCloseable {
   }
 
   /**
+   * Writes all maps and records to a file for {@link Builder#restoreFrom}, while writes continue.
+   * With a quorum, the file includes every write that completed before this call. Without one, it
+   * holds what this member knows to be committed. Only the owner can read the file.
+   *
+   * @return completes once the file is on disk. Fails with an {@link IOException}, or with {@link
+   *     ClusterUnavailableException} if this member has stopped or has no state yet. An existing
+   *     file is replaced only on success.
+   */
+  public CompletableFuture<Void> backup(Path file) {
+    Path target = file.toAbsolutePath();
+    return CompletableFuture.runAsync(
+        () -> MemberBackup.write(node, raft, target), client.callbackThreads);
+  }
+
+  /**
    * Returns the underlying node, for its status, membership changes and leadership transfers. Close
    * this member, not the node.
    */
@@ -292,6 +313,7 @@ public final class ClusterMember implements AutoCloseable {
     private LogConfig.@Nullable MemberAddress listen;
     private List<AddressRange> allow = List.of();
     private @Nullable Path directory;
+    private @Nullable Path backup;
     private @Nullable UnaryOperator<LogConfig> security;
     private List<EndpointFactory> endpoints = List.of();
     private Duration timeout = Duration.ofSeconds(5);
@@ -337,6 +359,19 @@ public final class ClusterMember implements AutoCloseable {
     /** Sets this member's own data directory, which is created if necessary. */
     public Builder directory(Path dataDirectory) {
       directory = dataDirectory.toAbsolutePath();
+      return this;
+    }
+
+    /**
+     * Forms a new cluster with the state in a file from {@link ClusterMember#backup}. Give the same
+     * file to a majority of the {@link #members}, and start those first. The cluster gets a new
+     * identity, so it rejects the members of the old one.
+     *
+     * <p>The file is ignored if the directory is already in use, or if this member finds a running
+     * cluster. Otherwise {@link #start} refuses a missing or damaged file, and changes nothing.
+     */
+    public Builder restoreFrom(Path backupFile) {
+      backup = backupFile.toAbsolutePath();
       return this;
     }
 
@@ -452,7 +487,7 @@ public final class ClusterMember implements AutoCloseable {
       NodeConfig config =
           new NodeConfig(directory, logConfig, feeds)
               .withMaterialise(NodeConfig.Materialise.continuous(kinds));
-      return new ClusterMember(this, config, logFactory.apply(logConfig)).start();
+      return new ClusterMember(this, config, logFactory.apply(logConfig)).start(backup);
     }
   }
 }

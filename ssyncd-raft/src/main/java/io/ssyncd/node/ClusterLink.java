@@ -71,6 +71,14 @@ public interface ClusterLink {
    */
   CompletableFuture<Long> barrier();
 
+  /**
+   * Returns the last log index of the backup from which the cluster was formed, or 0. State up to
+   * that index was restored, so a member's local data may be newer than it.
+   */
+  default long restoredIndex() {
+    return 0;
+  }
+
   /** Returns a read-only view of the replicated records. */
   TableView table();
 

@@ -7,6 +7,7 @@ import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.admin.BackupFile;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.diff.TableDiff;
 import io.ssyncd.node.diff.TableDiffs;
@@ -29,6 +30,7 @@ import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -132,6 +134,19 @@ public final class SyncNode implements AutoCloseable {
         directory ->
             new NodeComponents(
                 config, tuning, raft, table, services, endpoints, host, directory, observers));
+  }
+
+  /**
+   * Like {@link #start()}, but forms a new cluster with the state in a file from {@link #save}. A
+   * majority of the configured members must start with the same file, which must stay in place
+   * until they have a leader. The file is ignored if this member already belongs to a cluster, or
+   * finds a running one.
+   *
+   * @throws LogRefusedException also if the file is needed but unusable; nothing was changed
+   */
+  public void start(Path backup) throws LogRefusedException {
+    BackupFile.restoreIfEmpty(backup, raft, services.servicesByCode().keySet());
+    start();
   }
 
   /**
@@ -292,8 +307,8 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Saves a consistent snapshot of the replicated state. First blocks until this member has applied
-   * every log entry that was committed before the call.
+   * Saves a consistent snapshot of the records and the cluster services' state. First blocks until
+   * this member has applied every log entry that was committed before the call.
    *
    * @param to receives the bytes of a {@link SavedTable}; flushed, but not closed
    * @return the header of the snapshot
@@ -317,7 +332,18 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Replaces the replicated state on all members with a saved snapshot, keeping records that
+   * Like {@link #save(OutputStream, Predicate)}, but needs no quorum. It saves what this member
+   * knows to be committed, which may lack the latest changes.
+   *
+   * @throws LogUnavailableException if this member has no replicated state yet
+   */
+  public Optional<SavedTable> saveLocalReplica(OutputStream to, Predicate<SessionKey> withheld)
+      throws IOException, LogUnavailableException {
+    return requireStartedComponents().snapshots.saveLocalReplica(to, withheld);
+  }
+
+  /**
+   * Replaces the records on all members with those in a saved snapshot, keeping records that
    * changed after the save. The replacement is atomic. Blocks until the whole stream is committed;
    * only one restore runs at a time.
    *

@@ -6,18 +6,21 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The header of a backup file of the replicated records; see {@link SavedTableWriter} and {@link
+ * The header of a backup file of the replicated state; see {@link SavedTableWriter} and {@link
  * SavedTableReader}. Integers are big-endian. Names are UTF-8 with a one-byte length prefix. A
  * checksum is the CRC-32C (u32) of all preceding bytes of the file.
  *
  * <ul>
- *   <li>Header: {@code magic "SSYNCDF1" | version u16 = 1 or 2 | cluster name | member name | index
+ *   <li>Header: {@code magic "SSYNCDF1" | version u16 = 1 to 3 | cluster name | member name | index
  *       i64 | epoch i64 | savedAtMs i64 | http records i64 | recent records i64 | other kinds |
- *       digest u64 | checksum}
+ *       services | digest u64 | checksum}
  *   <li>Other kinds, from version 2: {@code n u8, each: kind u8 | records i64}
+ *   <li>Services, from version 3: {@code n u8, each: code u8 | state digest u64}
  *   <li>Block: {@code 1 u8 | kind u8 | name | n u16, at least 1, each: length u16 | record}, then a
  *       checksum
- *   <li>End: {@code 0 u8 | checksum}
+ *   <li>End: {@code 0 u8 | remaining state | checksum}
+ *   <li>Remaining state, from version 3: a {@link SnapshotFormat snapshot} without records, in
+ *       chunks: {@code n u16, bytes[n], ... | 0 u16}
  * </ul>
  *
  * <p>A block exceeds {@link #BLOCK_BYTES} by at most one record, so that corruption is detected
@@ -50,6 +53,7 @@ public record SavedTable(
 
   static final int VERSION = 1;
   static final int VERSION_WITH_OTHERS = 2;
+  static final int VERSION_WITH_WHOLE_STATE = 3;
   static final int BLOCK_BYTES = 32 * 1024;
   static final int MAX_BLOCK_RECORDS = 4096;
   static final int MAX_NAME_BYTES = 255;

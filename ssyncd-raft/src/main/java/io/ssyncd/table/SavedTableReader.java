@@ -8,10 +8,13 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -25,6 +28,8 @@ public final class SavedTableReader {
   private final Interner interner = new Interner();
   private final SavedTable header;
   private final Map<Kind, Long> recordsReadByKind = new EnumMap<>(Kind.class);
+  private final SortedMap<Integer, Long> serviceDigests = new TreeMap<>();
+  private final boolean hasWholeState;
   private long hashSum;
   private boolean ended;
 
@@ -37,15 +42,15 @@ public final class SavedTableReader {
   public SavedTableReader(InputStream source) throws IOException {
     from = new SnapshotInput(source);
     if (from.readLong("magic number") != SavedTable.MAGIC) {
-      throw from.corruptionError("the file was not saved by ssyncdctl");
+      throw from.corruptionError("the file is not a backup of ssyncd");
     }
     int version = from.readU16("version");
-    if (version < 1 || version > SavedTable.VERSION_WITH_OTHERS) {
+    if (version < 1 || version > SavedTable.VERSION_WITH_WHOLE_STATE) {
       throw from.corruptionError(
           "the file has format version "
               + version
               + ", but this release reads versions up to "
-              + SavedTable.VERSION_WITH_OTHERS);
+              + SavedTable.VERSION_WITH_WHOLE_STATE);
     }
     String cluster = from.readName("name of the cluster");
     String member = from.readName("name of the member");
@@ -55,8 +60,12 @@ public final class SavedTableReader {
     long http = from.readLong("number of HTTP sessions");
     long recent = from.readLong("number of xt_recent entries");
     SortedMap<Kind, Long> others = new TreeMap<>();
-    if (version == SavedTable.VERSION_WITH_OTHERS) {
+    if (version >= SavedTable.VERSION_WITH_OTHERS) {
       readCountsOfRecordsUnknownToFirstRelease(others);
+    }
+    hasWholeState = version >= SavedTable.VERSION_WITH_WHOLE_STATE;
+    for (int left = hasWholeState ? from.readU8("number of services") : 0; left > 0; left--) {
+      serviceDigests.put(from.readU8("service"), from.readLong("digest of a service"));
     }
     String digest = TableDigest.toHex(from.readLong("digest"));
     from.verifyChecksum();
@@ -81,6 +90,20 @@ public final class SavedTableReader {
     return header;
   }
 
+  /** Returns the codes of the cluster services whose state the file contains. */
+  public Set<Integer> services() {
+    return Collections.unmodifiableSet(serviceDigests.keySet());
+  }
+
+  SortedMap<Integer, Long> serviceDigests() {
+    return serviceDigests;
+  }
+
+  /** Consumes the state that follows the records. */
+  interface RemainingStateReader {
+    void read(InputStream snapshotWithoutRecords) throws IOException;
+  }
+
   /**
    * Returns the records of the next block. Returns an empty list at the end of the file, after
    * verifying the counts and the digest against the header.
@@ -88,11 +111,18 @@ public final class SavedTableReader {
    * @throws UnusableSnapshotException if the file is corrupt or truncated
    */
   public List<SessionRecord> next() throws IOException {
+    return next(rest -> rest.transferTo(OutputStream.nullOutputStream()));
+  }
+
+  List<SessionRecord> next(RemainingStateReader remainingState) throws IOException {
     if (ended) {
       return List.of();
     }
     int more = from.readU8("flag that says whether another block of records follows");
     if (more == 0) {
+      if (hasWholeState) {
+        remainingState.read(new ChunkedInput(from, "state other than the records"));
+      }
       verifyFileIntegrity();
       return List.of();
     }

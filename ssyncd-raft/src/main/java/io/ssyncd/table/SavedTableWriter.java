@@ -18,6 +18,7 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes a backup file of the replicated records, in the format that {@link SavedTable} describes.
@@ -34,7 +35,7 @@ public final class SavedTableWriter {
   }
 
   /**
-   * Writes the complete backup and flushes the stream, but does not close it.
+   * Writes a backup of only the records and flushes the stream, but does not close it.
    *
    * @param cluster the cluster's name
    * @param member the local member's name
@@ -43,6 +44,20 @@ public final class SavedTableWriter {
    */
   public static SavedTable write(
       String cluster, String member, long savedAtMs, TableCopy table, OutputStream target)
+      throws IOException {
+    return write(cluster, member, savedAtMs, table, null, target);
+  }
+
+  /**
+   * @param rest the state other than the records, or null to omit it
+   */
+  static SavedTable write(
+      String cluster,
+      String member,
+      long savedAtMs,
+      TableCopy table,
+      @Nullable StateBackup rest,
+      OutputStream target)
       throws IOException {
     SavedTable saved =
         new SavedTable(
@@ -56,11 +71,16 @@ public final class SavedTableWriter {
             table.digest(),
             countRecordsUnknownToFirstRelease(table));
     SavedTableWriter writer = new SavedTableWriter(target);
-    writer.writeHeader(saved);
+    writer.writeHeader(saved, rest);
     for (Map.Entry<Scope, List<SessionRecord>> each : table.records().entrySet()) {
       writer.writeRecords(each.getKey(), each.getValue());
     }
     writer.to.writeByte(0);
+    if (rest != null) {
+      try (ChunkedOutput chunks = new ChunkedOutput(writer.to)) {
+        rest.withoutRecords.writeTo(chunks);
+      }
+    }
     writer.writeChecksum();
     target.flush();
     return saved;
@@ -87,10 +107,11 @@ public final class SavedTableWriter {
     return others;
   }
 
-  private void writeHeader(SavedTable saved) throws IOException {
-    boolean others = !saved.others().isEmpty();
+  private void writeHeader(SavedTable saved, @Nullable StateBackup rest) throws IOException {
+    boolean others = rest != null || !saved.others().isEmpty();
     to.writeLong(SavedTable.MAGIC);
-    to.writeShort(others ? SavedTable.VERSION_WITH_OTHERS : SavedTable.VERSION);
+    int recordsOnly = others ? SavedTable.VERSION_WITH_OTHERS : SavedTable.VERSION;
+    to.writeShort(rest != null ? SavedTable.VERSION_WITH_WHOLE_STATE : recordsOnly);
     writeName(saved.cluster());
     writeName(saved.member());
     to.writeLong(saved.index());
@@ -102,6 +123,13 @@ public final class SavedTableWriter {
       to.writeByte(saved.others().size());
       for (Map.Entry<Kind, Long> each : saved.others().entrySet()) {
         to.writeByte(each.getKey().code());
+        to.writeLong(each.getValue());
+      }
+    }
+    if (rest != null) {
+      to.writeByte(rest.serviceDigests.size());
+      for (Map.Entry<Integer, Long> each : rest.serviceDigests.entrySet()) {
+        to.writeByte(each.getKey());
         to.writeLong(each.getValue());
       }
     }

@@ -73,6 +73,10 @@ public final class SessionTable implements TableView, StateMachine {
   private static final Logger log = LoggerFactory.getLogger(SessionTable.class);
 
   private final ReentrantReadWriteLock lock = new ReentrantReadWriteLock();
+
+  /** Keeps a backup from calling the services while they take or load a snapshot. */
+  private final Object snapshotLock = new Object();
+
   private final List<TableListener> listeners = new CopyOnWriteArrayList<>();
   private final AppliedIndexWaiters waiters = new AppliedIndexWaiters();
   private final AtomicLongArray outcomes = new AtomicLongArray(Outcome.values().length);
@@ -175,17 +179,34 @@ public final class SessionTable implements TableView, StateMachine {
    */
   @Override
   public StateMachine.Snapshot takeSnapshot() throws IOException {
-    return new SnapshotWriter(state);
+    synchronized (snapshotLock) {
+      return new SnapshotWriter(state);
+    }
+  }
+
+  /** Captures the whole state for a backup. Entries are not applied during the call. */
+  public StateBackup captureBackup() throws IOException {
+    synchronized (snapshotLock) {
+      lock.readLock().lock();
+      try {
+        return new StateBackup(copy(), state);
+      } finally {
+        lock.readLock().unlock();
+      }
+    }
   }
 
   @Override
   public void readSnapshot(InputStream from) throws IOException {
-    TableState read = SnapshotReader.read(from, interner, state.services);
-    lock.writeLock().lock();
-    try {
-      state = read;
-    } finally {
-      lock.writeLock().unlock();
+    TableState read;
+    synchronized (snapshotLock) {
+      read = SnapshotReader.read(from, interner, state.services);
+      lock.writeLock().lock();
+      try {
+        state = read;
+      } finally {
+        lock.writeLock().unlock();
+      }
     }
     notifyListeners(listener -> listener.restored(read.appliedIndex));
     waiters.onApplied(read.appliedIndex);

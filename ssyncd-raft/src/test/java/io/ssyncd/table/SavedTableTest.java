@@ -111,9 +111,9 @@ class SavedTableTest {
   @Test
   void rejectsANewerFormatVersion() throws Exception {
     byte[] file = saveRandomRecords(1);
-    file[9] = 3;
+    file[9] = 4;
     assertThatThrownBy(() -> read(file))
         .isInstanceOf(UnusableSnapshotException.class)
-        .hasMessageContainingAll("version 3", "up to 2");
+        .hasMessageContainingAll("version 4", "up to 3");
   }
 }

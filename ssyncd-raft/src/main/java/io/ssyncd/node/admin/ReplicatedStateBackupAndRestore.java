@@ -23,9 +23,8 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.RestoreUnderWay;
 import io.ssyncd.table.SavedTable;
 import io.ssyncd.table.SavedTableReader;
-import io.ssyncd.table.SavedTableWriter;
 import io.ssyncd.table.SessionTable;
-import io.ssyncd.table.TableCopy;
+import io.ssyncd.table.StateBackup;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -75,19 +74,33 @@ public final class ReplicatedStateBackupAndRestore {
   public Optional<SavedTable> save(OutputStream to, Predicate<SessionKey> isSecretKey)
       throws IOException, LogUnavailableException, InterruptedException {
     proposer.awaitReadBarrier();
-    TableCopy copy = table.copy();
-    if (copy.records().values().stream()
+    return write(table.captureBackup(), to, isSecretKey);
+  }
+
+  /** Like {@link #save}, but does not wait for entries that this member has not applied. */
+  public Optional<SavedTable> saveLocalReplica(OutputStream to, Predicate<SessionKey> isSecretKey)
+      throws IOException, LogUnavailableException {
+    StateBackup backup = table.captureBackup();
+    if (backup.records().index() == 0) {
+      throw new LogUnavailableException(
+          "This member has no replicated state yet, so there is nothing to save.");
+    }
+    return write(backup, to, isSecretKey);
+  }
+
+  private Optional<SavedTable> write(
+      StateBackup backup, OutputStream to, Predicate<SessionKey> isSecretKey) throws IOException {
+    if (backup.records().records().values().stream()
         .flatMap(List::stream)
         .anyMatch(record -> isSecretKey.test(record.key()))) {
       return Optional.empty();
     }
     return Optional.of(
-        SavedTableWriter.write(
-            config.log().cluster(), config.name(), System.currentTimeMillis(), copy, to));
+        backup.writeTo(to, config.log().cluster(), config.name(), System.currentTimeMillis()));
   }
 
   /**
-   * Replaces the replicated state with a saved snapshot.
+   * Replaces the records with those in a saved snapshot.
    *
    * @param allowOtherCluster whether to accept a snapshot from a cluster with a different name
    */

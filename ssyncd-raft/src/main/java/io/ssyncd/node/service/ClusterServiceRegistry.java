@@ -255,6 +255,11 @@ public final class ClusterServiceRegistry {
     }
 
     @Override
+    public long restoredIndex() {
+      return raft.restoredIndex();
+    }
+
+    @Override
     public TableView table() {
       return table;
     }

@@ -1,0 +1,245 @@
+package io.ssyncd.embed;
+
+import static io.ssyncd.embed.RecoveryRig.await;
+import static io.ssyncd.embed.RecoveryRig.contents;
+import static io.ssyncd.embed.RecoveryRig.map;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.table.SavedTableWriter;
+import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.TableCopy;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+@Tag("long")
+class BackupAndRestoreTest {
+  private static final Map<String, String> SAVED = Map.of("owner", "alice");
+
+  @TempDir Path directory;
+  private RecoveryRig rig;
+  private Path backup;
+
+  @BeforeEach
+  void createRig() {
+    rig = new RecoveryRig(directory, 3);
+    backup = directory.resolve("backup");
+  }
+
+  @AfterEach
+  void stopCluster() {
+    rig.close();
+  }
+
+  private void formClusterAndBackUp() throws Exception {
+    rig.start("n1", "n2", "n3");
+    rig.awaitLeader("n1", "n2", "n3");
+    map(rig.member("n1")).put("owner", "alice").join();
+    rig.member("n2").backup(backup).join();
+  }
+
+  private void loseAllMembers() throws IOException {
+    rig.moveAside("n1", "n2", "n3");
+    rig.names().forEach(rig::giveNewAddress);
+  }
+
+  @Test
+  void survivorBacksUpWithoutAQuorumAndTheRestoredClusterRejectsALostHost() throws Exception {
+    formClusterAndBackUp();
+    map(rig.member("n1")).put("last", "write").join();
+    rig.crash("n1", "n2", "n3");
+    rig.start("n1");
+    rig.member("n1").backup(backup).join();
+    assertThat(Files.getPosixFilePermissions(backup))
+        .isEqualTo(PosixFilePermissions.fromString("rw-------"));
+
+    // The lost host n3 is back, but has no quorum, so it is not a running cluster.
+    rig.moveAside("n1", "n2");
+    rig.start("n3");
+    rig.restore(backup, "n1", "n2");
+    rig.awaitLeader("n1", "n2");
+    assertThat(contents(rig.member("n2"))).isEqualTo(Map.of("owner", "alice", "last", "write"));
+    rig.awaitWarning("n3", "cluster-differs");
+
+    // A member without the file copies the state, and a used directory ignores the file.
+    map(rig.member("n1")).put("owner", "bob").join();
+    rig.moveAside("n3");
+    rig.start("n3");
+    rig.awaitLeader("n3");
+    rig.crash("n1", "n2", "n3");
+    Files.delete(backup);
+    rig.restore(backup, "n1", "n2", "n3");
+    rig.awaitLeader("n1", "n2", "n3");
+    for (String name : rig.names()) {
+      assertThat(contents(rig.member(name))).isEqualTo(Map.of("owner", "bob", "last", "write"));
+    }
+  }
+
+  @Test
+  void memberThatFindsARunningClusterIgnoresTheFile() throws Exception {
+    formClusterAndBackUp();
+    map(rig.member("n1")).remove("owner").join();
+    rig.moveAside("n3");
+    rig.restore(backup, "n3");
+    rig.awaitLeader("n3");
+
+    assertThat(contents(rig.member("n3"))).isEmpty();
+    assertThat(rig.member("n3").raft.identity()).isEqualTo(rig.member("n1").raft.identity());
+  }
+
+  @Test
+  void membersFormNoClusterUntilAMajorityHasTheSameBackup() throws Exception {
+    formClusterAndBackUp();
+    map(rig.member("n1")).put("owner", "bob").join();
+    Path other = directory.resolve("other");
+    rig.member("n1").backup(other).join();
+    loseAllMembers();
+
+    rig.restore(backup, "n1");
+    rig.restore(other, "n2");
+    rig.start("n3");
+    for (String name : rig.names()) {
+      assertThat(rig.awaitWarning(name, "not-a-member")).contains("the same backup");
+    }
+    assertThatThrownBy(rig.member("n3").backup(other)::join)
+        .cause()
+        .isInstanceOf(ClusterUnavailableException.class)
+        .hasMessageContaining("nothing to save");
+    assertThat(other).isNotEmptyFile();
+
+    rig.crash("n3");
+    rig.restore(backup, "n3");
+    rig.awaitLeader("n1", "n2", "n3");
+    rig.names().forEach(name -> assertThat(contents(rig.member(name))).isEqualTo(SAVED));
+  }
+
+  @Test
+  void refusesATruncatedAlteredOrMissingFileAndChangesNothing() throws Exception {
+    formClusterAndBackUp();
+    loseAllMembers();
+    byte[] intact = Files.readAllBytes(backup);
+    List<byte[]> damaged = new ArrayList<>();
+    for (int position = 0; position < intact.length; position++) {
+      damaged.add(Arrays.copyOf(intact, position));
+      byte[] altered = intact.clone();
+      altered[position] ^= 1;
+      damaged.add(altered);
+    }
+    damaged.add(Arrays.copyOf(intact, intact.length + 1));
+    for (byte[] content : damaged) {
+      Files.write(backup, content);
+      assertThatThrownBy(() -> rig.restore(backup, "n1"))
+          .isInstanceOf(LogRefusedException.class)
+          .hasMessageContaining("Nothing was changed");
+    }
+    Files.delete(backup);
+    assertThatThrownBy(() -> rig.restore(backup, "n1")).hasMessageContaining("does not exist");
+    assertThat(rig.directory("n1")).doesNotExist();
+  }
+
+  @Test
+  void restartsARestoreThatACrashInterrupted() throws Exception {
+    formClusterAndBackUp();
+    Path log = rig.directory("n1").resolve("log");
+    rig.close();
+    rig = new RecoveryRig(directory, 1);
+    rig.moveAside("n1");
+    rig.restore(backup, "n1");
+    rig.awaitLeader("n1");
+    map(rig.member("n1")).put("partial", "result").join();
+    rig.crash("n1");
+    Files.createFile(log.resolve("restoring"));
+
+    rig.restore(backup, "n1");
+    rig.awaitLeader("n1");
+    assertThat(contents(rig.member("n1"))).isEqualTo(SAVED);
+  }
+
+  /** Atomix would queue a task for each of the log entries that the snapshot replaces. */
+  @Test
+  void restoresAFileOfAnEarlierReleaseFromAClusterWithBillionsOfPastEntries() throws Exception {
+    TableCopy empty = new SessionTable().copy();
+    long index = 5_000_000_000L;
+    try (OutputStream to = Files.newOutputStream(backup)) {
+      SavedTableWriter.write(
+          "flags", "n1", 1, new TableCopy(index, 7, empty.digest(), empty.records()), to);
+    }
+    rig.restore(backup, "n1", "n2");
+    rig.awaitLeader("n1", "n2");
+    map(rig.member("n1")).put("owner", "alice").join();
+    rig.start("n3");
+    rig.awaitLeader("n3");
+
+    assertThat(contents(rig.member("n3"))).isEqualTo(SAVED);
+    assertThat(rig.member("n3").raft.restoredIndex()).isEqualTo(index);
+  }
+
+  @Test
+  void backupTakenUnderWritesRestoresOnOtherAddresses() throws Exception {
+    backUpUnderWritesAndRestore(10_000);
+  }
+
+  @Test
+  @Tag("share-8")
+  void backupOfAMillionEntriesTakenUnderWritesRestoresOnOtherAddresses() throws Exception {
+    backUpUnderWritesAndRestore(1_000_000);
+  }
+
+  private void backUpUnderWritesAndRestore(int entries) throws Exception {
+    rig.start("n1", "n2", "n3");
+    rig.awaitLeader("n1", "n2", "n3");
+    ReplicatedMap<String, String> large = rig.member("n1").map("large", Codec.UTF8, Codec.UTF8);
+    for (int from = 0; from < entries; from += 5000) {
+      List<CompletableFuture<?>> writes = new ArrayList<>();
+      for (int i = from; i < from + 5000; i++) {
+        writes.add(large.put("key-" + i, "value-" + i));
+      }
+      writes.forEach(CompletableFuture::join);
+    }
+    AtomicBoolean stop = new AtomicBoolean();
+    AtomicInteger acknowledged = new AtomicInteger();
+    CompletableFuture<Void> writer =
+        CompletableFuture.runAsync(
+            () -> {
+              while (!stop.get()) {
+                map(rig.member("n3")).put(String.valueOf(acknowledged.get()), "").join();
+                acknowledged.incrementAndGet();
+              }
+            });
+    await(() -> acknowledged.get() > 10);
+    int before = acknowledged.get();
+    rig.member("n2").backup(backup).join();
+    stop.set(true);
+    writer.join();
+    loseAllMembers();
+
+    rig.restore(backup, "n1", "n2", "n3");
+    rig.awaitLeader("n1", "n2", "n3");
+    for (ClusterMember member : rig.running.values()) {
+      ReplicatedMap<String, String> restored = member.map("large", Codec.UTF8, Codec.UTF8);
+      assertThat(restored.size()).isEqualTo(entries);
+      assertThat(restored.stream())
+          .allMatch(entry -> entry.getValue().equals(entry.getKey().replace("key", "value")));
+      // The writer's keys count upwards, so a consistent backup has no gap.
+      Map<String, String> counted = contents(member);
+      assertThat(counted).hasSizeGreaterThanOrEqualTo(before).isEqualTo(contents(rig.member("n1")));
+      assertThat(counted.keySet()).allMatch(key -> Integer.parseInt(key) < counted.size());
+    }
+  }
+}
