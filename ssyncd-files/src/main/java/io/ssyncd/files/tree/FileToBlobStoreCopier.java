@@ -15,42 +15,61 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** Copies the files of a directory into the blob store, so that other members can fetch them. */
 final class FileToBlobStoreCopier {
   private final DiskBlobStore blobs;
+
+  private record Content(@Nullable Hash hash, @Nullable String linkTarget) {}
 
   FileToBlobStoreCopier(DiskBlobStore blobs) {
     this.blobs = blobs;
   }
 
   /**
-   * Throws if {@code after} lacks more than half of the files in {@code before}, and also has fewer
-   * files in total. The second condition allows mass renames.
+   * Throws if more than half of the files in {@code before} were deleted, and {@code after} also
+   * has fewer files in total. The second condition allows a deployment to replace all files.
+   *
+   * <p>A file whose content appears under a new path was renamed. Each new path accounts for only
+   * one missing file, so that one copy cannot hide the deletion of many identical files.
    */
   static void throwIfMostFilesWereDeleted(Manifest before, Manifest after)
       throws FileSetRefusedException {
-    Set<String> oldPaths = nonDirectoryPaths(before);
-    Set<String> newPaths = nonDirectoryPaths(after);
-    long missingCount = oldPaths.stream().filter(path -> !newPaths.contains(path)).count();
-    if (2 * missingCount > oldPaths.size() && newPaths.size() < oldPaths.size()) {
+    Map<String, TreeEntry> oldFiles = filesAndLinksByPath(before);
+    Map<String, TreeEntry> newFiles = filesAndLinksByPath(after);
+    Map<Content, Long> added = countContentsOfPathsOnlyIn(newFiles, oldFiles);
+    long missingCount =
+        countContentsOfPathsOnlyIn(oldFiles, newFiles).entrySet().stream()
+            .mapToLong(each -> Math.max(0, each.getValue() - added.getOrDefault(each.getKey(), 0L)))
+            .sum();
+    if (2 * missingCount > oldFiles.size() && newFiles.size() < oldFiles.size()) {
       throw new FileSetRefusedException(
           RefusalReason.SHRUNK,
           missingCount
               + " of "
-              + oldPaths.size()
+              + oldFiles.size()
               + " files are missing. Restore them with ssyncdctl files restore --last-known, or"
               + " delete them on all members with ssyncdctl files write --force");
     }
   }
 
-  private static Set<String> nonDirectoryPaths(Manifest manifest) {
-    return manifest.entries().stream()
-        .filter(entry -> entry.type() != Type.DIRECTORY)
-        .map(TreeEntry::path)
-        .collect(Collectors.toSet());
+  private static Map<String, TreeEntry> filesAndLinksByPath(Manifest manifest) {
+    Map<String, TreeEntry> entries = manifest.byPath();
+    entries.values().removeIf(entry -> entry.type() == Type.DIRECTORY);
+    return entries;
+  }
+
+  private static Map<Content, Long> countContentsOfPathsOnlyIn(
+      Map<String, TreeEntry> files, Map<String, TreeEntry> others) {
+    return files.values().stream()
+        .filter(entry -> !others.containsKey(entry.path()))
+        .collect(
+            Collectors.groupingBy(
+                entry -> new Content(entry.hash(), entry.target()), Collectors.counting()));
   }
 
   /**
