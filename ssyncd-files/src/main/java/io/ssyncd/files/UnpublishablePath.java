@@ -20,11 +20,19 @@ public record UnpublishablePath(String path, UnpublishableReason cause) {
     CHANGING("keeps changing: wait until the writes stop, or exclude it"),
     NAME("has a name that is not UTF-8 or has a control character: rename it, or exclude it"),
     RESERVED(
-        "has the name of a temporary file that vim creates, so it is never replicated: rename or"
-            + " exclude it"),
+        "has a name that releases up to 1.1.0 ignore: upgrade and start all members of the file"
+            + " set, or exclude it"),
     TARGET("links to a name that is not UTF-8 or has a control character: fix it, or exclude it"),
     LOCALE("has a name or target that is not ASCII: start the daemon with LC_ALL=C.UTF-8"),
-    ACL("has an ACL, which is not replicated: remove it with setfacl -b, or exclude the path");
+    ACL("has an ACL, which is not replicated: remove it with setfacl -b, or exclude the path"),
+    SIZE("exceeds the limit of 16 MiB for a file: move it away, exclude it, or use a dataset"),
+    LENGTH("has a path or link target over 1,024 bytes or 32 levels: shorten it, or exclude it"),
+    OUTSIDE("links to a path outside the file set: replace the link with a copy, or exclude it"),
+    SPECIAL("is a device, socket or pipe: remove it, or exclude it"),
+    UNREADABLE("cannot be read: check its permissions and the disk, or exclude it"),
+    OWNER("has an owner or group with an invalid name: change it with chown, or exclude the path"),
+    MOUNT("is a mount point: unmount it, or exclude it"),
+    STICKY("has the sticky bit, which is not replicated: remove it with chmod -t, or exclude it");
 
     private final String text;
 

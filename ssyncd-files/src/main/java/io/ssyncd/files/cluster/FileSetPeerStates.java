@@ -27,6 +27,12 @@ import org.slf4j.LoggerFactory;
 final class FileSetPeerStates {
   private static final Logger log = LoggerFactory.getLogger(FileSetPeerStates.class);
 
+  /**
+   * The length of the digest that a member publishes as its notice. Releases up to 1.1.0 publish 8
+   * bytes and only test notices for equality, so the length tells newer releases apart.
+   */
+  private static final int NOTICE_BYTES = 9;
+
   private final ClusterLink link;
   private final Supplier<SortedMap<String, FileSetMemberState>> localStates;
   private final FileSetTimings timings;
@@ -59,6 +65,11 @@ final class FileSetPeerStates {
     this.timings = timings;
   }
 
+  /** Returns whether a member's notice shows that it runs release 1.1.0 or older. */
+  static boolean isFromReleaseThatIgnoresVimProbeName(Bytes notice) {
+    return notice.length() < NOTICE_BYTES;
+  }
+
   /** Sets the callback that runs whenever a member has responded with its states. */
   void setUpdateListener(Runnable listener) {
     onUpdate = listener;
@@ -73,7 +84,10 @@ final class FileSetPeerStates {
    */
   void exchangeStatesWithPeers(boolean pollEvenIfUnchanged) {
     link.publish(
-        Bytes.of(Hash.of(FileSetMemberState.encode(localStates.get())).bytes().toArray(), 0, 8));
+        Bytes.of(
+            Hash.of(FileSetMemberState.encode(localStates.get())).bytes().toArray(),
+            0,
+            NOTICE_BYTES));
     Map<String, Bytes> notices = link.notices();
     for (ClusterLink.Member member : link.members()) {
       PeerReport last = lastReports.get(member.name());

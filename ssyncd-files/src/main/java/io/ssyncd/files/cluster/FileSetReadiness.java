@@ -2,6 +2,7 @@ package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
+import io.ssyncd.files.UnpublishablePath.UnpublishableReason;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.Readiness;
 import java.time.Duration;
@@ -96,6 +97,10 @@ final class FileSetReadiness {
           worker.isDirectoryMissing()
               ? "the file set's directory is missing"
               : "the files cannot be read, or exceed a file set limit");
+    }
+    if (worker.localDirectory().pathsWithheldFromPublishing().stream()
+        .anyMatch(each -> each.cause() == UnpublishableReason.UNREADABLE)) {
+      return Readiness.notReady("some files cannot be read");
     }
     if (state.liveVersion() != currentVersion) {
       return !state.isBlockedFromApplyingVersions()

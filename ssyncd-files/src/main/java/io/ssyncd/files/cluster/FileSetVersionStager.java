@@ -1,13 +1,17 @@
 package io.ssyncd.files.cluster;
 
+import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.Manifest;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.session.Bytes;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.util.Set;
 import java.util.function.Consumer;
 
 /**
@@ -123,6 +127,7 @@ final class FileSetVersionStager {
     Hash hash = version.manifest();
     FileSetContentStore.LoadedManifest named =
         context.blobFetcher().fetchManifest(name, hash, version.author());
+    throwIfOlderReleaseDeletesVimProbeName(version, named.manifest());
     saveRollbackContents.accept(named);
     int total = named.manifest().entries().size() + 1;
     context
@@ -134,6 +139,40 @@ final class FileSetVersionStager {
             version.author(),
             left -> reportProgress(version.number(), total - left));
     return named.manifest();
+  }
+
+  /**
+   * Refuses the deletion that a member publishes if it was downgraded or added with release 1.1.0
+   * or older, because that member's scans overlook every path named {@code 4913}.
+   */
+  private void throwIfOlderReleaseDeletesVimProbeName(FileSetVersion version, Manifest next)
+      throws IOException, FileSetRefusedException {
+    Bytes notice = context.link().notices().get(version.author());
+    FileSetVersion current = context.table().historyOf(name).current();
+    if (version.state() != RolloutState.STAGED
+        || current == null
+        || notice == null
+        || !FileSetPeerStates.isFromReleaseThatIgnoresVimProbeName(notice)) {
+      return;
+    }
+    Set<String> kept = next.byPath().keySet();
+    for (TreeEntry entry :
+        context
+            .blobFetcher()
+            .fetchManifest(name, current.manifest(), current.author())
+            .manifest()
+            .entries()) {
+      if (FileSetContentValidator.hasVimProbeName(entry.path()) && !kept.contains(entry.path())) {
+        throw new FileSetRefusedException(
+            FileSetRefusedException.RefusalReason.UNSAFE,
+            "the version would delete "
+                + entry.path()
+                + ", because the release on "
+                + version.author()
+                + " ignores that name. Upgrade "
+                + version.author());
+      }
+    }
   }
 
   private void reportProgress(long version, int completedWorkUnits) {

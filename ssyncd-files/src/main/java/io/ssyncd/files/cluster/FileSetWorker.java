@@ -59,6 +59,7 @@ final class FileSetWorker implements AutoCloseable {
   private long readMs;
   private boolean matchesLiveVersion;
   private boolean compared;
+  private boolean vimProbeNamePublishable;
   private long scannedVersion = -1;
   private long observeNanos = System.nanoTime();
   private volatile boolean changed;
@@ -272,6 +273,7 @@ final class FileSetWorker implements AutoCloseable {
         if (task != null) {
           task.run();
         }
+        updateVimProbeNameSupport();
         updateLocalEditHistoryIfDue();
         installer.runNextInstallStep();
         copies.deleteRedundantCopies();
@@ -310,6 +312,15 @@ final class FileSetWorker implements AutoCloseable {
         log.error("File set {}: unexpected error. The operation will be retried.", name, e);
         pauseMs = context.timings().refusedRetryDelay().toMillis();
       }
+    }
+  }
+
+  /** Requests a scan when the last member has been upgraded, or an older release has appeared. */
+  private void updateVimProbeNameSupport() {
+    if (selectionGuard.doAllMembersReplicateVimProbeName() != vimProbeNamePublishable) {
+      vimProbeNamePublishable = !vimProbeNamePublishable;
+      tree.setVimProbeNamePublishable(vimProbeNamePublishable);
+      scannedVersion = -1;
     }
   }
 

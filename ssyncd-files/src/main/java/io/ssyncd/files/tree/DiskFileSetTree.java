@@ -71,6 +71,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   private @Nullable Manifest lastCheckedManifest;
 
   private volatile List<UnpublishablePath> omitted = List.of();
+  private boolean vimProbeNamePublishable;
 
   /** The result of the last scan; null once this process has changed the directory. */
   private @Nullable FileSetScanResult lastScan;
@@ -164,12 +165,17 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
     return omitted;
   }
 
+  @Override
+  public void setVimProbeNamePublishable(boolean publishable) {
+    vimProbeNamePublishable = publishable;
+    scanner.setVimProbeNamePublishable(publishable);
+  }
+
   private FileSetScanResult scanDirectory(ScanDepth depth)
       throws IOException, FileSetRefusedException {
     installer.finishInterruptedVersionInstall();
     lastScan = null;
-    FileSetScanResult now =
-        scanner.scan(depth, markers.installedVersionMarker().leftoverDirectories());
+    FileSetScanResult now = scanner.scan(depth, markers.installedVersionMarker());
     lastScan = now;
     installer.addLocalEditsToHistory(now);
     return now;
@@ -179,8 +185,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   public void recordLocalEditsInHistory() throws IOException, FileSetRefusedException {
     if (watch.mayHaveUnscannedChanges() && installedVersion() != 0) {
       installer.addLocalEditsToHistory(
-          scanner.scan(
-              ScanDepth.CHANGED_FILES, markers.installedVersionMarker().leftoverDirectories()));
+          scanner.scan(ScanDepth.CHANGED_FILES, markers.installedVersionMarker()));
     }
   }
 
@@ -228,7 +233,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
           excludes.filterManifestByIncludePatterns(previousVersion), scannedTree.manifest());
     }
     PublishableTree stored = treeBuilder.copyFilesToBlobStore(scannedTree);
-    runCheckCommand(stored.manifest());
+    runCheckCommand(stored.manifest(), Set.of());
     lastCheckedManifest = stored.manifest();
     return stored;
   }
@@ -236,10 +241,9 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   @Override
   public Manifest prepareFilesForPublishing(Path from, Manifest before, boolean force)
       throws IOException, FileSetRefusedException {
-    Manifest next =
-        new FileSetScanner(from, set.path(), excludes, blobs.throttle)
-            .scan(ScanDepth.ALL_FILES, Set.of())
-            .manifest();
+    FileSetScanner sourceScanner = new FileSetScanner(from, set.path(), excludes, blobs.throttle);
+    sourceScanner.setVimProbeNamePublishable(vimProbeNamePublishable);
+    Manifest next = sourceScanner.scan(ScanDepth.ALL_FILES, InstalledVersionMarker.NONE).manifest();
     if (!force) {
       FileToBlobStoreCopier.throwIfMostFilesWereDeleted(
           excludes.filterManifestByIncludePatterns(before), next);
@@ -248,18 +252,21 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
     if (!changed.isEmpty()) {
       throw FileToBlobStoreCopier.changedWhileReadingException(changed.get(0));
     }
-    runCheckCommand(next);
+    runCheckCommand(next, Set.of());
     return next;
   }
 
   /**
    * Runs the check command on a staged copy instead of the live directory. The command may write
    * files. In the live directory, those files would count as local edits and trigger another check.
+   *
+   * @param localPaths further paths of the live directory that the command must see
    */
-  private void runCheckCommand(Manifest next) throws IOException, FileSetRefusedException {
+  private void runCheckCommand(Manifest next, Set<String> localPaths)
+      throws IOException, FileSetRefusedException {
     lastCheckedManifest = null;
     if (commandRunner.hasCheckCommand()) {
-      stageAndCheckVersion(CANDIDATE_VERSION, next);
+      stageAndCheck(CANDIDATE_VERSION, next, localPaths, written -> {});
       discardStagedVersion(CANDIDATE_VERSION);
     }
   }
@@ -282,6 +289,11 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
       // and they have already passed the check command.
       return;
     }
+    stageAndCheck(version, next, Set.of(), done);
+  }
+
+  private void stageAndCheck(long version, Manifest next, Set<String> localPaths, IntConsumer done)
+      throws IOException, FileSetRefusedException {
     FileSetContentValidator.validateEntries(next.entries());
     Manifest selected = excludes.filterManifestByIncludePatterns(next);
     FileSetContentValidator.checkSymlinksStayInsideFileSet(
@@ -289,11 +301,13 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
     FileSetScanner.checkLocaleCanEncodePaths(selected);
     FileSetScanResult live = lastScanIfUpToDate();
     if (live == null) {
-      live =
-          scanner.scan(
-              ScanDepth.CHANGED_FILES, markers.installedVersionMarker().leftoverDirectories());
+      live = scanner.scan(ScanDepth.CHANGED_FILES, markers.installedVersionMarker());
     }
-    live.throwIfInstallIsBlocked();
+    live.throwIfLimitsAreExceeded();
+    if (version != CANDIDATE_VERSION) {
+      Manifest unused =
+          live.selectInstallableEntries(markers.installedVersionMarker().manifest(), selected);
+    }
     installer.addLocalEditsToHistory(live);
     if (version > installedVersion()
         && differsFromInstalledVersion(Manifest.of(live.entries.values()))) {
@@ -304,7 +318,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
     new FileOwnerResolver().requireCanonicalOwnerNames(selected, metadataDirectory);
     VersionStagingDirectory staged = stagingDirectoryFor(version);
     try {
-      staged.stageAndValidateVersion(selected, live, commandRunner, done);
+      staged.stageAndValidateVersion(selected, live, localPaths, commandRunner, done);
       blobs.sync();
       NativeFiles.syncFileSystem(metadataDirectory);
     } catch (IOException | FileSetRefusedException e) {
@@ -379,19 +393,19 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
 
   /**
    * Runs the check command on the files that the service will read at a reload: the installed
-   * version plus the local edits. Throws if a file is only partly written, even if no check command
-   * is configured.
+   * version plus the local edits and the withheld files. Throws if a file is only partly written,
+   * even if no check command is configured.
    */
   private void validateFilesBeforeReload() throws IOException, FileSetRefusedException {
     try {
       FileSetScanResult passed = null;
       for (int checks = 0; ; checks++) {
         FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
-        now.ignoreStickyBitOnDirectories();
         PublishableTree snapshot =
             treeBuilder.buildTreeWithoutDebouncing(now, markers.installedVersionMarker());
         if (!commandRunner.hasCheckCommand()
-            || !differsFromInstalledVersion(Manifest.of(now.entries.values()))
+            || (now.undescribedPaths().isEmpty()
+                && !differsFromInstalledVersion(Manifest.of(now.entries.values())))
             || (passed != null && !treeBuilder.hasEditsBetweenScans(passed, now))) {
           return;
         }
@@ -404,7 +418,8 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
         }
         runCheckCommand(
             treeBuilder.copyAllScannedFilesToBlobStore(
-                snapshot, now, markers.installedVersionMarker()));
+                snapshot, now, markers.installedVersionMarker()),
+            now.undescribedPaths());
         passed = now;
       }
     } catch (FileSetRefusedException e) {

@@ -19,19 +19,16 @@ import java.util.regex.Pattern;
  *
  * <p>Temporary files of sed and rsync are not excluded, because their random names resemble user
  * files such as {@code .env.local1}. They stay open until they are renamed, and publishing waits
- * for open files.
+ * for open files. {@link FileSetScanner} recognizes the file {@code 4913} of vim, because its name
+ * alone does not identify it.
  */
 final class FileSetExcludeRules {
-  private static final String VIM_PROBE_NAME = "4913";
-
   private static final Pattern TEMPORARY =
       Pattern.compile(
           String.join(
               "|",
-              // .NAME.swp and similar names are swap files of vim and nano. vim creates a file
-              // named 4913 to test whether the directory is writable.
+              // .NAME.swp and similar names are swap files of vim and nano.
               "\\..*\\.sw[a-z]",
-              VIM_PROBE_NAME,
               ".+~", // NAME~ is a backup file of vim, emacs or nano.
               "#.*#", // #NAME# is an auto-save file of emacs.
               "\\.#.*", // .#NAME is a lock file of emacs, which is a dangling symbolic link.
@@ -83,12 +80,6 @@ final class FileSetExcludeRules {
   boolean isExcluded(String path) {
     String name = path.substring(path.lastIndexOf('/') + 1);
     return isTemporaryFileName(name) || isExcludedByConfig(path, name);
-  }
-
-  /** Returns whether a path is ignored only because it has the name of vim's write-test file. */
-  boolean isExcludedOnlyAsVimWriteTestFile(String path) {
-    return (path.equals(VIM_PROBE_NAME) || path.endsWith("/" + VIM_PROBE_NAME))
-        && !isExcludedByConfig(path, VIM_PROBE_NAME);
   }
 
   private boolean isExcludedByConfig(String path, String name) {

@@ -9,7 +9,9 @@ import io.ssyncd.files.UnpublishablePath;
 import io.ssyncd.files.UnpublishablePath.UnpublishableReason;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -26,17 +28,26 @@ final class FileSetScanResult {
   /** The attributes of each entry at the time of the scan, by path. */
   final Map<String, FileStat> stats = new HashMap<>();
 
-  /** The paths that replication ignores: excluded files, sockets and pipes. */
+  /** The paths that replication ignores: excluded files, sockets, pipes and vim's probe. */
   final Set<String> ignored = new TreeSet<>();
 
   /**
-   * The paths that no version may contain, such as symbolic links that point outside the file set.
+   * The withheld paths that {@link #entries} cannot describe, such as oversized files and symbolic
+   * links that point outside the file set. An installation can replace them after it has saved a
+   * conflict copy.
    */
   final Set<String> unsupported = new TreeSet<>();
 
   /**
+   * The withheld paths whose contents are unknown: mount points and unreadable directories. An
+   * installation never changes them, because it cannot save a conflict copy.
+   */
+  final Set<String> inaccessible = new TreeSet<>();
+
+  /**
    * The paths that cannot be published in their current state, each with the cause. {@link
-   * #entries} still describes them as they are on disk.
+   * #entries} still describes them as they are on disk, unless they are {@link #unsupported} or
+   * {@link #inaccessible}.
    */
   final Map<String, UnpublishableReason> withheld = new TreeMap<>();
 
@@ -48,11 +59,13 @@ final class FileSetScanResult {
   final Map<String, UnpublishableReason> misnamed = new TreeMap<>();
 
   final Set<String> mountPoints;
+
+  /** The directories that a version deleted but that remain because they contain ignored files. */
   final Set<String> abandoned;
+
+  private final Manifest version;
   private final long startedMs = System.currentTimeMillis();
-  private @Nullable FileSetRefusedException publishError;
-  private @Nullable FileSetRefusedException replaceError;
-  private @Nullable FileSetRefusedException stickyBitError;
+  private @Nullable FileSetRefusedException limitError;
   private @Nullable Manifest manifest;
   private int files;
   private int directories;
@@ -63,13 +76,18 @@ final class FileSetScanResult {
    *
    * @param root the attributes of the top directory
    * @param mountPoints the mount points below the top directory
-   * @param abandoned the directories that a version deleted but that remain on disk because they
-   *     contain ignored files
+   * @param version the version that the directory holds
    */
-  FileSetScanResult(FileStat root, Set<String> mountPoints, Set<String> abandoned) {
+  FileSetScanResult(FileStat root, Set<String> mountPoints, InstalledVersionMarker version) {
     this.root = root;
     this.mountPoints = mountPoints;
-    this.abandoned = abandoned;
+    this.abandoned = version.leftoverDirectories();
+    this.version = version.manifest();
+  }
+
+  /** Returns whether the version that the directory holds contains the path. */
+  boolean isPublished(String path) {
+    return version.entries().stream().anyMatch(each -> each.path().equals(path));
   }
 
   void add(TreeEntry entry, FileStat stat) {
@@ -84,8 +102,63 @@ final class FileSetScanResult {
     try {
       FileSetContentValidator.checkTotalsAreWithinLimits(entry.path(), files, directories, bytes);
     } catch (FileSetRefusedException e) {
-      recordBlockingError(e);
+      limitError = limitError == null ? e : limitError;
     }
+  }
+
+  void addUnsupportedPath(String path, UnpublishableReason cause) {
+    unsupported.add(path);
+    withheld.put(path, cause);
+  }
+
+  /** Also drops whatever the scan found below the path before it failed. */
+  void addInaccessiblePath(String path, UnpublishableReason cause) {
+    String prefix = path + "/";
+    entries.keySet().removeIf(each -> each.startsWith(prefix));
+    unsupported.removeIf(each -> each.startsWith(prefix));
+    inaccessible.add(path);
+    withheld.put(path, cause);
+  }
+
+  /** Returns the paths that exist on disk and are not ignored, but are missing from the entries. */
+  Set<String> undescribedPaths() {
+    Set<String> paths = new TreeSet<>(unsupported);
+    paths.addAll(inaccessible);
+    return paths;
+  }
+
+  /**
+   * Returns the part of a version that an installation writes, which is everything outside the
+   * {@link #inaccessible} paths.
+   *
+   * @throws FileSetRefusedException if {@code next} changes such a path, or replaces a directory
+   *     above it
+   */
+  Manifest selectInstallableEntries(Manifest installed, Manifest next)
+      throws FileSetRefusedException {
+    if (inaccessible.isEmpty()) {
+      return next;
+    }
+    Map<String, TreeEntry> before = installed.byPath();
+    Map<String, TreeEntry> after = next.byPath();
+    for (String path : inaccessible) {
+      Set<String> subtree = Set.of(path);
+      for (TreeEntry entry :
+          Stream.concat(before.values().stream(), after.values().stream()).toList()) {
+        TreeEntry wanted = after.get(entry.path());
+        if (PublishableTree.isAtOrBelow(subtree, entry.path())
+            ? wanted == null || !wanted.equalsIgnoringTime(before.get(entry.path()))
+            : wanted != null
+                && wanted.type() != Type.DIRECTORY
+                && path.startsWith(entry.path() + "/")) {
+          throw UnpublishablePath.toException(
+              "the version changes " + entry.path() + ", but ",
+              List.of(new UnpublishablePath(path, Objects.requireNonNull(withheld.get(path)))));
+        }
+      }
+    }
+    after.keySet().removeIf(path -> PublishableTree.isAtOrBelow(inaccessible, path));
+    return Manifest.of(after.values());
   }
 
   void addPathWithUnsupportedName(String escapedPath, UnpublishableReason cause) {
@@ -106,76 +179,21 @@ final class FileSetScanResult {
         && changedMs <= System.currentTimeMillis();
   }
 
-  /** Records why the directory cannot be published. Only the first reason is kept. */
-  void markUnpublishable(FileSetRefusedException error) {
-    if (publishError == null) {
-      publishError = error;
-    }
-  }
-
-  /**
-   * Records that publishing is blocked by a directory's sticky bit, which is not replicated. Only
-   * the first reason is kept.
-   */
-  void recordStickyBitError(FileSetRefusedException error) {
-    if (stickyBitError == null) {
-      stickyBitError = error;
-    }
-  }
-
-  /**
-   * Clears the error that blocks publishing because a directory has the sticky bit.
-   *
-   * <p>Call this if the scan is used only for the check command, which the sticky bit does not
-   * affect. The error would count as a failed check, which moves the local edits to conflict
-   * copies. That would not help, because the sticky bit would remain.
-   */
-  void ignoreStickyBitOnDirectories() {
-    stickyBitError = null;
-  }
-
-  /**
-   * Records an error that prevents both publishing the scanned directory and installing a file set
-   * version in it.
-   */
-  void recordBlockingError(FileSetRefusedException error) {
-    markUnpublishable(error);
-    if (replaceError == null) {
-      replaceError = error;
-    }
-  }
-
   /**
    * Returns whether the directory exceeds a file set limit. The scan skips the remaining files in
    * that case.
    */
   boolean exceedsFileSetLimits() {
-    return replaceError != null
-        && replaceError.reason() == FileSetRefusedException.RefusalReason.BOUND;
+    return limitError != null;
   }
 
   /**
-   * Checks that a version can be installed in the directory.
-   *
-   * @throws FileSetRefusedException if the scan found an obstacle, such as a mount point
+   * Throws if the directory as a whole exceeds a limit. The scan is incomplete then, so the member
+   * can neither publish nor install a version.
    */
-  void throwIfInstallIsBlocked() throws FileSetRefusedException {
-    if (replaceError != null) {
-      throw replaceError;
-    }
-  }
-
-  /**
-   * Throws if the scan found a problem that blocks publishing the entire directory. Paths that can
-   * be left out individually, such as files that are still being written, do not cause an
-   * exception.
-   */
-  void throwIfPublishingIsBlocked() throws FileSetRefusedException {
-    if (publishError != null) {
-      throw publishError;
-    }
-    if (stickyBitError != null) {
-      throw stickyBitError;
+  void throwIfLimitsAreExceeded() throws FileSetRefusedException {
+    if (limitError != null) {
+      throw limitError;
     }
   }
 
@@ -186,7 +204,7 @@ final class FileSetScanResult {
    * @throws FileSetRefusedException if the directory, or any path in it, cannot be published
    */
   Manifest manifest() throws FileSetRefusedException {
-    throwIfPublishingIsBlocked();
+    throwIfLimitsAreExceeded();
     if (!withheld.isEmpty() || !misnamed.isEmpty()) {
       throw UnpublishablePath.toException(
           "",

@@ -10,6 +10,7 @@ import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.files.UnpublishablePath.UnpublishableReason;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SeekableByteChannel;
 import java.nio.file.DirectoryIteratorException;
@@ -25,6 +26,7 @@ import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
 import java.security.Principal;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -35,7 +37,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Scans a file set's directory, and hashes only the files that are new or changed. Each entry is
  * opened relative to its parent, without following symbolic links. Entries that vanish during the
- * scan count as deleted. Not thread-safe.
+ * scan count as deleted. A path that cannot be replicated is withheld, and never fails the scan.
+ * Not thread-safe.
  */
 final class FileSetScanner {
   private static final Logger log = LoggerFactory.getLogger(FileSetScanner.class);
@@ -54,6 +57,8 @@ final class FileSetScanner {
   private final Map<String, CachedEntry> cache = new HashMap<>();
   private final Map<Integer, String> users = new HashMap<>();
   private final Map<Integer, String> groups = new HashMap<>();
+  private final Set<String> loggedReadErrors = new HashSet<>();
+  private boolean vimProbeNamePublishable;
 
   private record CachedEntry(FileStat stat, TreeEntry entry) {}
 
@@ -70,14 +75,19 @@ final class FileSetScanner {
     this.throttle = throttle;
   }
 
+  /** See {@link io.ssyncd.files.LocalFileSetDirectory#setVimProbeNamePublishable}. */
+  void setVimProbeNamePublishable(boolean publishable) {
+    vimProbeNamePublishable = publishable;
+  }
+
   /**
    * Scans the directory and returns the entries found.
    *
-   * @param leftoverDirectories the directories that a version deleted but that remain on disk; they
-   *     are left out of the result while they contain only ignored files
+   * @param version the version that the directory holds. Its leftover directories are left out of
+   *     the result while they contain only ignored files
    * @throws FileSetRefusedException if the directory does not exist
    */
-  FileSetScanResult scan(ScanDepth depth, Set<String> leftoverDirectories)
+  FileSetScanResult scan(ScanDepth depth, InstalledVersionMarker version)
       throws IOException, FileSetRefusedException {
     if (depth == ScanDepth.ALL_FILES) {
       cache.clear();
@@ -88,11 +98,12 @@ final class FileSetScanner {
       Path real = root.toRealPath();
       FileSetScanResult found =
           new FileSetScanResult(
-              FileStat.of(real), FileSetMountTable.mountPointsBelow(real), leftoverDirectories);
+              FileStat.of(real), FileSetMountTable.mountPointsBelow(real), version);
       try (SecureDirectoryStream<Path> in = SecureDirectoryTree.open(real)) {
         scanEntries(in, "", found);
       }
       cache.keySet().retainAll(found.entries.keySet());
+      loggedReadErrors.retainAll(found.withheld.keySet());
       return found;
     } catch (NoSuchFileException | NotDirectoryException e) {
       throw new FileSetRefusedException(
@@ -129,13 +140,6 @@ final class FileSetScanner {
       }
       if (excludes.isExcluded(path)) {
         boolean unused = named && scanResult.ignored.add(path);
-        if (excludes.isExcludedOnlyAsVimWriteTestFile(path) && !isEmptyOrMissingFile(file)) {
-          // The name 4913 is excluded, because vim creates an empty file with that name to test
-          // write access. The file found here is not empty, so it belongs to a user. Report it as
-          // unpublishable. It cannot be replicated, because members that run ssyncd 1.0.0 ignore
-          // that name.
-          scanResult.addPathWithUnsupportedName(path, UnpublishableReason.RESERVED);
-        }
       } else if (!named) {
         scanResult.addPathWithUnsupportedName(
             parentPrefix + FileNameEncoding.escapedName(file),
@@ -149,22 +153,11 @@ final class FileSetScanner {
     }
   }
 
-  /** Returns true for an empty regular file, and for one that no longer exists. */
-  private static boolean isEmptyOrMissingFile(Path file) throws IOException {
-    try {
-      FileStat stat = FileStat.of(file);
-      return stat.fileType() == FileStat.FILE && stat.size() == 0;
-    } catch (NoSuchFileException e) {
-      return true;
-    }
-  }
-
   /**
    * Adds a file's cached entry to the scan result if its attributes and owner names are unchanged.
-   * Returns whether the entry was added.
+   * Returns whether the entry was added. An error is left to the uncached scan, which reports it.
    */
-  private boolean addCachedEntryIfFileIsUnchanged(Path file, String path, FileSetScanResult found)
-      throws IOException {
+  private boolean addCachedEntryIfFileIsUnchanged(Path file, String path, FileSetScanResult found) {
     CachedEntry before = cache.get(path);
     try {
       if (before == null
@@ -180,7 +173,7 @@ final class FileSetScanner {
               .equals(lookUpUserOrGroupName(groups, "group", before.stat().gid(), file))) {
         return false;
       }
-    } catch (NoSuchFileException e) {
+    } catch (IOException e) {
       return false;
     }
     found.add(before.entry(), before.stat());
@@ -193,14 +186,33 @@ final class FileSetScanner {
       String path,
       FileSetScanResult scanResult)
       throws IOException {
+    boolean mayBeDirectory = true;
     try {
       FileSetContentValidator.checkPath(path);
-      scanEntry(parentDirectory, file, path, scanResult);
+      FileStat stat = FileStat.of(file);
+      mayBeDirectory = stat.fileType() == FileStat.DIRECTORY;
+      scanEntry(parentDirectory, file, path, stat, scanResult);
     } catch (FileSetRefusedException e) {
-      scanResult.unsupported.add(path);
-      scanResult.markUnpublishable(e);
+      // The caller has checked the name, so only a length or an account name can be invalid.
+      scanResult.addUnsupportedPath(
+          path,
+          e.reason() == RefusalReason.BOUND
+              ? UnpublishableReason.LENGTH
+              : UnpublishableReason.OWNER);
     } catch (NoSuchFileException | NotDirectoryException | NotLinkException e) {
       log.debug("{} was deleted during the scan.", file);
+    } catch (IOException | DirectoryIteratorException e) {
+      if (e instanceof InterruptedIOException || Thread.currentThread().isInterrupted()) {
+        throw e;
+      }
+      if (loggedReadErrors.add(path)) {
+        log.warn("Cannot read {}, so it is not replicated: {}", file, e.toString());
+      }
+      if (mayBeDirectory) {
+        scanResult.addInaccessiblePath(path, UnpublishableReason.UNREADABLE);
+      } else {
+        scanResult.addUnsupportedPath(path, UnpublishableReason.UNREADABLE);
+      }
     }
   }
 
@@ -208,19 +220,32 @@ final class FileSetScanner {
       SecureDirectoryStream<Path> parentDirectory,
       Path file,
       String path,
+      FileStat stat,
       FileSetScanResult scanResult)
       throws IOException, FileSetRefusedException {
-    FileStat stat = FileStat.of(file);
-    switch (stat.fileType()) {
+    int type = stat.fileType();
+    boolean hasProbeName = FileSetContentValidator.hasVimProbeName(path);
+    boolean isProbe = hasProbeName && type == FileStat.FILE && stat.size() == 0;
+    // Ignoring a published path would delete it on the other members.
+    if ((isProbe || type == FileStat.SOCKET || type == FileStat.PIPE)
+        && !scanResult.isPublished(path)) {
+      scanResult.ignored.add(path);
+      return;
+    }
+    switch (type) {
       case FileStat.DIRECTORY -> readDirectory(parentDirectory, file, path, stat, scanResult);
       case FileStat.FILE -> readFile(parentDirectory, file, path, stat, scanResult);
       case FileStat.LINK -> readLink(file, path, stat, scanResult);
-      case FileStat.SOCKET, FileStat.PIPE -> scanResult.ignored.add(path);
-      default ->
-          throw unsafePathError(
-              path,
-              "is a device file, which cannot be replicated. Add it to exclude in the file set's"
-                  + " configuration");
+      default -> scanResult.addUnsupportedPath(path, UnpublishableReason.SPECIAL);
+    }
+    if (hasProbeName) {
+      // A cached entry would bypass this decision in the next scan.
+      cache.remove(path);
+      if (!vimProbeNamePublishable) {
+        scanResult.withheld.putIfAbsent(path, UnpublishableReason.RESERVED);
+        // The check command must see the path, as it does on the members with an older release.
+        scanResult.ignored.add(path);
+      }
     }
   }
 
@@ -230,16 +255,13 @@ final class FileSetScanner {
     String target = bytes.toString();
     boolean isText = FileNameEncoding.isDecodableLinkTarget(bytes);
     if (!isText || FileNameEncoding.hasControlCharacter(target)) {
-      found.unsupported.add(path);
-      found.withheld.put(
+      found.addUnsupportedPath(
           path,
           isText
               ? UnpublishableReason.TARGET
               : FileNameEncoding.diagnoseUndecodableFileName(UnpublishableReason.TARGET));
     } else if (FileSetContentValidator.linkEscapesRoot(livePath, path, target)) {
-      throw unsafePathError(
-          path,
-          "links to " + target + ", which is outside the file set. Remove or exclude the link");
+      found.addUnsupportedPath(path, UnpublishableReason.OUTSIDE);
     } else {
       found.add(createEntry(Type.LINK, file, path, stat, null, target), stat);
     }
@@ -251,21 +273,10 @@ final class FileSetScanner {
       String path,
       FileStat stat,
       FileSetScanResult scanResult)
-      throws IOException {
+      throws IOException, FileSetRefusedException {
     if (scanResult.mountPoints.contains(path)) {
-      scanResult.recordBlockingError(
-          unsafePathError(
-              path,
-              "is a mount point, which cannot be replicated. Add it to exclude in the file set's"
-                  + " configuration"));
+      scanResult.addInaccessiblePath(path, UnpublishableReason.MOUNT);
       return;
-    }
-    if (stat.isStickyAndWritableByNonOwners()) {
-      scanResult.recordStickyBitError(
-          unsafePathError(
-              path,
-              "has the sticky bit, which is not replicated. Add the directory to exclude in the"
-                  + " file set's configuration"));
     }
     // Read the directory's attributes first, because it may be deleted while its contents are
     // scanned.
@@ -280,11 +291,15 @@ final class FileSetScanner {
       scanResult.add(entry, stat);
       if (hasAcl) {
         scanResult.withheld.put(path, UnpublishableReason.ACL);
+      } else if (stat.isStickyAndWritableByNonOwners()) {
+        scanResult.withheld.put(path, UnpublishableReason.STICKY);
       }
     }
   }
 
-  /** Hashes a file. Marks it as unpublishable if it is being written or has an ACL. */
+  /**
+   * Hashes a file. Marks it as unpublishable if it is too large, is being written or has an ACL.
+   */
   private void readFile(
       SecureDirectoryStream<Path> parentDirectory,
       Path file,
@@ -292,15 +307,13 @@ final class FileSetScanner {
       FileStat stat,
       FileSetScanResult scanResult)
       throws IOException, FileSetRefusedException {
-    if (stat.size() > FileSetContentValidator.MAX_FILE_BYTES && NativeFiles.isBeingWritten(file)) {
-      // The file exceeds the size limit, which normally blocks publishing. Because it is still
-      // being written (a log file, for example), leave out just this file and let the others be
-      // published.
-      scanResult.unsupported.add(path);
-      scanResult.withheld.put(path, UnpublishableReason.OPEN);
+    if (stat.size() > FileSetContentValidator.MAX_FILE_BYTES) {
+      // Publishing waits for an open file, which may be a temporary file or may still shrink.
+      scanResult.addUnsupportedPath(
+          path,
+          NativeFiles.isBeingWritten(file) ? UnpublishableReason.OPEN : UnpublishableReason.SIZE);
       return;
     }
-    FileSetContentValidator.checkSize(path, stat.size());
     long nowMs = System.currentTimeMillis();
     MessageDigest digest = Hash.newDigest();
     ByteBuffer buffer = FileContentIo.threadLocalBuffer();
@@ -332,18 +345,21 @@ final class FileSetScanner {
       FileStat stat,
       @Nullable Hash hash,
       @Nullable String target)
-      throws IOException {
+      throws IOException, FileSetRefusedException {
     boolean isFile = type == Type.FILE;
-    return new TreeEntry(
-        path,
-        type,
-        type == Type.LINK ? 0777 : stat.permissions(),
-        lookUpUserOrGroupName(users, "owner", stat.uid(), file),
-        lookUpUserOrGroupName(groups, "group", stat.gid(), file),
-        isFile ? stat.modifiedMs() : 0,
-        isFile ? stat.size() : 0,
-        hash,
-        target);
+    TreeEntry entry =
+        new TreeEntry(
+            path,
+            type,
+            type == Type.LINK ? 0777 : stat.permissions(),
+            lookUpUserOrGroupName(users, "owner", stat.uid(), file),
+            lookUpUserOrGroupName(groups, "group", stat.gid(), file),
+            isFile ? stat.modifiedMs() : 0,
+            isFile ? stat.size() : 0,
+            hash,
+            target);
+    FileSetContentValidator.checkEntry(entry);
+    return entry;
   }
 
   /** Returns the name of a user or group ID. Each ID is looked up only once per scan. */
@@ -369,12 +385,9 @@ final class FileSetScanner {
       try {
         Path unused = Path.of(entry.path(), Objects.requireNonNullElse(entry.target(), ""));
       } catch (InvalidPathException e) {
-        throw unsafePathError(entry.path(), UNENCODABLE_NAME_MESSAGE);
+        throw new FileSetRefusedException(
+            RefusalReason.UNSAFE, entry.path() + " " + UNENCODABLE_NAME_MESSAGE);
       }
     }
-  }
-
-  private static FileSetRefusedException unsafePathError(String path, String problem) {
-    return new FileSetRefusedException(RefusalReason.UNSAFE, path + " " + problem);
   }
 }

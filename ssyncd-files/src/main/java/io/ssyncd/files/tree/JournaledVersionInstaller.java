@@ -17,6 +17,8 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -135,24 +137,47 @@ final class JournaledVersionInstaller {
 
   /**
    * Returns whether more than half of the installed version's files are missing. Such a loss is
-   * treated as an accident, so the files are restored instead of staying deleted.
+   * treated as an accident, so the files are restored instead of staying deleted. A withheld file
+   * is not missing.
    */
   private boolean isLiveDirectoryMissingMostFiles(
       InstalledVersionMarker installed, FileSetScanResult live) {
+    Manifest before = scanner.filterManifestByIncludePatterns(installed.manifest());
+    Map<String, TreeEntry> present = new HashMap<>(live.entries);
+    putEntriesAtOrBelow(live.undescribedPaths(), before, present);
     try {
-      FileToBlobStoreCopier.throwIfMostFilesWereDeleted(
-          scanner.filterManifestByIncludePatterns(installed.manifest()),
-          Manifest.of(live.entries.values()));
+      FileToBlobStoreCopier.throwIfMostFilesWereDeleted(before, Manifest.of(present.values()));
       return false;
     } catch (FileSetRefusedException e) {
       return true;
     }
   }
 
+  private static void putEntriesAtOrBelow(
+      Set<String> paths, Manifest source, Map<String, TreeEntry> target) {
+    source.entries().stream()
+        .filter(entry -> PublishableTree.isAtOrBelow(paths, entry.path()))
+        .forEach(entry -> target.put(entry.path(), entry));
+  }
+
+  /**
+   * Merges the local edits into an incoming version. The merge takes an unsupported path for a
+   * local deletion. If the version displaces such a path, its whole subtree is therefore restored.
+   * The unchanged files in that subtree would otherwise be published as deleted.
+   */
+  private Manifest mergeLocalEdits(Manifest base, FileSetScanResult live, Manifest incoming) {
+    Map<String, TreeEntry> merged =
+        ThreeWayMerge.mergeTrees(base.byPath(), live.entries, incoming.byPath(), history).byPath();
+    Set<String> displaced = new HashSet<>(live.unsupported);
+    displaced.retainAll(merged.keySet());
+    putEntriesAtOrBelow(displaced, incoming, merged);
+    return Manifest.of(merged.values());
+  }
+
   private FileSetScanResult scanLiveDirectory(InstalledVersionMarker versionMarker)
       throws IOException {
     try {
-      return scanner.scan(ScanDepth.CHANGED_FILES, versionMarker.leftoverDirectories());
+      return scanner.scan(ScanDepth.CHANGED_FILES, versionMarker);
     } catch (FileSetRefusedException e) {
       // The scanner throws FileSetRefusedException only if the file set's directory is missing.
       // That is a
@@ -190,12 +215,19 @@ final class JournaledVersionInstaller {
       FileSetScanResult liveDirectoryScan)
       throws IOException {
     InstalledVersionMarker installed = markers.installedVersionMarker();
-    Manifest selected = scanner.filterManifestByIncludePatterns(next.manifest());
+    Manifest selected;
+    try {
+      selected =
+          liveDirectoryScan.selectInstallableEntries(
+              installed.manifest(), scanner.filterManifestByIncludePatterns(next.manifest()));
+    } catch (FileSetRefusedException e) {
+      // The path became inaccessible after the version was staged.
+      throw new IOException(e.getMessage(), e);
+    }
     Map<String, TreeEntry> incoming = selected.byPath();
     Manifest merged =
         plan.cause().keepsNonConflictingLocalEdits()
-            ? ThreeWayMerge.mergeTrees(
-                installed.manifest().byPath(), liveDirectoryScan.entries, incoming, history)
+            ? mergeLocalEdits(installed.manifest(), liveDirectoryScan, selected)
             : selected;
     FileSetDirectoryUpdater.InstallationManifests trees =
         new FileSetDirectoryUpdater.InstallationManifests(

@@ -47,7 +47,7 @@ final class PublishableTree {
       Map<String, UnpublishableReason> known,
       Collection<String> changing)
       throws FileSetRefusedException {
-    scan.throwIfPublishingIsBlocked();
+    scan.throwIfLimitsAreExceeded();
     this.scan = scan;
     this.base = base;
     this.causes = new TreeMap<>(known);
@@ -131,6 +131,18 @@ final class PublishableTree {
 
   Manifest manifest() {
     return manifest;
+  }
+
+  /**
+   * Returns the entries that may be read from the live directory. The path of any other entry may
+   * hold a device or a link, for example.
+   */
+  Manifest readableEntries() {
+    Set<String> undescribed = scan.undescribedPaths();
+    return new Manifest(
+        manifest.entries().stream()
+            .filter(each -> !isAtOrBelow(undescribed, each.path()))
+            .toList());
   }
 
   /**

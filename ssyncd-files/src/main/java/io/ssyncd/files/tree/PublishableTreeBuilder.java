@@ -156,7 +156,7 @@ final class PublishableTreeBuilder {
    */
   PublishableTree copyFilesToBlobStore(PublishableTree scannedTree)
       throws IOException, FileSetRefusedException {
-    List<String> changed = collector.storeScannedFiles(root, scannedTree.manifest());
+    List<String> changed = collector.storeScannedFiles(root, scannedTree.readableEntries());
     for (String path : changed) {
       if (!debouncer.hasWaitForStableFileTimedOut(path)
           && !scannedTree.isWithheldFromPublishing(path)) {

@@ -71,12 +71,15 @@ final class VersionStagingDirectory {
    * Stages the entries that differ from the live directory. If a check command is configured,
    * stages the complete version and runs the command.
    *
+   * @param localPaths the paths of the live directory that the command sees in addition to the
+   *     version and the ignored files
    * @param onProgress receives the number of entries written so far
    * @throws FileSetRefusedException if the check command fails
    */
   void stageAndValidateVersion(
       Manifest newVersion,
       FileSetScanResult liveDirectoryScan,
+      Set<String> localPaths,
       FileSetCommandRunner commandRunner,
       IntConsumer onProgress)
       throws IOException, FileSetRefusedException {
@@ -100,6 +103,7 @@ final class VersionStagingDirectory {
     Files.move(tempRoot, root, StandardCopyOption.ATOMIC_MOVE);
     if (stageAllFiles) {
       exposeUnreplicatedFilesToCheckCommand(liveDirectoryScan.ignored);
+      exposeUnreplicatedFilesToCheckCommand(localPaths);
       commandRunner.runCheckCommand(root);
       for (TreeEntry entry : newVersion.entries()) {
         if (entry.type() != Type.DIRECTORY
@@ -250,19 +254,24 @@ final class VersionStagingDirectory {
    * Makes the files that are excluded from replication visible to the check command. The command
    * runs on the staging directory, which lacks those files. During the check, the live directory is
    * bind-mounted on the staging directory's {@code .ssyncd} subdirectory. This method creates a
-   * symbolic link into that subdirectory for each excluded file.
+   * symbolic link into that subdirectory for each excluded file. A symbolic link is copied instead,
+   * because a relative target would resolve differently below the bind mount.
    */
   private void exposeUnreplicatedFilesToCheckCommand(Set<String> excludedPaths) throws IOException {
     if (excludedPaths.isEmpty()) {
       return;
     }
-    Files.createDirectory(root.resolve(FileSetContentValidator.METADATA_DIRECTORY));
+    Files.createDirectories(root.resolve(FileSetContentValidator.METADATA_DIRECTORY));
     for (String path : excludedPaths) {
       Path to = root.resolve(path);
       if (Files.isDirectory(parentOf(path), LinkOption.NOFOLLOW_LINKS) && !isStaged(path)) {
         String up = "../".repeat(path.split("/", -1).length - 1);
+        Path live = metadataDirectory.resolveSibling(path);
         Files.createSymbolicLink(
-            to, Path.of(up + FileSetContentValidator.METADATA_DIRECTORY, path));
+            to,
+            Files.isSymbolicLink(live)
+                ? Files.readSymbolicLink(live)
+                : Path.of(up + FileSetContentValidator.METADATA_DIRECTORY, path));
       }
     }
   }

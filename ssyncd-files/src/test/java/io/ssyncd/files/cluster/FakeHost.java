@@ -41,6 +41,8 @@ import org.jspecify.annotations.Nullable;
  * check command on host NAME. A file with {@code crash NAME} fails the reload on that host.
  */
 final class FakeHost {
+  static final String CHECK_FAILED = "check: the program exited with code 1: ";
+
   final String name;
 
   /** The contents of the files in the live directory, by path. */
@@ -54,6 +56,14 @@ final class FakeHost {
 
   /** The paths that this host reports as excluded from publishing. */
   volatile List<UnpublishablePath> withheld = List.of();
+
+  volatile boolean vimProbeNamePublishable;
+
+  /** If set, staging a version fails with this exception. */
+  volatile @Nullable FileSetRefusedException stagingRefusal;
+
+  /** Whether staging fails with an I/O error. */
+  volatile boolean diskFull;
 
   final Map<Hash, byte[]> blobs = new HashMap<>();
   private final List<String> reloads;
@@ -84,6 +94,11 @@ final class FakeHost {
     if (journal != null) {
       conflictCopies.add(new TreeMap<>(Map.of(path, text)));
     }
+  }
+
+  synchronized void delete(String path) {
+    live.remove(path);
+    edited = true;
   }
 
   synchronized SortedMap<String, String> liveFiles() {
@@ -258,7 +273,8 @@ final class FakeHost {
         byte[] bytes = blobs.get(Objects.requireNonNull(entry.hash()));
         String text = new String(bytes, StandardCharsets.UTF_8);
         if (text.equals("refuse " + name) || text.equals(rejectedContent)) {
-          throw new FileSetRefusedException(RefusalReason.CHECK, entry.path() + " is bad");
+          throw new FileSetRefusedException(
+              RefusalReason.CHECK, CHECK_FAILED + entry.path() + " is bad");
         }
       }
     }
@@ -366,6 +382,13 @@ final class FakeHost {
         throws IOException, FileSetRefusedException {
       synchronized (FakeHost.this) {
         crashIfScheduled("stage");
+        FileSetRefusedException refusal = stagingRefusal;
+        if (refusal != null) {
+          throw refusal;
+        }
+        if (diskFull) {
+          throw new IOException("No space left on device");
+        }
         if (!findMissing(next.contentHashes()).isEmpty()) {
           throw new IOException("contents are missing");
         }
@@ -460,6 +483,11 @@ final class FakeHost {
 
     @Override
     public void recordLocalEditsInHistory() {}
+
+    @Override
+    public void setVimProbeNamePublishable(boolean publishable) {
+      vimProbeNamePublishable = publishable;
+    }
 
     @Override
     public List<UnpublishablePath> pathsWithheldFromPublishing() {

@@ -60,6 +60,18 @@ class FileSetsTest {
   }
 
   @Test
+  void memberWithUnreadableFileIsNotReady() throws Exception {
+    startCluster(false, "a", "b", "w");
+    cluster.editAndPublish("a", "index", "hello");
+
+    cluster.host("b").withheld =
+        List.of(new UnpublishablePath("index", UnpublishablePath.UnpublishableReason.UNREADABLE));
+
+    awaitReadiness("b", "some files cannot be read");
+    assertThat(cluster.sets("b").readiness().get("files " + SET).deliberate()).isFalse();
+  }
+
+  @Test
   void unpublishedLocalFilesDoNotMakeMemberCountAsLagging() throws Exception {
     startCluster(false, "a", "b", "w");
     long next = cluster.editAndPublish("a", "index", "hello").number() + 1;
@@ -175,7 +187,7 @@ class FileSetsTest {
     cluster.editAndPublish("a", "index", "hello");
     FileSetVersion bad = cluster.editAndPublish("a", "page", "refuse c");
     assertThat(bad.state()).isEqualTo(RolloutState.DROPPED);
-    assertThat(bad.why()).isEqualTo("c: page is bad");
+    assertThat(bad.why()).isEqualTo("c: " + FakeHost.CHECK_FAILED + "page is bad");
     assertThat(cluster.host("b").liveFiles()).containsOnlyKeys("index");
     assertThat(cluster.sets("c").counters().get("refused_check")).isPositive();
 

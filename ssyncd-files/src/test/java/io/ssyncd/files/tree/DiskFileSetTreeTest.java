@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.Manifest;
@@ -15,7 +14,6 @@ import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.testkit.ExternalCommand;
 import java.io.OutputStream;
-import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -289,13 +287,6 @@ class DiskFileSetTreeTest {
   }
 
   @Test
-  void refusesToPublishWorldWritableDirectoryWithStickyBit() throws Exception {
-    one.write("tmp/a", "1");
-    Files.setAttribute(one.etc.resolve("tmp"), "unix:mode", 01777);
-    assertRefused(RefusalReason.UNSAFE, "tmp has the sticky bit", one::collect);
-  }
-
-  @Test
   void installsNewDirectoryWithSingleRename() throws Exception {
     one.write("new/a", "1").write("new/deep/b", "2").write("new-c", "3").link("new/link", "a");
     Files.setAttribute(one.etc.resolve("new/deep"), "unix:mode", 0710);
@@ -338,18 +329,6 @@ class DiskFileSetTreeTest {
     assertThat(reportedProgress).containsExactly(1, 2);
     assertThat(throttleChecks).hasPositiveValue();
     assertHostsHaveSameFiles();
-  }
-
-  @Test
-  void refusesToPublishEscapingSymlinkOrOversizedFile() throws Exception {
-    one.link("out", "/etc/passwd");
-    assertRefused(RefusalReason.UNSAFE, "out links to /etc/passwd", one::collect);
-    Files.delete(one.etc.resolve("out"));
-
-    try (RandomAccessFile large = new RandomAccessFile(one.etc.resolve("large").toFile(), "rw")) {
-      large.setLength(FileSetContentValidator.MAX_FILE_BYTES + 1);
-    }
-    assertRefused(RefusalReason.BOUND, "large", one::collect);
   }
 
   @Test

@@ -15,7 +15,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
-import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
@@ -75,7 +74,8 @@ class FileSetConvergenceTest {
     FileSetExcludeRules excludes = new FileSetExcludeRules(host.set().exclude());
     FileSetScanner reader =
         new FileSetScanner(host.etc, host.etc, excludes, new FileProcessingThrottle());
-    return ManifestCodec.digestIgnoringTimes(reader.scan(ScanDepth.ALL_FILES, Set.of()).manifest());
+    return ManifestCodec.digestIgnoringTimes(
+        reader.scan(ScanDepth.ALL_FILES, InstalledVersionMarker.NONE).manifest());
   }
 
   private static long publish(TestHost one, TestHost two, long version) throws Exception {

@@ -16,7 +16,6 @@ class FileSetExcludeRulesTest {
       strings = {
         ".haproxy.cfg.swp",
         ".haproxy.cfg.swx",
-        "4913",
         "haproxy.cfg~",
         "#haproxy.cfg#",
         ".#haproxy.cfg",
@@ -48,6 +47,7 @@ class FileSetExcludeRulesTest {
         ".htaccess.backup",
         ".env.local1",
         "sedan2024",
+        "4913",
         "49130",
         "a.cfg.dpkg-old",
         "a.cfg.dpkg-dist",

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.files.FileSetContentValidator;
-import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.OverwrittenLocalEdit;
 import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
@@ -246,7 +245,9 @@ class RevertedLocalChangesTest {
 
   private void configureCheckAndReload() {
     assumeRoot();
-    two.check.add("/bin/true");
+    if (two.check.isEmpty()) {
+      two.check.add("/bin/true");
+    }
     two.reload.addAll(List.of("/usr/bin/touch", dir.resolve("reloaded").toString()));
     two.open(BeforeDiskWriteHook.NONE);
   }
@@ -258,18 +259,19 @@ class RevertedLocalChangesTest {
     two.write("b", "pending").applyVersion(8, one.write("a", "2").collect(), one);
     two.tree().runReloadCommand();
     assertThat(dir.resolve("reloaded")).exists();
-    assertThatThrownBy(two::collect)
-        .isInstanceOf(FileSetRefusedException.class)
-        .hasMessageContaining("sticky");
+    assertThat(two.collect().byPath().get("d")).isEqualTo(first.byPath().get("d"));
   }
 
   /**
-   * The reload must succeed either at once or after the offending files have been moved to conflict
-   * copies.
+   * If the check command rejects a withheld file, the reload must succeed after that file has been
+   * moved to a conflict copy.
    */
   @ParameterizedTest
   @ValueSource(strings = {"link", "large", "device", "owner", "deep"})
   void unpublishableFilesDoNotPermanentlyBlockServiceReload(String kind) throws Exception {
+    if (!kind.equals("owner")) {
+      two.check.addAll(List.of("/bin/sh", "-c", "! ls \"$0\" | grep -x odd", two.etc.toString()));
+    }
     configureCheckAndReload();
     Path odd = two.etc.resolve("odd");
     switch (kind) {

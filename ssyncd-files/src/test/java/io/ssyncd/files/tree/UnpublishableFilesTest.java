@@ -291,22 +291,6 @@ class UnpublishableFilesTest {
   }
 
   @Test
-  void reportsSkippedFilesNamedLikeVimTempFiles() throws Exception {
-    runShell("mkdir -p 4913 ids vim; echo key > 4913/key; echo id > ids/4913; touch vim/4913");
-
-    Manifest next = tree.scan(ScanDepth.CHANGED_FILES);
-
-    assertThat(next.byPath().keySet()).contains("ids").noneMatch(path -> path.contains("4913"));
-    assertThat(tree.pathsWithheldFromPublishing())
-        .containsExactlyInAnyOrder(
-            new UnpublishablePath("4913", UnpublishableReason.RESERVED),
-            new UnpublishablePath("ids/4913", UnpublishableReason.RESERVED));
-    assertThat(
-            new FileSetExcludeRules(List.of("4913")).isExcludedOnlyAsVimWriteTestFile("ids/4913"))
-        .isFalse();
-  }
-
-  @Test
   void keepsFileWithInvalidNameWhenPeerDeletesItsDirectory() throws Exception {
     runShell("echo mine > \"run/$(printf 'caf\\351')\"; echo mine > \"run/$(printf 'a\\tb')\"");
     VersionStagingDirectory.deleteDirectoryRecursively(other.etc.resolve("run"));
