@@ -1,5 +1,6 @@
 package io.ssyncd.files.cluster;
 
+import io.ssyncd.log.concurrent.Backoff;
 import java.time.Duration;
 
 /**
@@ -16,7 +17,8 @@ import java.time.Duration;
  *     dropped
  * @param reloadTimeout the time after which a service reload counts as failed
  * @param retryDelay the delay before retrying after an I/O or network failure
- * @param refusedRetryDelay the delay before retrying a failed check or reload command
+ * @param refusedRetryDelay the delay before retrying a failed check or reload command; also the
+ *     upper limit of {@link #newRefusalBackoff}
  */
 record FileSetTimings(
     Duration rolloutPollInterval,
@@ -39,4 +41,11 @@ record FileSetTimings(
           Duration.ofMinutes(2),
           Duration.ofSeconds(1),
           Duration.ofSeconds(60));
+
+  /**
+   * Returns the delays between attempts after a refusal whose cause may pass, such as a full disk.
+   */
+  Backoff newRefusalBackoff() {
+    return new Backoff(retryDelay.multipliedBy(2), refusedRetryDelay);
+  }
 }

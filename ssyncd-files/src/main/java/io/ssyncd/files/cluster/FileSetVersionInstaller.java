@@ -1,11 +1,13 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSetRefusedException;
+import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
+import io.ssyncd.log.concurrent.Backoff;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -33,6 +35,7 @@ final class FileSetVersionInstaller {
   private final LoadedFileSetVersionTracker reloadState;
   private final VersionInstaller installer;
   private final ServiceReloader reloader;
+  private final Backoff refusalBackoff;
 
   private String lagReason = "";
   private long failedVersion;
@@ -56,6 +59,7 @@ final class FileSetVersionInstaller {
     this.stateFile = stateFile;
     this.context = context;
     this.contents = context.contents();
+    this.refusalBackoff = context.timings().newRefusalBackoff();
     this.proposals = proposals;
     this.ownVersions = ownVersions;
     this.reloadState = new LoadedFileSetVersionTracker(stateFile);
@@ -116,6 +120,9 @@ final class FileSetVersionInstaller {
     if (number != 0 && failedVersion == number && System.nanoTime() - retryAtNanos < 0) {
       return;
     }
+    if (failedVersion != number) {
+      refusalBackoff.reset();
+    }
     try {
       if (wanted != null && hasPendingWorkForVersion(wanted)) {
         context.awaitReadBarrier();
@@ -141,7 +148,12 @@ final class FileSetVersionInstaller {
       lagReason = wanted == null ? explainWhyRollbackIsImpossible() : "";
     } catch (FileSetRefusedException e) {
       context.counters().countRefusal(e.reason());
-      recordInstallFailureAndDelayRetry(number, context.timings().refusedRetryDelay(), e);
+      boolean commandFailed =
+          e.reason() == RefusalReason.CHECK || e.reason() == RefusalReason.RELOAD;
+      recordInstallFailureAndDelayRetry(
+          number,
+          commandFailed ? context.timings().refusedRetryDelay() : refusalBackoff.nextDelay(),
+          e);
     } catch (IOException e) {
       recordInstallFailureAndDelayRetry(number, context.timings().retryDelay(), e);
     }

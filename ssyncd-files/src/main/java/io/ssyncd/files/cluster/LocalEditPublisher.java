@@ -6,8 +6,12 @@ import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalFileSetDirectory;
-import java.util.Set;
+import io.ssyncd.log.concurrent.Backoff;
+import java.io.IOException;
+import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,19 +20,19 @@ import org.jspecify.annotations.Nullable;
  * #describeUnpublishedEdits} and {@link #publishRefusalReason} may be called from other threads.
  */
 final class LocalEditPublisher {
-  /**
-   * The reasons for which publishing may fail temporarily. After such a failure, publishing is
-   * retried even if no file has changed.
-   */
-  private static final Set<RefusalReason> TRANSIENT_REASONS =
-      Set.of(RefusalReason.CONFLICT, RefusalReason.BUSY, RefusalReason.BOUND);
-
   private final LocalFileSetDirectory tree;
   private final SharedFileSetDependencies context;
   private final FileSetPublisher publishing;
+  private final Backoff refusalBackoff;
   private boolean publishInProgress;
   private long retryAtNanos = System.nanoTime();
+
+  /** The digest of the files that were last refused. Other files need not wait for the backoff. */
   private @Nullable Hash refusedDigest;
+
+  /** When to publish the refused files again; empty if they must change first. */
+  private OptionalLong retryRefusedAtNanos = OptionalLong.empty();
+
   private volatile @Nullable RefusalReason reason;
   private volatile String problem = "";
 
@@ -37,6 +41,7 @@ final class LocalEditPublisher {
     this.tree = tree;
     this.context = context;
     this.publishing = publishing;
+    this.refusalBackoff = context.timings().newRefusalBackoff();
   }
 
   /**
@@ -54,7 +59,7 @@ final class LocalEditPublisher {
 
   /**
    * Handles the local edits. With automatic publishing, publishes them unless a rollout is running,
-   * the same contents were already refused, or the retry delay has not passed. Without automatic
+   * the same contents were refused for good, or the retry delay has not passed. Without automatic
    * publishing, sets a warning about them.
    *
    * @param matchesLiveVersion whether the directory matches the installed version
@@ -72,12 +77,15 @@ final class LocalEditPublisher {
       problem = FileSetMemberState.UNPUBLISHED_PREFIX;
     } else if (!publishInProgress
         && now.versionBeingRolledOut() == null
-        && !directoryDigest.equals(refusedDigest)
+        && (!directoryDigest.equals(refusedDigest) || isRetryOfRefusedFilesDue())
         && System.nanoTime() - retryAtNanos >= 0) {
       publishInProgress = true;
-      // The files have changed since any earlier refusal, so forget that refusal. Otherwise, if a
-      // user put the refused files back, they would be skipped without a new attempt or warning.
-      refusedDigest = null;
+      if (!directoryDigest.equals(refusedDigest)) {
+        // The files have changed since any earlier refusal, so forget that refusal. Otherwise, if a
+        // user put the refused files back, they would be skipped without a new attempt or warning.
+        refusedDigest = null;
+        refusalBackoff.reset();
+      }
       CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
       var unused =
           done.whenComplete((version, error) -> onPublishFinished(directoryDigest, version, error));
@@ -85,9 +93,22 @@ final class LocalEditPublisher {
     }
   }
 
+  private boolean isRetryOfRefusedFilesDue() {
+    return retryRefusedAtNanos.isPresent()
+        && System.nanoTime() - retryRefusedAtNanos.getAsLong() >= 0;
+  }
+
   /**
-   * Records the outcome of publishing. Refused files are not retried until they change, but
-   * transient failures such as a missing quorum are retried.
+   * Records the outcome of publishing. There are three kinds of failure:
+   *
+   * <ul>
+   *   <li>The files are at fault, because they failed the check or the reload, or most of them are
+   *       missing. They are not published again until they change.
+   *   <li>A member refused them for any other cause, such as a full disk. That cause can pass
+   *       without an event on this member, so they are retried with a growing delay.
+   *   <li>There was no quorum, another version came first, or a file was still open. The retry
+   *       follows after the shortest delay.
+   * </ul>
    */
   private void onPublishFinished(
       Hash digest, @Nullable FileSetVersion version, @Nullable Throwable error) {
@@ -101,13 +122,34 @@ final class LocalEditPublisher {
     if (error instanceof FileSetRefusedException refusal) {
       reason = refusal.reason();
     }
-    if (version != null || reason != null && !TRANSIENT_REASONS.contains(reason)) {
-      refusedDigest = digest;
-    }
-    if (reason == RefusalReason.BOUND) {
-      retryAtNanos = System.nanoTime() + context.timings().refusedRetryDelay().toNanos();
-    }
     String why = version == null ? SharedFileSetDependencies.errorMessage(error) : version.why();
     problem = FileSetMemberState.UNPUBLISHED_PREFIX + ": " + why;
+    if (reason == RefusalReason.SHRUNK
+        || (version != null && version.state() == RolloutState.BACK)
+        || isRejectionByCheck(tree.fileSetConfig().check(), String.valueOf(why))) {
+      refusedDigest = digest;
+      retryRefusedAtNanos = OptionalLong.empty();
+    } else if (version != null
+        || error instanceof IOException
+        || (reason != null && reason != RefusalReason.CONFLICT && reason != RefusalReason.BUSY)) {
+      refusedDigest = digest;
+      retryRefusedAtNanos =
+          OptionalLong.of(System.nanoTime() + refusalBackoff.nextDelay().toNanos());
+    }
+  }
+
+  /**
+   * Returns whether a refusal says that the check command ran to its end and rejected the files.
+   * The Raft log records a refusal only as text, with the member's name in front. Release 1.0.0
+   * writes "it ended with". An unknown text costs only needless retries.
+   */
+  static boolean isRejectionByCheck(List<String> checkCommand, String refusal) {
+    return !checkCommand.isEmpty()
+        && Pattern.compile(
+                "(\\S+: )?"
+                    + Pattern.quote(checkCommand.get(0))
+                    + ": (the program exited with code|it ended with) ")
+            .matcher(refusal)
+            .lookingAt();
   }
 }
