@@ -1034,7 +1034,8 @@ public enum WarningCatalogue {
           + " ssyncd refused the edit, or the cluster has no quorum, or `collect = by-hand` is set"
           + " and you have not run `ssyncdctl files write` yet.",
       "`ssyncdctl files diff SET` shows the edit, `files write SET` publishes it, and `files"
-          + " restore SET --last-known` undoes it."),
+          + " restore SET --last-known` undoes it. With `collect = auto`, the daemon retries after"
+          + " a passing cause, such as a full disk."),
   FILES_WITHHELD(
       WarningTopic.FILES,
       Severity.DEGRADED,
@@ -1042,9 +1043,9 @@ public enum WarningCatalogue {
       "Some files of a file set are not replicated",
       "Fix each file as the message says, or exclude it on all members.",
       "The files that the message names are [not published](../guides/file-sets.md#withheld-files),"
-          + " because they keep changing, stay open for writing, have an ACL, or have a name that"
-          + " is not UTF-8 or contains a control character. The rest of the file set is"
-          + " replicated.",
+          + " for example because they keep changing, exceed 16 MiB, cannot be read, have an ACL,"
+          + " or link to a path outside the file set. The other members keep their existing copies"
+          + " of these files. The rest of the file set is replicated.",
       "Fix each file as the message says, or add it to `exclude` on all members. The file is"
           + " published, and the warning clears, when the cause is gone."),
   FILES_NOT_STARTED(
