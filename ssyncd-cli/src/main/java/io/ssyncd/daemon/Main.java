@@ -12,6 +12,7 @@ import io.ssyncd.daemon.pair.PairModeStartupException;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.daemon.systemd.NativeLibraryCheck;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.io.DiskErrors;
 import io.ssyncd.log.io.ErrorText;
@@ -275,6 +276,7 @@ public final class Main implements Callable<Integer> {
 
   private static int runDaemon(Settings settings, @Nullable Path configFile)
       throws InterruptedException {
+    NativeLibraryCheck.findProblem().ifPresent(problem -> logger().error("{}", problem));
     FilePermissionMonitor files = FilePermissionMonitor.forDaemon(settings, configFile);
     // Check that the configuration file's settings, such as member addresses, work on this host. A
     // daemon started without a file needs no check, because it takes its address from the host's

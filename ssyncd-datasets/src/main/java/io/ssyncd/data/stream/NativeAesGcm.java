@@ -28,7 +28,7 @@ final class NativeAesGcm extends Provider {
   private static final String CONSCRYPT_PROVIDER = "org.conscrypt.OpenSSLProvider";
   private static final String CONSCRYPT_DIRECTORY = "org.conscrypt.native.workdir";
 
-  /** The systemd unit sets this property to a directory that allows executable files. */
+  /** Under systemd, bin/ssyncd sets this property to a directory that allows executable files. */
   private static final String JFFI_DIRECTORY = "jffi.extract.dir";
 
   private static @Nullable Boolean installed;
