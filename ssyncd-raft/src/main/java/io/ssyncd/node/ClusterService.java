@@ -4,9 +4,11 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.StateMachine;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.LongSupplier;
 
 /**
  * An additional replicated state machine, such as the one for file sets. It shares the Raft log and
@@ -27,6 +29,17 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
 
   /** Called when the node starts, before the first entry is applied. Must not block. */
   void start(ClusterLink link);
+
+  /**
+   * Returns a new, empty state machine that applies this service's entries without any effect on
+   * the host. A member that cannot tell which stored entries were committed, as after a power
+   * failure, uses it to include them all in a backup. By default, such a backup omits them.
+   *
+   * @param epoch supplies {@link io.ssyncd.table.TableView#epoch} as of the entry being applied
+   */
+  default Optional<StateMachine> createDetachedReplica(LongSupplier epoch) {
+    return Optional.empty();
+  }
 
   /**
    * Called when this member has become the leader and has applied all earlier log entries. Work

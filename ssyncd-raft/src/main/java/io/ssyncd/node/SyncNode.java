@@ -333,7 +333,8 @@ public final class SyncNode implements AutoCloseable {
 
   /**
    * Like {@link #save(OutputStream, Predicate)}, but needs no quorum. It saves what this member
-   * knows to be committed, which may lack the latest changes.
+   * knows to be committed, which may lack the latest changes. If the replica is {@linkplain
+   * ReplicaState#INCOMPLETE incomplete}, it saves the result of all stored entries.
    *
    * @throws LogUnavailableException if this member has no replicated state yet
    */

@@ -91,6 +91,23 @@ class BackupAndRestoreTest {
     }
   }
 
+  /** A power failure can lose the commit index, and release 1.1.0 does not store one. */
+  @Test
+  void survivorThatHasLostItsCommitIndexBacksUpItsWholeLog() throws Exception {
+    formClusterAndBackUp();
+    rig.member("n1").raft.snapshot().join();
+    map(rig.member("n1")).put("last", "write").join();
+    rig.crash("n1", "n2", "n3");
+    Files.delete(rig.directory("n1").resolve("log/committed"));
+    rig.start("n1");
+    rig.member("n1").backup(backup).join();
+
+    loseAllMembers();
+    rig.restore(backup, "n2", "n3");
+    rig.awaitLeader("n2");
+    assertThat(contents(rig.member("n2"))).isEqualTo(Map.of("owner", "alice", "last", "write"));
+  }
+
   @Test
   void memberThatFindsARunningClusterIgnoresTheFile() throws Exception {
     formClusterAndBackUp();

@@ -11,6 +11,7 @@ import io.ssyncd.data.Generation;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
@@ -28,6 +29,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -63,6 +65,11 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   private DatasetSupervisor requireRunningSupervisor() {
     return Objects.requireNonNull(supervisor, "dataset replication has not started yet");
+  }
+
+  @Override
+  public Optional<StateMachine> createDetachedReplica(LongSupplier epoch) {
+    return Optional.of(new DetachedCatalogues(new DatasetCatalogueTable(), epoch));
   }
 
   @Override
@@ -221,5 +228,29 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   @Override
   public void close() {
     Optional.ofNullable(supervisor).ifPresent(DatasetSupervisor::close);
+  }
+
+  /** Catalogues that no dataset worker watches. */
+  private record DetachedCatalogues(DatasetCatalogueTable table, LongSupplier epoch)
+      implements StateMachine {
+    @Override
+    public Outcome apply(long index, byte[] entry) {
+      return table.apply(entry, epoch.getAsLong());
+    }
+
+    @Override
+    public long stateDigest() {
+      return table.digestOfAllCatalogues();
+    }
+
+    @Override
+    public void writeSnapshot(OutputStream to) throws IOException {
+      to.write(table.encodeForRaftSnapshot());
+    }
+
+    @Override
+    public void readSnapshot(InputStream from) throws IOException {
+      table.restore(from.readAllBytes());
+    }
   }
 }

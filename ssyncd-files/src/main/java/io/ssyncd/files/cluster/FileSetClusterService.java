@@ -4,6 +4,7 @@ import io.ssyncd.files.BlobStore;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.LocalFileSetDirectory;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
@@ -15,11 +16,13 @@ import java.io.OutputStream;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -75,6 +78,11 @@ public final class FileSetClusterService extends AbstractFileSetCommandService
   @Override
   @Nullable LocalFileSets localFileSetsOrNull() {
     return sets;
+  }
+
+  @Override
+  public Optional<StateMachine> createDetachedReplica(LongSupplier epoch) {
+    return Optional.of(new FileSetVersionTable(set -> {}));
   }
 
   @Override

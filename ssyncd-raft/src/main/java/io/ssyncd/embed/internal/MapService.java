@@ -16,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -92,6 +93,11 @@ public final class MapService implements ClusterService {
       state.reportChangesSince(earlier, this::notifyListeners);
     }
     onApplied.accept(state);
+  }
+
+  @Override
+  public Optional<StateMachine> createDetachedReplica(LongSupplier epoch) {
+    return Optional.of(new MapService(applied -> {}));
   }
 
   @Override

@@ -7,6 +7,10 @@ import io.ssyncd.log.Entry.RestoreStep;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.ReplicaState;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.StateMachine;
+import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.RestoreRefusedException;
 import io.ssyncd.node.RestoreReport;
@@ -25,16 +29,23 @@ import io.ssyncd.table.SavedTable;
 import io.ssyncd.table.SavedTableReader;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.StateBackup;
+import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -55,14 +66,23 @@ public final class ReplicatedStateBackupAndRestore {
   private final RecordLimiter limits;
   private final SessionTable table;
   private final Proposer proposer;
+  private final ReplicatedLog raft;
+  private final Map<Integer, ClusterService> services;
   private final AtomicBoolean busy = new AtomicBoolean();
 
   public ReplicatedStateBackupAndRestore(
-      NodeConfig config, RecordLimiter limits, SessionTable table, Proposer proposer) {
+      NodeConfig config,
+      RecordLimiter limits,
+      SessionTable table,
+      Proposer proposer,
+      ReplicatedLog raft,
+      Map<Integer, ClusterService> services) {
     this.config = config;
     this.limits = limits;
     this.table = table;
     this.proposer = proposer;
+    this.raft = raft;
+    this.services = services;
   }
 
   /**
@@ -80,12 +100,38 @@ public final class ReplicatedStateBackupAndRestore {
   /** Like {@link #save}, but does not wait for entries that this member has not applied. */
   public Optional<SavedTable> saveLocalReplica(OutputStream to, Predicate<SessionKey> isSecretKey)
       throws IOException, LogUnavailableException {
-    StateBackup backup = table.captureBackup();
+    boolean incomplete = raft.replicaState() == ReplicaState.INCOMPLETE;
+    StateBackup backup = (incomplete ? replayWholeLog().orElse(table) : table).captureBackup();
     if (backup.records().index() == 0) {
       throw new LogUnavailableException(
           "This member has no replicated state yet, so there is nothing to save.");
     }
     return write(backup, to, isSecretKey);
+  }
+
+  /**
+   * Applies all stored entries to a temporary state, unless a service cannot. The last ones may be
+   * uncommitted, but omitting them could lose acknowledged writes of which this is the only copy.
+   */
+  private Optional<SessionTable> replayWholeLog() throws IOException {
+    AtomicReference<TableView> view = new AtomicReference<>(table);
+    LongSupplier epoch = () -> Objects.requireNonNull(view.get()).epoch();
+    Map<Integer, StateMachine> replicas = new HashMap<>();
+    services.forEach(
+        (code, service) ->
+            service.createDetachedReplica(epoch).ifPresent(each -> replicas.put(code, each)));
+    if (replicas.size() < services.size()) {
+      return Optional.empty();
+    }
+    SessionTable copy = new SessionTable(replicas);
+    view.set(copy);
+    try {
+      raft.replayStoredEntries(copy);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new InterruptedIOException("the read of the Raft log was interrupted");
+    }
+    return Optional.of(copy);
   }
 
   private Optional<SavedTable> write(

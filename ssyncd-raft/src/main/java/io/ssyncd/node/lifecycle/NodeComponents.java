@@ -204,7 +204,9 @@ public final class NodeComponents {
     this.purges = new PurgeCoordinator(config, raft, table, proposer, members, purgeCompactor);
     this.digests =
         new ReplicaConsistencyChecker(proposer, table, members, loop, tuning, config.digestEvery());
-    this.snapshots = new ReplicatedStateBackupAndRestore(config, limits, table, proposer);
+    this.snapshots =
+        new ReplicatedStateBackupAndRestore(
+            config, limits, table, proposer, raft, services.servicesByCode());
     this.transfers =
         new LeadershipTransferCoordinator(
             config, tuning, loop, raft, members, successors, services, handoverPreparation);
