@@ -8,8 +8,10 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("long")
 class TestClusterLoopbackTest {
   /** Leaves 127.0.0.1 as the only IPv4 address of a new network namespace, as on macOS. */
   private static final String ONLY_LOCALHOST =
