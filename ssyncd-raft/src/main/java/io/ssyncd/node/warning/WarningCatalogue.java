@@ -1330,13 +1330,13 @@ public enum WarningCatalogue {
       Severity.NOTICE,
       WarningPrivacy.PRIVATE,
       "This member's address is not configured on this host",
-      "Check the settings node and cluster.members, and this host's interfaces.",
+      "Check the settings node, cluster.members and cluster.listen, and this host's interfaces.",
       "No network interface has this member's address. The daemon exits with code 75. If the sysctl"
           + " `ip_nonlocal_bind` is on, the daemon keeps running instead, but the other members"
           + " cannot reach it. This warning appears only in the daemon's log at startup and in the"
           + " output of `ssyncd --check`.",
       "Check that the key `node` names the member that runs on this host, and that a network"
-          + " interface has that member's address."),
+          + " interface has that member's address. Behind NAT or a proxy, set `cluster.listen`."),
   SECTION_NOT_ENABLED(
       WarningTopic.HOST,
       Severity.NOTICE,
