@@ -1330,7 +1330,7 @@ public enum WarningCatalogue {
       Severity.NOTICE,
       WarningPrivacy.PRIVATE,
       "This member's address is not configured on this host",
-      "Check the settings node, cluster.members and cluster.listen, and this host's interfaces.",
+      "Check node, cluster.members, cluster.listen and this host's interfaces.",
       "No network interface has this member's address. The daemon exits with code 75. If the sysctl"
           + " `ip_nonlocal_bind` is on, the daemon keeps running instead, but the other members"
           + " cannot reach it. This warning appears only in the daemon's log at startup and in the"
