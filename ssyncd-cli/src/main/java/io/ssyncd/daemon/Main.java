@@ -14,6 +14,7 @@ import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.daemon.settings.SettingsFile;
 import io.ssyncd.daemon.systemd.NativeLibraryCheck;
 import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.atomix.disk.CorruptLogRecoveryAdvice;
 import io.ssyncd.log.io.DiskErrors;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.log.net.HostLookup;
@@ -302,7 +303,8 @@ public final class Main implements Callable<Integer> {
     }
   }
 
-  private static int reportStartFailure(int exitCode, String reason) {
+  private static int reportStartFailure(int exitCode, String message) {
+    String reason = CorruptLogRecoveryAdvice.withDaemonCommand(message);
     logger().error("{}", reason);
     if (DetachedDaemonLauncher.isBackgroundDaemonProcess()) {
       // "ssyncd -d" started this daemon in the background and is waiting for it. Also write the

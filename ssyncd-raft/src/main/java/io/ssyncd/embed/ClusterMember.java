@@ -4,6 +4,7 @@ import io.ssyncd.embed.internal.ListenerQueue;
 import io.ssyncd.embed.internal.MapCommand;
 import io.ssyncd.embed.internal.MapLimits;
 import io.ssyncd.log.AddressRange;
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LogStatus;
@@ -472,7 +473,9 @@ public final class ClusterMember implements AutoCloseable {
       }
       LogConfig logConfig =
           security.apply(
-              new LogConfig(member, directory.resolve("log"), cluster, members).withAllow(allow));
+              new LogConfig(member, directory.resolve("log"), cluster, members)
+                  .withAllow(allow)
+                  .withAudience(Audience.PROGRAMMER));
       if (logConfig.tls().isEmpty() && allow.stream().anyMatch(range -> range.prefix() == 0)) {
         throw new IllegalStateException(
             "Allowing all addresses in plain text would let any host act as a member. Call"

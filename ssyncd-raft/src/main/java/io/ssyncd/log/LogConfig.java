@@ -29,6 +29,7 @@ import java.util.TreeMap;
  *     pairing} is used, if any
  * @param listen the local address to listen on, or empty to use this member's address in {@code
  *     members}
+ * @param audience whether messages name the daemon's settings and commands, or Java methods
  */
 public record LogConfig(
     String member,
@@ -42,7 +43,8 @@ public record LogConfig(
     List<AddressRange> allow,
     Optional<Pairing> pairing,
     Optional<SharedKey> key,
-    Optional<MemberAddress> listen) {
+    Optional<MemberAddress> listen,
+    Audience audience) {
 
   /** The maximum cluster size. It also bounds the size of the stored member list. */
   public static final int MAX_MEMBERS = 31;
@@ -95,7 +97,8 @@ public record LogConfig(
         allow,
         pairing,
         key,
-        Optional.empty());
+        Optional.empty(),
+        Audience.OPERATOR);
   }
 
   /**
@@ -189,6 +192,24 @@ public record LogConfig(
     return copyWithNetworkSettings(tls, allow, pairing, key, Optional.of(address));
   }
 
+  /** Returns a copy whose messages address the given readers. The default is the operator. */
+  public LogConfig withAudience(Audience readers) {
+    return new LogConfig(
+        member,
+        directory,
+        cluster,
+        members,
+        electionTimeout,
+        heartbeat,
+        durability,
+        tls,
+        allow,
+        pairing,
+        key,
+        listen,
+        readers);
+  }
+
   private LogConfig copyWithNetworkSettings(
       Optional<TlsFiles> tlsFiles,
       List<AddressRange> allowedRanges,
@@ -207,7 +228,8 @@ public record LogConfig(
         allowedRanges,
         pairingConfig,
         sharedKey,
-        listenAddress);
+        listenAddress,
+        audience);
   }
 
   /**

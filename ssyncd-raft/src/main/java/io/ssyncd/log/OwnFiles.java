@@ -74,22 +74,22 @@ public final class OwnFiles {
       int mode = permissionBits(directory);
       if ((mode & GROUP_AND_OTHER_BITS) != 0 && isDirectorySharedWithOtherUsers(directory)) {
         log.warn(
-            "Other users can access {} (mode {}). ssyncd leaves the mode unchanged because the"
-                + " directory also holds other files. Give ssyncd a directory of its own.",
+            "Other users can access {} (mode {}). The mode stays unchanged because the"
+                + " directory also holds other files. Give this member a directory of its own.",
             directory,
             Integer.toOctalString(mode));
         return;
       }
       if (restrictPermissionsToOwner(directory)) {
         log.warn(
-            "Other users could access {} (mode {}). ssyncd has removed their permissions.",
+            "Other users could access {} (mode {}). This member has removed their permissions.",
             directory,
             Integer.toOctalString(mode));
       }
     } catch (IOException e) {
       log.warn(
-          "Other users can access {}, and ssyncd cannot change its mode. As root, run `chown -R {}"
-              + " {}` and `chmod -R go= {}`. The error was: {}",
+          "Other users can access {}, and this member cannot change its mode. As root, run `chown"
+              + " -R {} {}` and `chmod -R go= {}`. The error was: {}",
           directory,
           System.getProperty("user.name"),
           directory,

@@ -118,7 +118,10 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
    */
   public String describe() {
     return resourcesWithProblems().entrySet().stream()
-        .map(problem -> problem.getKey() + ": " + problem.getValue().describe())
+        .map(
+            problem ->
+                (problem.getKey().equals(DAEMON) ? "" : problem.getKey() + ": ")
+                    + problem.getValue().describe())
         .collect(Collectors.joining("; "));
   }
 }

@@ -28,7 +28,8 @@ import picocli.CommandLine.Parameters;
       "  ssyncdctl count recent      count entries by xt_recent table",
       "  ssyncdctl count nft         count elements by nftables map",
       "",
-      "Exit codes: 0 success, even if there are no records; 75 this member was removed."
+      "Exit codes: 0 success, even if there are no records; 75 this member was",
+      "removed."
     })
 public final class CountCommand extends BaseCommand {
 

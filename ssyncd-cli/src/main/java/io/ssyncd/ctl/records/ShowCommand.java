@@ -40,8 +40,8 @@ import picocli.CommandLine.Parameters;
       "  ssyncdctl show http --reveal           include secret session keys",
       "  ssyncdctl show mode                    print master or backup",
       "",
-      "Exit codes: 0 success, even if there are no records; 75 this member was removed;",
-      "77 no permission to use --reveal."
+      "Exit codes: 0 success, even if there are no records; 75 this member was",
+      "removed; 77 no permission to use --reveal."
     })
 public final class ShowCommand extends BaseCommand {
 

@@ -144,7 +144,7 @@ final class LocalRaftMember {
     LocalRaftRequestHandlers local = new LocalRaftRequestHandlers();
     diskSpaceMonitor =
         new DiskSpaceMonitor(
-            new FreeSpace(config.directory(), tuning.minFreeBytes()),
+            new FreeSpace(config.directory(), tuning.minFreeBytes(), config.audience()),
             this::transferLeadership,
             halt);
     AcknowledgedIndexRecorder ledger = new AcknowledgedIndexRecorder(disk, logEnd, ledgers.acks());
@@ -286,12 +286,8 @@ final class LocalRaftMember {
     String self = config.member();
     if (!membership.includesLocalMember()) {
       return self
-          + " was removed from the cluster and no longer replicates; to add it again, run"
-          + " `ssyncdctl member add "
-          + self
-          + " "
-          + config.self().text()
-          + "` on a current member";
+          + " was removed from the cluster and no longer replicates; to add it again, "
+          + describeHowToAdd();
     }
     String refused = transport.membershipRejectionReason();
     String rejectingPeer = removal.rejectingPeer();
@@ -310,12 +306,24 @@ final class LocalRaftMember {
           + " aside, and start it again";
     }
     return refused
-        + "; this host was removed or has not been added yet; to add it, run `ssyncdctl member add "
-        + self
-        + " "
-        + config.self().text()
-        + (config.self().witness() ? " --witness" : "")
-        + "` on a current member";
+        + "; this host was removed or has not been added yet; to add it, "
+        + describeHowToAdd();
+  }
+
+  private String describeHowToAdd() {
+    String self = config.member();
+    LogConfig.MemberAddress at = config.self();
+    return config
+            .audience()
+            .choose(
+                "run `ssyncdctl member add "
+                    + self
+                    + " "
+                    + at.text()
+                    + (at.witness() ? " --witness`" : "`"),
+                "call node().addMember(\"%s\", new MemberAddress(\"%s\", %d))"
+                    .formatted(self, at.host(), at.port()))
+        + " on a current member";
   }
 
   private void onRaftStateChanged(RaftRoleLeaderAndTerm raftState) {

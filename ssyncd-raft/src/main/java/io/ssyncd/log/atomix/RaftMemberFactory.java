@@ -68,7 +68,7 @@ final class RaftMemberFactory {
     LogFiles files = new LogFiles(config);
     files.ensureWritableDirectory();
     BackupInstaller.discardInterruptedRestore(config.directory());
-    FreeSpace space = new FreeSpace(config.directory(), tuning.minFreeBytes());
+    FreeSpace space = new FreeSpace(config.directory(), tuning.minFreeBytes(), config.audience());
     requireFreeSpace(space);
     VoteAndAckFiles ledgers = VoteAndAckFiles.open(config.directory());
     try {
@@ -106,7 +106,9 @@ final class RaftMemberFactory {
         throw new LogRefusedException(
             "Cannot start because "
                 + space.describeFreeAndRequiredSpace(measurement.freeBytes())
-                + ". Free some disk space or lower cluster.min-free, then start ssyncd again.");
+                + ". Free some disk space"
+                + space.audience().choose(" or lower cluster.min-free", "")
+                + ", then start this member again.");
       }
     } catch (IOException e) {
       throw new LogRefusedException(
@@ -156,12 +158,19 @@ final class RaftMemberFactory {
               config
                   .listen()
                   .map(at -> new TransportIdentity.MemberEndpoint(at.host(), at.port()))
-                  .orElse(null));
+                  .orElse(null),
+              config.audience());
       Transport transport = createTransport(identity);
       transport.start();
       return transport;
     } catch (CredentialsException e) {
-      throw new LogRefusedException("cluster.tls." + e.part().word() + ": " + e.getMessage(), e);
+      throw new LogRefusedException(
+          config
+                  .audience()
+                  .choose("cluster.tls." + e.part().word(), "Cannot use the directory in tls(...)")
+              + ": "
+              + e.getMessage(),
+          e);
     } catch (IOException | IllegalArgumentException e) {
       boolean mayNeedListen = config.listen().isEmpty() && e instanceof BindException;
       throw new LogRefusedException(
@@ -172,8 +181,9 @@ final class RaftMemberFactory {
               config.member(),
               e.getMessage(),
               mayNeedListen
-                  ? " If NAT or a proxy forwards that address to this host, set the local address"
-                      + " with cluster.listen or Builder.listen."
+                  ? " If NAT or a sidecar forwards that address to this host, set the local address"
+                      + " with "
+                      + config.audience().choose("cluster.listen.", "listen(...).")
                   : ""),
           e);
     }

@@ -48,6 +48,20 @@ public record Credentials(
    * @throws CredentialsException if a file is unusable
    */
   public static Credentials load(TlsFiles files, MemberName name) throws CredentialsException {
+    return load(
+        files,
+        name,
+        "cluster.name is %s; change cluster.name, or create certificates with `ssyncd tls init --cluster %s`"
+            .formatted(name.cluster(), name.cluster()));
+  }
+
+  /**
+   * Like {@link #load(TlsFiles, MemberName)}, with other advice than the daemon's.
+   *
+   * @param wrongClusterAdvice completes the error "the certificate is for cluster X, but"
+   */
+  public static Credentials load(TlsFiles files, MemberName name, String wrongClusterAdvice)
+      throws CredentialsException {
     List<X509Certificate> chain = readCertificates(Part.CERTIFICATE, files.certificate());
     List<X509Certificate> authorities = readCertificates(Part.CA, files.ca());
     PrivateKey key = readPrivateKey(files, chain.get(0).getPublicKey());
@@ -58,7 +72,7 @@ public record Credentials(
       }
     }
     MemberCertificateVerifier trust = new MemberCertificateVerifier(authorities, files.ca());
-    validateOwnCertificate(files.certificate(), chain, trust, name);
+    validateOwnCertificate(files.certificate(), chain, trust, name, wrongClusterAdvice);
     return new Credentials(chain, key, trust);
   }
 
@@ -128,13 +142,18 @@ public record Credentials(
 
   /** Validates this member's own certificate with the same checks that its peers will apply. */
   private static void validateOwnCertificate(
-      Path file, List<X509Certificate> chain, MemberCertificateVerifier trust, MemberName name)
+      Path file,
+      List<X509Certificate> chain,
+      MemberCertificateVerifier trust,
+      MemberName name,
+      String wrongClusterAdvice)
       throws CredentialsException {
     X509Certificate[] presented = chain.toArray(X509Certificate[]::new);
     try {
       MemberName named = MemberName.of(presented[0]);
       if (!named.equals(name)) {
-        throw newCredentialsException(Part.CERTIFICATE, file, describeNameMismatch(named, name));
+        throw newCredentialsException(
+            Part.CERTIFICATE, file, describeNameMismatch(named, name, wrongClusterAdvice));
       }
       trust.checkServerTrusted(presented, ANY_KEY_EXCHANGE);
       trust.checkClientTrusted(presented, ANY_KEY_EXCHANGE);
@@ -144,13 +163,15 @@ public record Credentials(
   }
 
   private static String describeNameMismatch(
-      MemberName nameInCertificate, MemberName configuredName) {
+      MemberName nameInCertificate, MemberName configuredName, String wrongClusterAdvice) {
     if (nameInCertificate.cluster().equals(configuredName.cluster())) {
       return "the certificate is for %s, but this member is %s; install this member's own certificate"
           .formatted(nameInCertificate, configuredName);
     }
-    return "the certificate is for cluster %s, but cluster.name is %s; change cluster.name, or create certificates with `ssyncd tls init --cluster %s`"
-        .formatted(nameInCertificate.cluster(), configuredName.cluster(), configuredName.cluster());
+    return "the certificate is for cluster "
+        + nameInCertificate.cluster()
+        + ", but "
+        + wrongClusterAdvice;
   }
 
   private static byte[] readTlsFile(Part fileRole, Path file) throws CredentialsException {
@@ -160,7 +181,7 @@ public record Credentials(
       throw newCredentialsException(fileRole, file, "the file does not exist");
     } catch (java.nio.file.AccessDeniedException e) {
       throw newCredentialsException(
-          fileRole, file, "the user that runs ssyncd has no permission to read the file");
+          fileRole, file, "the user that runs this process has no permission to read the file");
     } catch (IOException e) {
       CredentialsException unreadable =
           newCredentialsException(fileRole, file, String.valueOf(e.getMessage()));
@@ -196,7 +217,7 @@ public record Credentials(
             + MemberName.describe(chain.get(0))
             + (now.isBefore(end) ? " expires at " : " expired at ")
             + end
-            + ". Replace the certificate file; ssyncd loads the new one without a restart.");
+            + ". Replace the certificate file; the member loads the new one without a restart.");
   }
 
   /**

@@ -79,7 +79,7 @@ final class MemberCertificateVerifier extends X509ExtendedTrustManager {
       if (cause instanceof CertPathBuilderException || isUntrustedIssuer(cause)) {
         return "was signed by another CA than the one in "
             + caFile
-            + "; run `ssyncd tls init` only once, and give all members the same ca.crt";
+            + "; create the CA only once, and give all members the same ca.crt";
       }
     }
     return "was rejected: " + problem.getMessage();

@@ -1,5 +1,6 @@
 package io.ssyncd.node.admin;
 
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
@@ -59,6 +60,7 @@ public final class PurgeCoordinator {
   private static final int EXTRA_PADDING_ENTRIES = 3;
 
   private final String self;
+  private final Audience audience;
   private final ReplicatedLog raft;
   private final SessionTable table;
   private final ClusterMemberView members;
@@ -77,6 +79,7 @@ public final class PurgeCoordinator {
       ClusterMemberView members,
       PostPurgeLogCompactor compactor) {
     this.self = config.name();
+    this.audience = config.log().audience();
     this.raft = raft;
     this.table = table;
     this.members = members;
@@ -92,8 +95,9 @@ public final class PurgeCoordinator {
     try {
       if (table.restoring().isPresent()) {
         throw new LogUnavailableException(
-            "Cannot purge while a snapshot restore is unfinished. Complete the restore, or run"
-                + " ssyncdctl snapshot abandon.");
+            "Cannot purge while a snapshot restore is unfinished. Complete the restore, or "
+                + audience.choose(
+                    "run ssyncdctl snapshot abandon.", "call node().abandonRestore()."));
       }
       SortedMap<Scope, List<Mutation>> found = createDeletesForMatchingRecords(filter);
       SortedMap<Scope, Integer> counts = new TreeMap<>();

@@ -172,7 +172,9 @@ public final class ReplicatedStateBackupAndRestore {
               + saved.cluster()
               + ", but this cluster is "
               + config.log().cluster()
-              + " (use --force to restore it anyway)");
+              + " ("
+              + config.log().audience().choose("use --force", "pass otherCluster = true")
+              + " to restore it anyway)");
     }
     for (Kind kind : Kind.values()) {
       long maxRecords = limits.countLimit(kind).max();
@@ -321,8 +323,12 @@ public final class ReplicatedStateBackupAndRestore {
                   (done, error) -> {
                     if (error != null) {
                       log.info(
-                          "A failed snapshot restore could not be cleaned up. Run ssyncdctl"
-                              + " snapshot abandon. Cause: {}",
+                          "A failed snapshot restore could not be cleaned up. {}. Cause: {}",
+                          config
+                              .log()
+                              .audience()
+                              .choose(
+                                  "Run ssyncdctl snapshot abandon", "Call node().abandonRestore()"),
                           FailureCause.messageOf(error));
                     }
                   });

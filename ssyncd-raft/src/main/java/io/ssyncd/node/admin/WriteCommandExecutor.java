@@ -60,7 +60,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
   private final ReplicaFreshness freshness;
   private final Supplier<@Nullable LeaderTerm> leaderTerms;
   private final Runnable onLastKnownWritten;
-  private final TaskQueue tasks = new TaskQueue("the daemon", "ssyncd-operator");
+  private final TaskQueue tasks = new TaskQueue("this member", "ssyncd-operator");
 
   /**
    * @param leaderTerms supplies this member's leader term, or null while this member is not the
@@ -119,7 +119,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
                   || error instanceof RejectedExecutionException) {
                 boolean late = error instanceof InterruptedException;
                 reportBuilder.addError(
-                    late ? "the daemon is shutting down" : FailureCause.messageOf(error));
+                    late ? "this member is shutting down" : FailureCause.messageOf(error));
                 return CompletableFuture.completedFuture(reportBuilder.build(Result.UNAVAILABLE));
               }
               log.error("A write that an operator requested failed with an internal error.", error);
@@ -225,8 +225,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
     WriteRequest request = reportBuilder.request();
     Scope scope = request.scope();
     if (config.witness()) {
-      reportBuilder.addError(
-          config.name() + " is a witness and has no proxy or kernel tables to write to");
+      reportBuilder.addError(config.name() + " is a witness and has nothing to write to");
       return List.of();
     }
     if (scope != null && !request.kinds().contains(scope.kind())) {
@@ -285,8 +284,14 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
     } catch (LogUnavailableException e) {
       reportBuilder.addError(
           e.getMessage()
-              + " Use --last-known to write the local replica's records to the proxy or the kernel"
-              + " anyway.");
+              + config
+                  .log()
+                  .audience()
+                  .choose(
+                      " Use --last-known to write the local replica's records to the proxy or the"
+                          + " kernel anyway.",
+                      " Use WriteRequest.ofRestoreFromLocalReplica to write the local records"
+                          + " anyway."));
       return false;
     }
   }

@@ -146,7 +146,7 @@ final class WriteCommandReportBuilder {
               + table.epoch()
               + ", previously "
               + epoch
-              + "), so the written records may be out of date. Repeat ssyncdctl write to include"
+              + "), so the written records may be out of date. Repeat the write to include"
               + " later changes.");
     }
     if (!anySinkWritten) {

@@ -126,7 +126,7 @@ public final class DataDirectory implements AutoCloseable {
         throw new LogRefusedException(
             "The data directory "
                 + directory
-                + " is in use by another daemon"
+                + " is in use by another member"
                 + (pid == null ? "" : ", process " + pid)
                 + ".",
             new FileSystemException(file.toString(), null, "locked"));
@@ -207,7 +207,7 @@ public final class DataDirectory implements AutoCloseable {
               "The data directory "
                   + directory
                   + " was removed or replaced, so this member's changes are no longer saved to"
-                  + " disk. Restart the daemon while a majority of the other members is in sync.");
+                  + " disk. Restart this member while a majority of the other members is in sync.");
       missingDirectoryWarning = warning;
       log.error("{}", warning.text());
     }

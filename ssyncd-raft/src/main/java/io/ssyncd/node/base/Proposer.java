@@ -223,7 +223,7 @@ public final class Proposer implements AutoCloseable {
     void failWithShutdown() {
       done.completeExceptionally(
           new LogUnavailableException(
-              "The daemon is shutting down. Changes that were already submitted may still be"
+              "This member is shutting down. Changes that were already submitted may still be"
                   + " committed."));
     }
   }

@@ -120,7 +120,7 @@ public final class FeedReadiness {
         local.queryEndpoint(
             endpoint -> endpoint.readiness(table),
             Optional.of(
-                Readiness.notReady("the readiness check failed; the daemon's log has the error")));
+                Readiness.notReady("the readiness check failed; the member's log has the error")));
     Readiness host =
         endpointReadiness.orElseGet(() -> proxy ? computeDefaultProxyReadiness() : Readiness.READY);
     if (!roleAndSettings.writtenOnPromotion()) {
@@ -233,7 +233,7 @@ public final class FeedReadiness {
   private Readiness computeReadinessFromLastWrite() {
     SinkWriteHealthTracker health = local.health();
     if (health.state() == SinkState.FAILED && !local.backlog().isWriting()) {
-      String reason = "the last write to the proxy or the kernel failed and will be retried";
+      String reason = "the last write of the replicated records failed and will be retried";
       // The writes may have failed for a known reason that no longer applies, such as a stopped
       // Pound. The retry should then succeed. Report "catching up", so that a planned handover
       // waits for the retry instead of being refused.
@@ -250,7 +250,7 @@ public final class FeedReadiness {
     UnwrittenRecordEstimator backlog = local.backlog();
     if (!roleAndSettings.caughtUp()) {
       return Readiness.catchingUp(
-          "the daemon has not caught up with the Raft log since it started", 0, Duration.ZERO);
+          "the member has not caught up with the Raft log since it started", 0, Duration.ZERO);
     }
     if (!roleAndSettings.standbySyncEnabled() && !roleAndSettings.isLeader()) {
       backlog.markAllRecordsUnwritten();

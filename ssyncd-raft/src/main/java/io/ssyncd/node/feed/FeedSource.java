@@ -57,10 +57,10 @@ public final class FeedSource {
       ingesting = true;
     } catch (IOException | RuntimeException e) {
       log.error(
-          "{}: The daemon could not start reading local changes, so they are not replicated.",
+          "{}: This member could not start reading local changes, so they are not replicated.",
           feed,
           e);
-      health.onWriteFailed(this, "the daemon could not start reading local changes: " + e);
+      health.onWriteFailed(this, "the member could not start reading local changes: " + e);
       stop();
     }
     return ingesting;

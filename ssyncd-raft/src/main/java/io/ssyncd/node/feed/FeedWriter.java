@@ -112,7 +112,7 @@ public final class FeedWriter {
                 reportFailedOrCancelledWrite(write, order, trigger, FailureCause.unwrap(error));
               } else if (write.isCancelled()) {
                 log.info(
-                    "{}: The daemon tried to cancel a write to the proxy or the kernel, but the"
+                    "{}: This member tried to cancel a write of replicated records, but the"
                         + " write completed anyway.",
                     feed);
               } else if (!order.dryRun()) {

@@ -158,12 +158,15 @@ public final class SinkWriteHealthTracker {
       }
       long count = countUnrestoredRecords();
       log.warn(
-          "{}: {} {} could not be restored on this host ({}), so clients may reach other backends."
-              + " Run ssyncdctl write all --dry-run for details.",
+          "{}: {} {} could not be restored on this host ({}){}",
           WarningSubjectNames.subjectForFeed(feed),
           count,
           count == 1 ? "record" : "records",
-          String.join(", ", reasons));
+          String.join(", ", reasons),
+          feed.equals(Feed.CUSTOM)
+              ? "."
+              : ", so clients may reach other backends. Run ssyncdctl write all --dry-run for"
+                  + " details.");
     }
     loggedReasons = reasons;
   }
@@ -298,7 +301,7 @@ public final class SinkWriteHealthTracker {
         ? null
         : WarningCatalogue.SINK_PARTIAL.createWarning(
             feed
-                + ": The last write to the proxy or the kernel was incomplete. "
+                + ": The last write of the replicated records was incomplete. "
                 + reports.stream().mapToLong(ScopeReport::refused).sum()
                 + " records were refused, and "
                 + reports.stream().mapToLong(ScopeReport::mismatched).sum()

@@ -250,7 +250,7 @@ public final class StandbySyncScheduler implements TableListener {
       return "this host holds the VIP";
     }
     if (busy) {
-      return "Pound is receiving client traffic";
+      return "this host is receiving client traffic";
     }
     // If this member was the leader a moment ago, it may still have clients, unless the VIP is
     // known to be on another host.
@@ -315,7 +315,7 @@ public final class StandbySyncScheduler implements TableListener {
     @Override
     public String why() {
       return following
-          ? "Pound is receiving client traffic"
+          ? "this host is receiving client traffic"
           : "this member no longer follows a leader";
     }
 

@@ -255,10 +255,7 @@ final class UnwrittenRecordEstimator {
     excessSinceNanos = since;
     return nowNanos - since >= GRACE_PERIOD.toNanos()
         ? Readiness.catchingUp(
-            "the standby sync has not yet written all replicated records to the proxy or the"
-                + " kernel",
-            records,
-            estimate)
+            "the standby sync has not yet written all replicated records", records, estimate)
         : Readiness.READY;
   }
 }

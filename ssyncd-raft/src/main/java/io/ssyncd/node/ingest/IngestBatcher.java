@@ -318,7 +318,7 @@ public final class IngestBatcher {
       }
       case STALE_EPOCH ->
           stopAndReportFailure(
-              "a leader has taken over since this member's promotion (epoch "
+              "a leader has taken over since this member's election (epoch "
                   + leaderTerm.firstEntryIndex()
                   + ")");
       case GAP ->

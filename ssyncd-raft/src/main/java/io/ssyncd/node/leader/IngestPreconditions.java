@@ -74,7 +74,7 @@ final class IngestPreconditions {
    */
   String explainWhyIngestIsBlocked() {
     if (closed) {
-      return "the daemon is shutting down";
+      return "this member is shutting down";
     }
     return quorum ? "this host does not hold the VIP" : "there is no quorum";
   }

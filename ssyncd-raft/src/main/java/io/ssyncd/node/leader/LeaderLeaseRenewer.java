@@ -49,8 +49,8 @@ public final class LeaderLeaseRenewer {
     }
     if (gap > lease.toNanos()) {
       log.warn(
-          "The daemon was paused for {} ms while it was the leader. Check this host for overload or"
-              + " swapping.",
+          "This member was paused for {} ms while it was the leader. Check this host for overload,"
+              + " swapping or long garbage collections.",
           gap / 1_000_000);
       unconfirmedTerm = leaderTerm;
     }

@@ -173,9 +173,9 @@ public final class LeaderPromotion {
   private void startPromotion() {
     if (mustNotLead.getAsBoolean()) {
       log.info(
-          "This member was elected in term {}, but is a witness or in maintenance mode. It will"
-              + " hand leadership over.",
-          term);
+          "This member was elected in term {}, but is {}. It will hand leadership over.",
+          term,
+          config.witness() ? "a witness" : "in maintenance mode");
       publishState(NodeState.ELECTED);
       delegate.transferLeadership();
       return;
@@ -185,9 +185,7 @@ public final class LeaderPromotion {
     leaderTerm = now;
     gate.onElected();
     verified = false;
-    transitionTo(
-        NodeState.ELECTED,
-        "Starting the promotion of this member to leader for term " + term + ".");
+    transitionTo(NodeState.ELECTED, "This member is taking over as leader for term " + term + ".");
     byte[] open = EntryCodec.encode(new Entry.Open(config.name(), now.firstEntryRequestId()));
     var unused =
         proposer
@@ -236,7 +234,7 @@ public final class LeaderPromotion {
           onFirstEntryOfTermApplied(now, index.getAsLong());
         } else {
           abortPromotionAndRetryAfterBackoff(
-              describeFencingCause() + " superseded this member's promotion");
+              describeFencingCause() + " superseded this member's election");
         }
       }
     } else if (now.firstEntryIndex() != 0 && !isLeaderEpochCurrent(now.firstEntryIndex())) {
@@ -260,7 +258,7 @@ public final class LeaderPromotion {
    */
   private String describeFencingCause() {
     String ingester = table.ingester();
-    return ingester == null ? "a snapshot restore" : "a promotion of " + ingester;
+    return ingester == null ? "a snapshot restore" : "the election of " + ingester;
   }
 
   private void onFirstEntryOfTermApplied(LeaderTerm activeTerm, long firstEntryIndex) {
@@ -271,7 +269,12 @@ public final class LeaderPromotion {
     feeds = delegate.createLeaderFeeds(activeTerm, this);
     transitionTo(
         NodeState.WRITING,
-        "Restoring the replicated records to the proxy and the kernel on this host.");
+        config
+            .log()
+            .audience()
+            .choose(
+                "Restoring the replicated records to the proxy and the kernel on this host.",
+                "This member is taking over as leader."));
     advancePromotion();
   }
 
@@ -376,7 +379,7 @@ public final class LeaderPromotion {
   /** Ends the current leader term and prevents further promotions. */
   public void close() {
     gate.close();
-    endTerm("the daemon is shutting down");
+    endTerm("this member is shutting down");
   }
 
   /**
@@ -430,10 +433,12 @@ public final class LeaderPromotion {
     }
   }
 
-  private static String describePromotionOutcome(long unrestoredRecordCount) {
+  private String describePromotionOutcome(long unrestoredRecordCount) {
+    String takeover = config.log().audience().choose("The promotion", "The takeover");
     return unrestoredRecordCount == 0
-        ? "The promotion is complete."
-        : "The promotion has ended, but "
+        ? takeover + " is complete."
+        : takeover
+            + " has ended, but "
             + unrestoredRecordCount
             + (unrestoredRecordCount == 1 ? " record" : " records")
             + " could not be restored on this host.";

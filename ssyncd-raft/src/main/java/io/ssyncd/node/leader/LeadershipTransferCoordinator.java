@@ -1,5 +1,6 @@
 package io.ssyncd.node.leader;
 
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.LogUnavailableException;
@@ -55,6 +56,7 @@ public final class LeadershipTransferCoordinator {
 
   private final NodeTuning tuning;
   private final boolean witness;
+  private final Audience audience;
   private final boolean vipFollowsLeader;
 
   /**
@@ -95,6 +97,7 @@ public final class LeadershipTransferCoordinator {
     this.services = services;
     this.tuning = tuning;
     this.witness = config.witness();
+    this.audience = config.log().audience();
     this.vipFollowsLeader = config.promotion().drawsAddress();
     this.holdDown = config.promotion().following().holdDown();
     this.loop = loop;
@@ -171,8 +174,10 @@ public final class LeadershipTransferCoordinator {
       return CompletableFuture.failedFuture(
           new LogUnavailableException(
               member
-                  + " is in maintenance mode. Run ssyncdctl maintenance off on that member"
-                  + " first."));
+                  + " is in maintenance mode. "
+                  + audience.choose(
+                      "Run ssyncdctl maintenance off", "Call node().takeOutOfService(false)")
+                  + " on that member first."));
     }
     return services.transferLeadershipAndNotifyServices(raft, member);
   }
@@ -211,8 +216,8 @@ public final class LeadershipTransferCoordinator {
                     "This witness is the leader, and no balancer is reachable to take over. No"
                         + " sessions are replicated.")
                 : WarningCatalogue.OUT_OF_SERVICE.createWarning(
-                    "This member is in maintenance mode, but remains leader because no other"
-                        + " balancer is reachable. No member serves clients.");
+                    "This member is in maintenance mode, but remains leader because no other member"
+                        + " can take over. No member serves clients.");
       }
     }
   }

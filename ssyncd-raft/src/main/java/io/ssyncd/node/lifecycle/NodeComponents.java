@@ -203,7 +203,8 @@ public final class NodeComponents {
     this.purgeCompactor = new PostPurgeLogCompactor(raft);
     this.purges = new PurgeCoordinator(config, raft, table, proposer, members, purgeCompactor);
     this.digests =
-        new ReplicaConsistencyChecker(proposer, table, members, loop, tuning, config.digestEvery());
+        new ReplicaConsistencyChecker(
+            proposer, table, members, loop, tuning, config.digestEvery(), config.log().audience());
     this.snapshots =
         new ReplicatedStateBackupAndRestore(
             config, limits, table, proposer, raft, services.servicesByCode());

@@ -462,7 +462,9 @@ public final class NodeEventDispatcher {
     if (!now.equals(loggedMembershipProblems)) {
       loggedMembershipProblems = now;
       if (now.isEmpty()) {
-        log.info("This member belongs to the cluster, and ssyncd.conf lists the same members.");
+        log.info(
+            "This member belongs to the cluster, and {} lists the same members.",
+            components.config.log().audience().choose("ssyncd.conf", "members(...)"));
       } else {
         log.warn("{}", now);
       }

@@ -65,7 +65,7 @@ public final class NodeShutdown {
         });
     if (!awaitSuccessWithin(committed, STEP_TIMEOUT)) {
       log.warn(
-          "Shutting down before all local changes were confirmed as committed. The latest sessions"
+          "Shutting down before all local changes were confirmed as committed. The latest changes"
               + " may not be replicated.");
     }
     CompletableFuture<Void> ended = new CompletableFuture<>();
@@ -159,7 +159,7 @@ public final class NodeShutdown {
                   components.feeds.closeAll().whenComplete((d, e) -> closed.complete(null));
             });
     if (!awaitSuccessWithin(closed, FEED_CLOSE_TIMEOUT)) {
-      log.warn("Replication of some farms or kernel tables did not stop cleanly during shutdown.");
+      log.warn("Replication of some records did not stop cleanly during shutdown.");
     }
   }
 

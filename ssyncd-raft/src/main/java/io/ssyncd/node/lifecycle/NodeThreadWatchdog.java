@@ -97,11 +97,11 @@ final class NodeThreadWatchdog {
     stalled = missed.incrementAndGet() > maxMissed;
     if (stalled && !before) {
       log.error(
-          "The daemon's main loop has made no progress for {} ms, so this member is not ready."
-              + " Restart the daemon if it does not recover.",
+          "This member's main loop has made no progress for {} ms, so the member is not ready."
+              + " Restart it if it does not recover.",
           INTERVAL.toMillis() * maxMissed);
     } else if (before && !stalled) {
-      log.info("The daemon's main loop is running again.");
+      log.info("This member's main loop is running again.");
     }
     if (stalled) {
       components.statusPublisher.publishStalledStatus();
@@ -127,7 +127,7 @@ final class NodeThreadWatchdog {
    * assumes that this leader serves no clients, because its node thread is stalled.
    */
   private boolean isHealthierThanStalledLeader(MemberReadiness member) {
-    Readiness stuck = Readiness.unavailable("the daemon's main loop is stalled");
+    Readiness stuck = Readiness.unavailable("the member's main loop is stalled");
     return MemberReadinessRanking.hasFewerOutages(
         member, components.readiness.localReadiness().with(MemberReadiness.DAEMON, stuck));
   }

@@ -47,7 +47,7 @@ record MemberWarnings(
                     + " is unreachable"
                     + Optional.ofNullable(unreachableReason.apply(member.name()))
                         .map(why -> ": " + why)
-                        .orElse(". This daemon's log gives the cause."),
+                        .orElse(". This member's log gives the cause."),
                 WarningField.MEMBER.withValue(member.name())));
       } else if (ClusterMemberView.exceedsLagLimit(member)) {
         all.add(
@@ -117,7 +117,7 @@ record MemberWarnings(
                         + (isLeader(known, members)
                             ? "It is the leader only because no other member can lead, so no member"
                                 + " serves clients."
-                            : "It still replicates, but will not become leader or take the VIP."),
+                            : "It still replicates, but will not take over from the leader."),
                     WarningField.SUBJECT.withValue("maintenance"),
                     WarningField.MEMBER.withValue(known.member().name())));
   }

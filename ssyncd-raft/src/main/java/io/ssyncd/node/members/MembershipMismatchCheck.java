@@ -32,7 +32,7 @@ public final class MembershipMismatchCheck {
     for (Map.Entry<String, MemberAddress> configured : config.members().entrySet()) {
       LogMember member = actualMembers.remove(configured.getKey());
       if (member == null) {
-        all.add(configured.getKey() + " is in the file but is not a member");
+        all.add(configured.getKey() + " is listed but is not a member");
       } else {
         addMismatchesWithConfigFile(configured.getValue(), member, all);
       }
@@ -41,17 +41,13 @@ public final class MembershipMismatchCheck {
         .values()
         .forEach(
             member ->
-                all.add(
-                    "member "
-                        + member.name()
-                        + " at "
-                        + member.address()
-                        + " is missing from the file"));
+                all.add("member " + member.name() + " at " + member.address() + " is not listed"));
     return all.isEmpty()
         ? Optional.empty()
         : Optional.of(
             WarningCatalogue.MEMBERS_DIFFER.createWarning(
-                "The configuration file does not match the cluster's membership: "
+                config.audience().choose("The configuration file", "The list in members(...)")
+                    + " does not match the cluster's membership: "
                     + String.join("; ", all)
                     + "."));
   }
@@ -63,15 +59,15 @@ public final class MembershipMismatchCheck {
           member.name()
               + " has the address "
               + member.address()
-              + ", but the file says "
+              + ", but is listed with "
               + configured.text());
     }
     if (configured.witness() != member.witness()) {
       differences.add(
           member.name()
               + (member.witness()
-                  ? " is a witness, but the file lists it as a balancer"
-                  : " is a balancer, but the file lists it as a witness"));
+                  ? " is a witness, but is not listed as one"
+                  : " is listed as a witness, but is not one"));
     }
   }
 }

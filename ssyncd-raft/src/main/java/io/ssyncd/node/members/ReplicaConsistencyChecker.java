@@ -1,5 +1,6 @@
 package io.ssyncd.node.members;
 
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.Committed;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
@@ -43,6 +44,7 @@ public final class ReplicaConsistencyChecker {
   private final NodeLoop loop;
   private final NodeTuning tuning;
   private final Duration interval;
+  private final Audience audience;
   private volatile DigestReport latestReport = DigestComparison.of(List.of(), 0);
   private long markedNanos = System.nanoTime();
   private boolean proposing;
@@ -56,7 +58,9 @@ public final class ReplicaConsistencyChecker {
       ClusterMemberView members,
       NodeLoop loop,
       NodeTuning tuning,
-      Duration interval) {
+      Duration interval,
+      Audience audience) {
+    this.audience = audience;
     this.proposer = proposer;
     this.table = table;
     this.members = members;
@@ -162,10 +166,11 @@ public final class ReplicaConsistencyChecker {
     }
     if (now.differs() && !before.differs()) {
       log.error(
-          "The replicated state differs between members at log index {}: {}. Run ssyncdctl diff to"
-              + " list the records.",
+          "The replicated state differs between members at log index {}: {}. {} to list the"
+              + " records.",
           now.index(),
-          DigestComparison.describeDigestMismatch(now));
+          DigestComparison.describeDigestMismatch(now),
+          audience.choose("Run ssyncdctl diff", "Call node().diff(...)"));
     } else if (before.differs() && !latestReport.differs()) {
       log.info(
           "The replicated state is identical on the compared members at log index {}.",

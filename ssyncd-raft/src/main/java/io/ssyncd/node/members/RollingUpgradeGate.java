@@ -146,8 +146,11 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
             Kind.isCode(formatCode)
                 ? Kind.ofCode(formatCode).word()
                     + " records cannot be replicated until every member supports them"
-                : "This operation requires every member to run this release. For file sets and"
-                    + " datasets, every ssyncd.conf also needs a files or data section";
+                : "This operation requires every member to run this release"
+                    + (formatCode < EntryCodec.FIRST_SERVICE
+                        ? ""
+                        : ". For file sets and datasets, every ssyncd.conf also needs a files or"
+                            + " data section");
         throw new LogUnavailableException(
             why
                 + ". Waiting for: "

@@ -57,6 +57,7 @@ public final class ReadinessChangeLogger {
   /** Describes one problem of a member for the log and for {@code status}. */
   public static String describeProblem(String member, String resource, Readiness readiness) {
     String state = readiness.state() == Readiness.State.CATCHING_UP ? "catching up" : "not ready";
-    return member + " is " + state + " (" + resource + "): " + readiness.describe() + ".";
+    String where = resource.equals(MemberReadiness.DAEMON) ? "" : " (" + resource + ")";
+    return member + " is " + state + where + ": " + readiness.describe() + ".";
   }
 }

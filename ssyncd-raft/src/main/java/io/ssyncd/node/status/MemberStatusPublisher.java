@@ -108,7 +108,7 @@ public final class MemberStatusPublisher {
         message
             .readiness()
             .with(
-                MemberReadiness.DAEMON, Readiness.unavailable("the daemon's main loop is stalled"));
+                MemberReadiness.DAEMON, Readiness.unavailable("the member's main loop is stalled"));
     publish(
         new MemberStatusMessage(
             message.appliedIndex(),

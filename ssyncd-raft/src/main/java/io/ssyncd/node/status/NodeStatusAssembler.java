@@ -280,8 +280,13 @@ public final class NodeStatusAssembler {
         && warnings.stream().noneMatch(warning -> warning.code().equals(code))) {
       warnings.add(
           WarningCatalogue.TWO_NODES.createWarning(
-              "The cluster has only two voters, so it loses its quorum if either fails. Add a"
-                  + " witness on a third host."));
+              "The cluster has only two voters, so it loses its quorum if either fails. "
+                  + config
+                      .log()
+                      .audience()
+                      .choose(
+                          "Add a witness on a third host.",
+                          "Add a third member with node().addMember(...).")));
     }
   }
 
@@ -298,7 +303,10 @@ public final class NodeStatusAssembler {
                   + age / 1_000_000_000
                   + " s ago and is still restoring records"
                   + (missing == null ? "" : " (" + missing + ")")
-                  + ". Farms that are already restored are being served."));
+                  + config
+                      .log()
+                      .audience()
+                      .choose(". Farms that are already restored are being served.", ".")));
     }
   }
 }

@@ -79,7 +79,7 @@ public final class ReadinessMonitor {
         MemberReadiness.of(
             Map.of(
                 MemberReadiness.DAEMON,
-                Readiness.catchingUp("the daemon is starting", 0, Duration.ZERO)));
+                Readiness.catchingUp("the member is starting", 0, Duration.ZERO)));
     this.result = new CachedReadiness(first, first, System.nanoTime());
   }
 
@@ -105,7 +105,7 @@ public final class ReadinessMonitor {
     return System.nanoTime() - last.computedAtNanos() < MAX_AGE.toNanos()
         ? last.reportedReadiness()
         : last.reportedReadiness()
-            .with(MemberReadiness.DAEMON, Readiness.notReady("the daemon's main loop is stalled"));
+            .with(MemberReadiness.DAEMON, Readiness.notReady("the member's main loop is stalled"));
   }
 
   /** Computes the readiness again. Call it several times a second. */

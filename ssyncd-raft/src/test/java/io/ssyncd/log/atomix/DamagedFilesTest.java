@@ -189,7 +189,8 @@ class DamagedFilesTest {
     for (String file : names(pristine)) {
       // Skip recoverable files: the vote and acknowledgement ledgers duplicate the .meta file, and
       // the log and snapshot contain the membership. Without its identity, the log looks like that
-      // of an older release, and the other members reject it. A leader sends the commit index again.
+      // of an older release, and the other members reject it. A leader sends the commit index
+      // again.
       if (file.endsWith(".lock")
           || file.matches(".*meta|.*conf|configuration|members|committed|cluster-id")) {
         continue;

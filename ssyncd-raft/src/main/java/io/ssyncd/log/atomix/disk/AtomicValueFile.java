@@ -108,7 +108,7 @@ public final class AtomicValueFile implements AutoCloseable {
       if (validSlot != null && validSlot.sequence != 1) {
         log.warn(
             "The file {} holds two copies of this member's Raft vote or last acknowledged log"
-                + " entry. One copy is unreadable, so ssyncd uses the other.",
+                + " entry. One copy is unreadable, so the member uses the other.",
             file);
       }
       return validSlot;

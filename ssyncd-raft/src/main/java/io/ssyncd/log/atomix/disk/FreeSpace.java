@@ -1,5 +1,6 @@
 package io.ssyncd.log.atomix.disk;
 
+import io.ssyncd.log.Audience;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NotDirectoryException;
@@ -11,9 +12,14 @@ import java.nio.file.Path;
  *
  * @param directory the log directory
  * @param minFreeBytes the free space below which a member stops or refuses to start
+ * @param audience the readers of the description
  */
-public record FreeSpace(Path directory, long minFreeBytes) {
+public record FreeSpace(Path directory, long minFreeBytes, Audience audience) {
   private static final long MIB = 1024 * 1024;
+
+  public FreeSpace(Path directory, long minFreeBytes) {
+    this(directory, minFreeBytes, Audience.OPERATOR);
+  }
 
   /** The level of free disk space relative to the required minimum. */
   public enum FreeSpaceLevel {
@@ -50,10 +56,13 @@ public record FreeSpace(Path directory, long minFreeBytes) {
     return bytes / 2 < minFreeBytes ? FreeSpaceLevel.LOW : FreeSpaceLevel.ENOUGH;
   }
 
-  /** Describes the free space and the required minimum for an operator. */
+  /** Describes the free space and the required minimum. */
   public String describeFreeAndRequiredSpace(long freeBytes) {
     return String.format(
-        "the disk of %s has %d MiB free, and the required minimum (cluster.min-free) is %d MiB",
-        directory, freeBytes / MIB, (minFreeBytes + MIB - 1) / MIB);
+        "the disk of %s has %d MiB free, and the required minimum%s is %d MiB",
+        directory,
+        freeBytes / MIB,
+        audience.choose(" (cluster.min-free)", ""),
+        (minFreeBytes + MIB - 1) / MIB);
   }
 }

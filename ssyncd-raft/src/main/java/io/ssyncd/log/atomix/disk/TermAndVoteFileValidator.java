@@ -55,7 +55,7 @@ final class TermAndVoteFileValidator {
         throw new LogRefusedException(
             String.format(
                 "%s is damaged: %s. This member can recover the Raft term and vote from a separate"
-                    + " file. Run `mv %s %s.damaged`, then start this daemon again.",
+                    + " file. Run `mv %s %s.damaged`, then start this member again.",
                 file, problem, file, file));
       }
     } catch (IOException e) {

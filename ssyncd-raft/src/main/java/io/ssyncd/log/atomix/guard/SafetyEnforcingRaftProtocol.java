@@ -40,6 +40,7 @@ import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -65,8 +66,8 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
    * protocol. Only ssyncd's {@link RaftConfigurationReconciler} may change the Raft configuration.
    */
   private static final String MEMBERSHIP_CHANGE_REFUSAL =
-      "the Raft request to change the membership was refused; use `ssyncdctl member add` or"
-          + " `ssyncdctl member remove`";
+      "the Raft request to change the membership was refused, because only ssyncd's own requests"
+          + " may add or remove a member";
 
   private static final Logger log = LoggerFactory.getLogger(SafetyEnforcingRaftProtocol.class);
 
@@ -166,16 +167,43 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
 
   @Override
   public CompletableFuture<PollResponse> poll(MemberId member, PollRequest request) {
-    return requireElectionEligibility().mayStandForElection()
-        ? super.poll(member, request)
-        : rejectUnsafeRequest();
+    return requestVote(
+        member,
+        () -> super.poll(member, request),
+        PollResponse.builder()
+            .withStatus(RaftResponse.Status.OK)
+            .withTerm(request.term())
+            .withAccepted(false)
+            .build());
   }
 
   @Override
   public CompletableFuture<VoteResponse> vote(MemberId member, VoteRequest request) {
-    return requireElectionEligibility().mayStandForElection()
-        ? super.vote(member, request)
-        : rejectUnsafeRequest();
+    return requestVote(
+        member,
+        () -> super.vote(member, request),
+        VoteResponse.builder()
+            .withStatus(RaftResponse.Status.OK)
+            .withTerm(request.term())
+            .withVoted(false)
+            .build());
+  }
+
+  /**
+   * Requests a vote or pre-vote if this member may stand for election. A failure counts as a
+   * refusal, because Atomix would log a warning for each one for as long as there is no quorum.
+   */
+  private <T> CompletableFuture<T> requestVote(
+      MemberId member, Supplier<CompletableFuture<T>> send, T refusal) {
+    if (!requireElectionEligibility().mayStandForElection()) {
+      return CompletableFuture.completedFuture(refusal);
+    }
+    return send.get()
+        .exceptionally(
+            error -> {
+              log.debug("The request for the vote of {} failed: {}", member, error.toString());
+              return refusal;
+            });
   }
 
   private static <T> CompletableFuture<T> rejectUnsafeRequest() {
@@ -365,7 +393,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     super.registerJoinHandler(
         request -> {
           log.warn(
-              "Refused a Raft join request from {}. Only `ssyncdctl member add` can add a member.",
+              "Refused a Raft join request from {}. Only a current member can add another one.",
               request.member().memberId());
           return errorResponse(JoinResponse.builder(), MEMBERSHIP_CHANGE_REFUSAL);
         });

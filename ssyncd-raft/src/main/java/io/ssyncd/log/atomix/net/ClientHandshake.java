@@ -6,6 +6,7 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.SharedKey;
 import java.security.cert.CertificateException;
 import java.util.concurrent.TimeUnit;
@@ -24,16 +25,6 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
    * the first TLS handshake in a JVM is slow.
    */
   private static final long TLS_TIMEOUT_MILLIS = 3000;
-
-  /**
-   * The rejection to report when the peer does not allow this host's address. This fixed message is
-   * used instead of the message that the peer sent, because the peer has not authenticated itself
-   * yet.
-   */
-  private static final HandshakeResponse ADDRESS_NOT_ALLOWED =
-      HandshakeResponse.notAMemberRejection(
-          "the peer does not accept this host's address, which is neither in the peer's member list"
-              + " nor in the peer's cluster.allow setting");
 
   /** Receives the result of the handshake. Called on the channel's event loop. */
   interface HandshakeCallback {
@@ -58,6 +49,14 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
   private final KeyExchange.@Nullable ClientSide exchange;
   private final TransportCounters counters;
   private final HandshakeCallback end;
+
+  /**
+   * The rejection to report when the peer does not allow this host's address. This fixed message is
+   * used instead of the message that the peer sent, because the peer has not authenticated itself
+   * yet.
+   */
+  private final HandshakeResponse addressNotAllowed;
+
   private boolean done;
   private boolean tlsEstablished;
   private String closeReason = "the peer closed the connection before the handshake";
@@ -66,6 +65,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
       HandshakeRequest handshakeRequest,
       PeerAuthentication authentication,
       TransportCounters counters,
+      Audience audience,
       HandshakeCallback end) {
     SharedKey key = authentication.key();
     this.handshakeRequest = handshakeRequest;
@@ -73,6 +73,11 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
     this.exchange = key == null ? null : new KeyExchange.ClientSide(key, handshakeRequest);
     this.counters = counters;
     this.end = end;
+    this.addressNotAllowed =
+        HandshakeResponse.notAMemberRejection(
+            "the peer does not accept this host's address, which is neither in the peer's member"
+                + " list nor in the peer's "
+                + audience.choose("cluster.allow setting", "allow(...) ranges"));
   }
 
   /** Adds the handshake handlers to a new channel's pipeline. */
@@ -154,7 +159,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
   private void onTlsFailure(ChannelHandlerContext context, Throwable cause) {
     counters.tlsFailures.increment();
     if (TlsFailure.isAccessDenied(cause)) {
-      closeAfterRejection(context, ADDRESS_NOT_ALLOWED);
+      closeAfterRejection(context, addressNotAllowed);
     } else {
       closeAfterFailure(context, TlsFailure.describe(cause));
     }
@@ -201,7 +206,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
       boolean authenticated = exchange == null || exchange.isPeerAuthenticated();
       HandshakeResponse untrustedResponse =
           handshakeResponse.isRejectedAsNonMember()
-              ? ADDRESS_NOT_ALLOWED
+              ? addressNotAllowed
               : HandshakeResponse.rejection(handshakeResponse.text());
       closeAfterRejection(context, authenticated ? handshakeResponse : untrustedResponse);
       return;

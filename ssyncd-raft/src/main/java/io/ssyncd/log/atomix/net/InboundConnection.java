@@ -78,7 +78,10 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
         .addLast(
             "first",
             new TlsMismatchDetector(
-                tls != null, () -> enterHandshakeStage(channel), this::onTlsMismatch))
+                tls != null,
+                identity.audience(),
+                () -> enterHandshakeStage(channel),
+                this::onTlsMismatch))
         .addLast(
             "split", new LengthFieldBasedFrameDecoder(HandshakeRequest.MAX_BYTES + 2, 0, 2, 0, 2));
     if (key != null) {

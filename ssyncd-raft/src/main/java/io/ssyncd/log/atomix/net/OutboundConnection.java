@@ -499,7 +499,8 @@ final class OutboundConnection {
         protected void initChannel(Channel newChannel) {
           HandshakeRequest hello =
               new HandshakeRequest(identity.cluster(), identity.self(), peerName);
-          new ClientHandshake(hello, authentication, counters, ConnectAttempt.this)
+          new ClientHandshake(
+                  hello, authentication, counters, identity.audience(), ConnectAttempt.this)
               .addHandlersToPipeline(newChannel);
         }
       };

@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix.net;
 
 import io.netty.channel.Channel;
 import io.ssyncd.log.AddressRange;
+import io.ssyncd.log.Audience;
 import java.net.InetAddress;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -14,8 +15,11 @@ final class PeerAddressAllowlist {
   private final String self;
   private final List<AddressRange> ranges;
   private final MemberAddressBook addressBook;
+  private final Audience audience;
 
-  PeerAddressAllowlist(String self, List<AddressRange> ranges, MemberAddressBook addressBook) {
+  PeerAddressAllowlist(
+      String self, List<AddressRange> ranges, MemberAddressBook addressBook, Audience audience) {
+    this.audience = audience;
     this.self = self;
     this.ranges = List.copyOf(ranges);
     this.addressBook = addressBook;
@@ -31,7 +35,9 @@ final class PeerAddressAllowlist {
         ? null
         : HandshakeResponse.notAMemberRejection(
             (address == null ? "an unknown address" : address.getHostAddress())
-                + " is not a member's address and is not listed in cluster.allow on "
+                + " is not a member's address and is not listed in "
+                + audience.choose("cluster.allow", "allow(...)")
+                + " on "
                 + self);
   }
 

@@ -9,6 +9,7 @@ import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslProvider;
 import io.netty.handler.ssl.SupportedCipherSuiteFilter;
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.tls.Credentials;
@@ -46,6 +47,7 @@ public final class Tls {
 
   private final TlsFiles files;
   private final MemberName self;
+  private final Audience audience;
   private final TransportCounters counters;
   private final ExecutorService handshakeExecutor;
   private volatile ActiveContexts active;
@@ -67,8 +69,10 @@ public final class Tls {
    *
    * @throws CredentialsException if a file is unusable
    */
-  Tls(TlsFiles files, MemberName self, TransportCounters counters) throws CredentialsException {
+  Tls(TlsFiles files, MemberName self, TransportCounters counters, Audience audience)
+      throws CredentialsException {
     this.files = files;
+    this.audience = audience;
     this.self = self;
     this.counters = counters;
     this.processedFingerprint = files.fingerprint();
@@ -84,7 +88,16 @@ public final class Tls {
   }
 
   private ActiveContexts loadContexts(long reloadCount) throws CredentialsException {
-    Credentials credentials = Credentials.load(files, self);
+    Credentials credentials =
+        audience == Audience.OPERATOR
+            ? Credentials.load(files, self)
+            : Credentials.load(
+                files,
+                self,
+                "the name in builder(...) is "
+                    + self.cluster()
+                    + "; change that name, or create new certificates with"
+                    + " io.ssyncd.log.tls.Authority");
     X509Certificate[] chain = credentials.chain().toArray(X509Certificate[]::new);
     try {
       return new ActiveContexts(
@@ -200,7 +213,8 @@ public final class Tls {
       all.add(
           new LogWarning(
               "tls-renewal-failed",
-              "The files of cluster.tls have changed but cannot be loaded, so the previous"
+              audience.choose("The files of cluster.tls", "The files in the tls(...) directory")
+                  + " have changed but cannot be loaded, so the previous"
                   + " certificate stays in use: "
                   + failed
                   + "."));
@@ -224,7 +238,9 @@ public final class Tls {
       throw new CertificateException(
           "the peer's certificate "
               + named
-              + " is for another cluster; cluster.name on this member is "
+              + " is for another cluster; "
+              + audience.choose("cluster.name", "the cluster name")
+              + " on this member is "
               + self.cluster());
     }
     return named;

@@ -4,6 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.ByteToMessageDecoder;
+import io.ssyncd.log.Audience;
 import java.util.List;
 import java.util.function.BiConsumer;
 
@@ -20,6 +21,7 @@ final class TlsMismatchDetector extends ByteToMessageDecoder {
   private static final int RECORD_HEADER_BYTES = 5;
 
   private final boolean tls;
+  private final String advice;
   private final Runnable onMatch;
   private final BiConsumer<ChannelHandlerContext, String> onRefused;
   private boolean refused;
@@ -30,8 +32,13 @@ final class TlsMismatchDetector extends ByteToMessageDecoder {
    * @param onRefused called with the reason before a mismatched connection is closed
    */
   TlsMismatchDetector(
-      boolean tls, Runnable onMatch, BiConsumer<ChannelHandlerContext, String> onRefused) {
+      boolean tls,
+      Audience audience,
+      Runnable onMatch,
+      BiConsumer<ChannelHandlerContext, String> onRefused) {
     this.tls = tls;
+    this.advice =
+        audience.choose("configure cluster.tls", "call tls(...)") + " on all members or on none";
     this.onMatch = onMatch;
     this.onRefused = onRefused;
   }
@@ -64,10 +71,9 @@ final class TlsMismatchDetector extends ByteToMessageDecoder {
             .writeAndFlush(
                 HandshakeResponse.rejection(
                         tls
-                            ? "the remote member uses TLS, but this host uses plain text; configure"
-                                + " cluster.tls on all members or on none"
-                            : "the remote member uses plain text, but this host uses TLS; configure"
-                                + " cluster.tls on all members or on none")
+                            ? "the remote member uses TLS, but this host uses plain text; " + advice
+                            : "the remote member uses plain text, but this host uses TLS; "
+                                + advice)
                     .encode(context.alloc()))
             .addListener(ChannelFutureListener.CLOSE);
   }

@@ -137,7 +137,8 @@ public final class Transport {
         Executors.newCachedThreadPool(
             Threads.numberedDaemonFactory("ssyncd-dns-" + identity.self()));
     this.addressBook = new MemberAddressBook(identity, resolver);
-    this.allowlist = new PeerAddressAllowlist(identity.self(), allow, addressBook);
+    this.allowlist =
+        new PeerAddressAllowlist(identity.self(), allow, addressBook, identity.audience());
     this.server = new ListeningSocket(identity, addressBook, newServerBootstrap());
     this.bootstrap =
         new Bootstrap()
@@ -246,7 +247,7 @@ public final class Transport {
       throws CredentialsException {
     TransportCounters counters = new TransportCounters();
     MemberName self = new MemberName(identity.cluster(), identity.self());
-    Tls tls = new Tls(files, self, counters);
+    Tls tls = new Tls(files, self, counters, identity.audience());
     return new Transport(
         identity, allow, partitionFilter, counters, new PeerAuthentication(tls, null));
   }

@@ -1,5 +1,6 @@
 package io.ssyncd.log.atomix.net;
 
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.LogConfig;
 import java.util.Map;
 import java.util.Objects;
@@ -13,12 +14,14 @@ import org.jspecify.annotations.Nullable;
  * @param members the addresses of all members, by name
  * @param listen the local address to listen on, or null to use this member's entry in {@code
  *     members}
+ * @param audience the readers of rejections and warnings
  */
 public record TransportIdentity(
     String cluster,
     String self,
     Map<String, MemberEndpoint> members,
-    @Nullable MemberEndpoint listen) {
+    @Nullable MemberEndpoint listen,
+    Audience audience) {
   /** The maximum length of a cluster or member name in UTF-8 bytes. */
   public static final int MAX_NAME_BYTES = 255;
 
@@ -34,6 +37,15 @@ public record TransportIdentity(
   /** Creates the identity of a member that listens on its address in {@code members}. */
   public TransportIdentity(String cluster, String self, Map<String, MemberEndpoint> members) {
     this(cluster, self, members, null);
+  }
+
+  /** Creates the identity of a member whose messages address an operator. */
+  public TransportIdentity(
+      String cluster,
+      String self,
+      Map<String, MemberEndpoint> members,
+      @Nullable MemberEndpoint listen) {
+    this(cluster, self, members, listen, Audience.OPERATOR);
   }
 
   MemberEndpoint listenEndpoint() {

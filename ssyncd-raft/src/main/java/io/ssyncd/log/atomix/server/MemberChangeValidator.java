@@ -126,7 +126,7 @@ public final class MemberChangeValidator {
     if (known != null && known.witness() != address.witness()) {
       return MemberChangeResult.ofInvalidChange(
           name
-              + (known.witness() ? " is already a witness" : " is already a balancer")
+              + (known.witness() ? " is already a witness" : " is already a full member")
               + "; to change its type, remove the member and add it again");
     }
     if (known == null && members.size() >= LogConfig.MAX_MEMBERS) {
@@ -157,7 +157,9 @@ public final class MemberChangeValidator {
     remainingVoters.keySet().removeIf(other -> !isVoter(configured.get(other)));
     if (remainingVoters.values().stream().allMatch(MemberAddress::witness)) {
       return MemberChangeResult.ofInvalidChange(
-          name + " cannot be removed, because it is the last voter that is not a witness");
+          name
+              + " cannot be removed, because it is the last voter"
+              + config.audience().choose(" that is not a witness", " that can lead"));
     }
     return force || !isVoter(configured.get(name))
         ? null
@@ -182,8 +184,13 @@ public final class MemberChangeValidator {
             String.format(
                 "removing %s would leave the cluster without a quorum: %d of the remaining members"
                     + " %s must be reachable, but only %d can be reached; first repair or remove"
-                    + " the unreachable members %s, or use --force",
-                memberToRemove, needed, remainingVoters.keySet(), reachableCount, unreachable));
+                    + " the unreachable members %s, or %s",
+                memberToRemove,
+                needed,
+                remainingVoters.keySet(),
+                reachableCount,
+                unreachable,
+                config.audience().choose("use --force", "pass force = true")));
   }
 
   private static boolean isVoter(@Nullable RaftMember member) {

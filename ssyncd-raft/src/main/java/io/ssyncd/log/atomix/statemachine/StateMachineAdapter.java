@@ -199,8 +199,8 @@ public final class StateMachineAdapter {
       throw halt.halt(
           "cannot read the snapshot ("
               + cause
-              + "), so this member stops; if the other members are in sync, let it rejoin with an"
-              + " empty log, as docs/operations/membership.md describes",
+              + "), so this member stops; if the other members are in sync, move its log directory"
+              + " aside and start it again, so that it copies the leader's log",
           cause);
     }
   }

@@ -53,7 +53,7 @@ public final class DiskSpaceMonitor implements Runnable {
         String text =
             "Disk space is low: "
                 + space.describeFreeAndRequiredSpace(measurement.freeBytes())
-                + ". This member stops if the free space falls below cluster.min-free.";
+                + ". This member stops if the free space falls below that minimum.";
         if (lowSpaceWarning.isEmpty()) {
           log.warn("{}", text);
         }

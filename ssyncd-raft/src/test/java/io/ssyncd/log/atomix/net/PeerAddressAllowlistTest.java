@@ -3,6 +3,7 @@ package io.ssyncd.log.atomix.net;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.netty.channel.embedded.EmbeddedChannel;
+import io.ssyncd.log.Audience;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.ArrayDeque;
@@ -29,7 +30,8 @@ class PeerAddressAllowlistTest {
         Map.of("a", new TransportIdentity.MemberEndpoint("localhost", 1));
     MemberAddressBook members =
         new MemberAddressBook(new TransportIdentity("test", "a", endpoints), resolver::add);
-    PeerAddressAllowlist allowed = new PeerAddressAllowlist("a", List.of(), members);
+    PeerAddressAllowlist allowed =
+        new PeerAddressAllowlist("a", List.of(), members, Audience.OPERATOR);
     members.refreshAddresses();
     resolver.remove().run();
     assertThat(allowed.rejectionIfAddressNotAllowed(from("127.0.0.1"))).isNull();
