@@ -1,5 +1,7 @@
 package io.ssyncd.log.net;
 
+import io.ssyncd.log.process.ChildProcess;
+import io.ssyncd.log.process.ProcessLauncher;
 import java.io.IOException;
 import java.net.Inet6Address;
 import java.net.InetAddress;
@@ -8,6 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.Security;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -27,7 +30,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The cache is keyed by the exact string, while DNS ignores letter case (RFC 4343). Lookups
  * therefore cycle through the spellings of a name, and reuse one only after it has expired. The
- * hosts file is read directly, because the JDK's own reader of that file is case-sensitive.
+ * hosts file is read directly, because the JDK's own reader of that file is case-sensitive. A name
+ * such as {@code lb1} has too few spellings, so it is passed to the program {@code getent}.
  */
 public final class HostLookup {
   private static final Logger log = LoggerFactory.getLogger(HostLookup.class);
@@ -39,6 +43,11 @@ public final class HostLookup {
 
   /** Six letters give 63 spellings, which allows two fresh lookups a second. */
   private static final int MAX_VARIED_LETTERS = 6;
+
+  /** Four letters give 15 spellings, which allows a fresh lookup about every two seconds. */
+  private static final int MIN_VARIED_LETTERS = 4;
+
+  private static final Duration GETENT_TIMEOUT = Duration.ofSeconds(5);
 
   /** The current spelling of each name. It is static because the JVM's cache is. */
   private static final Map<String, Spelling> spellings = new ConcurrentHashMap<>();
@@ -64,6 +73,12 @@ public final class HostLookup {
       }
       if (onlyFile != null && !host.equalsIgnoreCase("localhost")) {
         throw new UnknownHostException(host + " is not listed in " + onlyFile);
+      }
+      if (host.chars().filter(Character::isLetter).count() < MIN_VARIED_LETTERS) {
+        List<InetAddress> found = askGetent(host);
+        if (!found.isEmpty()) {
+          return found;
+        }
       }
       try {
         return List.of(InetAddress.getAllByName(spell(host, System.nanoTime())));
@@ -123,6 +138,32 @@ public final class HostLookup {
     } catch (IOException e) {
       log.trace("Cannot look up {} in {}.", host, file, e);
     }
+    return preferredFirst(found);
+  }
+
+  /** Returns nothing if the name does not resolve, or if the host lacks the program. */
+  static List<InetAddress> askGetent(String host) {
+    List<InetAddress> found = new ArrayList<>();
+    try (ChildProcess getent =
+        new ProcessLauncher(List.of("getent", "ahosts", host))
+            .readInputFromDevNull()
+            .mergeErrorsIntoOutput()
+            .start()) {
+      getent.killAfter(GETENT_TIMEOUT);
+      byte[] output = getent.process().getInputStream().readAllBytes();
+      for (String line : new String(output, StandardCharsets.ISO_8859_1).lines().toList()) {
+        String[] fields = line.split("\\s+", -1);
+        if (fields.length > 1 && fields[1].equals("STREAM") && isLiteral(fields[0])) {
+          found.add(InetAddress.getByName(fields[0]));
+        }
+      }
+    } catch (IOException e) {
+      log.trace("Cannot look up {} with getent.", host, e);
+    }
+    return preferredFirst(found);
+  }
+
+  private static List<InetAddress> preferredFirst(List<InetAddress> found) {
     boolean ipv6First = Boolean.getBoolean("java.net.preferIPv6Addresses");
     found.sort(Comparator.comparing(address -> (address instanceof Inet6Address) != ipv6First));
     return List.copyOf(found);

@@ -33,6 +33,13 @@ class HostLookupTest {
   }
 
   @Test
+  void readsTheAddressesThatGetentPrints() throws Exception {
+    assertThat(HostLookup.askGetent("localhost"))
+        .startsWith(InetAddress.getByName("127.0.0.1"))
+        .doesNotHaveDuplicates();
+  }
+
+  @Test
   void seesAnEditedHostsFileWhileTheJvmStillCachesTheOldAddress(@TempDir Path directory)
       throws Exception {
     Path hosts =
