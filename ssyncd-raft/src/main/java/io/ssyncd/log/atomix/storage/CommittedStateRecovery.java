@@ -138,8 +138,9 @@ public final class CommittedStateRecovery implements DurabilityTrackingLogWriter
       String reason =
           "the leader lacks the committed log entry "
               + index
-              + ", probably because a majority of the members lost data; restart this member to"
-              + " adopt the leader's log";
+              + ", probably because a majority of the members lost data; a restart makes this"
+              + " member adopt the leader's log, so first copy its data directory, which may hold"
+              + " the only copy of that entry";
       throw halt.halt(reason, new IllegalStateException(reason));
     }
   }
