@@ -307,7 +307,11 @@ final class LocalRaftMember {
     }
     return refused
         + "; this host was removed or has not been added yet; to add it, "
-        + describeHowToAdd();
+        + describeHowToAdd()
+        + (raftServer.clusterJoiner().hasJoined()
+            ? "; if the cluster was restored from a backup, first stop this member and move its"
+                + " data directory aside"
+            : "");
   }
 
   private String describeHowToAdd() {
