@@ -79,6 +79,11 @@ public interface ClusterLink {
     return 0;
   }
 
+  /** Returns the cluster's identity; see {@link io.ssyncd.log.ReplicatedLog#identity}. */
+  default Optional<String> clusterIdentity() {
+    return Optional.empty();
+  }
+
   /** Returns a read-only view of the replicated records. */
   TableView table();
 

@@ -167,6 +167,11 @@ public final class SyncNode implements AutoCloseable {
     return config.log().cluster();
   }
 
+  /** Returns the cluster's identity; see {@link ReplicatedLog#identity}. */
+  public Optional<String> clusterIdentity() {
+    return raft.identity();
+  }
+
   /** Returns this member's current status. Never blocks. */
   public NodeStatus status() {
     return requireStartedComponents().status.currentStatus();

@@ -7,6 +7,7 @@ import io.ssyncd.cli.response.WriteResponse.WriteReportView;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /** The response to {@code status}. */
 public final class StatusResponse extends ClusterView {
@@ -14,6 +15,11 @@ public final class StatusResponse extends ClusterView {
 
   public StatusResponse(JsonNode json) {
     super(json);
+  }
+
+  /** Returns the random identity of the cluster's history, if it has one yet. */
+  public Optional<String> clusterIdentity() {
+    return Optional.ofNullable(field("clusterIdentity").textValue());
   }
 
   public String raftRole() {

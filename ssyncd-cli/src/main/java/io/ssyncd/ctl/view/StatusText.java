@@ -107,6 +107,7 @@ public final class StatusText {
             + status.commitIndex()
             + ", applied index "
             + status.appliedIndex());
+    status.clusterIdentity().ifPresent(id -> appendLabeledLine("Cluster ", "identity " + id));
     KeepalivedStatus keepalived = status.keepalived();
     for (Map.Entry<String, String> each : keepalived.vrrpInstanceStates().entrySet()) {
       appendLabeledLine("VRRP    ", "instance " + each.getKey() + " is " + each.getValue());

@@ -78,7 +78,7 @@ public final class WaitingToJoinHandler implements ControlRequestDispatcher {
   private ObjectNode buildPlaceholderStatus() {
     ObjectNode node = JSON.objectNode().put("version", 1).put("node", name);
     node.put("role", "candidate").put("state", "FOLLOWER").put("stateSince", since.toString());
-    node.putNull("leader").put("cluster", cluster);
+    node.putNull("leader").put("cluster", cluster).putNull("clusterIdentity");
     node.put("term", 0).put("epoch", 0).put("quorum", false).put("inSync", false);
     node.put("commitIndex", 0).put("appliedIndex", 0).putNull("digest");
     node.putArray("members");

@@ -260,6 +260,11 @@ public final class ClusterServiceRegistry {
     }
 
     @Override
+    public Optional<String> clusterIdentity() {
+      return raft.identity();
+    }
+
+    @Override
     public TableView table() {
       return table;
     }

@@ -46,6 +46,7 @@ public final class StatusHandlers {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     document.put("digest", redactor.createDigestRedactor(node.table()).apply(status.digest()));
     document.put("cluster", node.cluster());
+    document.put("clusterIdentity", node.clusterIdentity().orElse(null));
     document.set("materialise", StandbySyncJson.toJson(node.followed()));
     document.set("failovers", FailoversJson.toJson(node.leaderChanges()));
     if (request.path("details").asBoolean()) {
