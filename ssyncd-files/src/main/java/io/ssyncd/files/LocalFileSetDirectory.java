@@ -3,7 +3,10 @@ package io.ssyncd.files;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
+import java.util.function.Supplier;
 
 /**
  * The directory of one file set on this host. Methods block unless noted, and one thread calls
@@ -247,6 +250,16 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    * was interrupted.
    */
   long installedVersion();
+
+  /**
+   * Makes the directory count as having no version if another cluster installed its files. Call
+   * this before any other method.
+   *
+   * @param identity supplies the cluster's identity once it is known
+   * @param formedFromBackup tells whether the cluster was formed from a backup
+   */
+  default void bindToCluster(
+      Supplier<Optional<String>> identity, BooleanSupplier formedFromBackup) {}
 
   /**
    * Returns the directories that hold conflict copies (backups of overwritten local edits), newest

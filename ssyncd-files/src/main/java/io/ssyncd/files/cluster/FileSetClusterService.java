@@ -92,6 +92,7 @@ public final class FileSetClusterService extends AbstractFileSetCommandService
 
   @Override
   public void start(ClusterLink link) {
+    table.setRestoredIndex(link::restoredIndex);
     contents
         .blobs()
         .throttleCpuAndDiskWhile(new StickySessionActivityDetector(link.table(), System::nanoTime));

@@ -144,7 +144,11 @@ final class FileSetCoordinator {
 
   private void advanceAllRolloutsIfLeader() {
     if (context.link().leads()) {
-      context.table().historiesByFileSet().forEach(this::advanceRollout);
+      context
+          .table()
+          .historiesByFileSet()
+          .keySet()
+          .forEach(name -> advanceRollout(name, context.table().historyOf(name)));
     }
   }
 

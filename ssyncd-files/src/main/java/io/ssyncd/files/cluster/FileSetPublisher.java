@@ -12,6 +12,7 @@ import io.ssyncd.log.Committed;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -22,9 +23,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Publishes files of this member as a new version of a file set. Runs on the file set's thread. */
 final class FileSetPublisher {
+  private static final Logger log = LoggerFactory.getLogger(FileSetPublisher.class);
+
   private final LocalFileSetDirectory tree;
   private final String name;
   private final SharedFileSetDependencies context;
@@ -133,7 +138,8 @@ final class FileSetPublisher {
           current == null
               ? null
               : context.blobFetcher().fetchManifest(name, current.manifest(), current.author());
-      Manifest before = currentManifest == null ? Manifest.EMPTY : currentManifest.manifest();
+      Manifest before =
+          currentManifest == null ? lastRestoredFiles(history) : currentManifest.manifest();
       Hash manifest =
           contents.storeAndPinManifest(
               name, "published", () -> collector.storeFilesAndBuildManifest(before));
@@ -215,6 +221,25 @@ final class FileSetPublisher {
       failWithRefusal(e, done);
     } catch (IOException | RuntimeException e) {
       done.completeExceptionally(e);
+    }
+  }
+
+  /**
+   * Returns the files of the backup's last version, so that the check for mass deletions keeps a
+   * reinstalled host from publishing its empty directory. Returns no files if no member has the
+   * list.
+   */
+  private Manifest lastRestoredFiles(FileSetVersionHistory history) throws InterruptedIOException {
+    FileSetVersion restored = history.lastRestoredVersion();
+    try {
+      return restored == null
+          ? Manifest.EMPTY
+          : context.blobFetcher().fetchManifest(name, restored.manifest(), "").manifest();
+    } catch (InterruptedIOException e) {
+      throw e;
+    } catch (IOException e) {
+      log.info("File set {}: no member has the files of the backup: {}", name, e.getMessage());
+      return Manifest.EMPTY;
     }
   }
 

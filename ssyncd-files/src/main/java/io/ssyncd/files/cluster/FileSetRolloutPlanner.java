@@ -64,6 +64,12 @@ final class FileSetRolloutPlanner {
     if (open == null) {
       return null;
     }
+    if (versions.isRestored(open)) {
+      return createStateChangeEntry(
+          open,
+          open.state() == RolloutState.STAGED ? RolloutState.DROPPED : RolloutState.BACK,
+          "the cluster was restored from a backup that was saved during this rollout");
+    }
     return open.state() == RolloutState.STAGED
         ? decideNextStepForStagedVersion(open, versions.newestIsDryRun(), awaitedMembers, nowNanos)
         : advanceRollingReload(open, awaitedMembers, nowNanos);

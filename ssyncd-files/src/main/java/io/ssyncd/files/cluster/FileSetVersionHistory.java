@@ -17,13 +17,36 @@ import org.jspecify.annotations.Nullable;
  * @param retentionLimit the retention limit; it applies separately to successfully rolled-out
  *     versions and to all other versions
  * @param newestIsDryRun whether the newest version is only checked and never installed
+ * @param restoredIndex versions up to this number come from a backup. They are never {@link
+ *     #current}, because a member's files may be newer. Always 0 in the replicated state itself.
  */
-record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boolean newestIsDryRun) {
+record FileSetVersionHistory(
+    List<FileSetVersion> all, int retentionLimit, boolean newestIsDryRun, long restoredIndex) {
   static final FileSetVersionHistory NONE =
       new FileSetVersionHistory(List.of(), 1, /* newestIsDryRun= */ false);
 
   FileSetVersionHistory {
     all = List.copyOf(all);
+  }
+
+  FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boolean newestIsDryRun) {
+    this(all, retentionLimit, newestIsDryRun, 0);
+  }
+
+  FileSetVersionHistory withRestoredIndex(long index) {
+    return new FileSetVersionHistory(all, retentionLimit, newestIsDryRun, index);
+  }
+
+  boolean isRestored(FileSetVersion version) {
+    return version.number() <= restoredIndex;
+  }
+
+  /** Returns the backup's newest successfully rolled-out version, or null if there is none. */
+  @Nullable FileSetVersion lastRestoredVersion() {
+    return all.stream()
+        .filter(each -> isRestored(each) && each.state() == RolloutState.PROVEN)
+        .reduce((older, newer) -> newer)
+        .orElse(null);
   }
 
   /** Returns the number of the newest version in any state, or 0 if there is none. */
@@ -54,7 +77,7 @@ record FileSetVersionHistory(List<FileSetVersion> all, int retentionLimit, boole
         current = each;
       }
     }
-    return current;
+    return current == null || isRestored(current) ? null : current;
   }
 
   /** Returns the number of the {@link #current} version, or 0 if there is none. */

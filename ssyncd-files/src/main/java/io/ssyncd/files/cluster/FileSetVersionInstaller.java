@@ -106,7 +106,9 @@ final class FileSetVersionInstaller {
   private @Nullable FileSetVersion targetVersion() {
     FileSetVersionHistory now = context.table().historyOf(name);
     FileSetVersion open = now.versionBeingRolledOut();
-    return open != null && open.state() == RolloutState.STAGED ? open : now.current();
+    return open != null && open.state() == RolloutState.STAGED && !now.isRestored(open)
+        ? open
+        : now.current();
   }
 
   /**

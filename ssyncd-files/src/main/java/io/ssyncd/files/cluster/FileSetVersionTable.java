@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 
 /**
  * The replicated state machine that holds the version history of every file set. It is identical on
@@ -41,6 +42,7 @@ final class FileSetVersionTable implements StateMachine {
   static final int MAX_SETS = 2 * FileSet.MAX_SETS;
 
   private final Consumer<String> onSetChanged;
+  private volatile LongSupplier restoredIndex = () -> 0;
   private volatile SortedMap<String, FileSetVersionHistory> sets = Collections.emptySortedMap();
 
   /**
@@ -54,7 +56,13 @@ final class FileSetVersionTable implements StateMachine {
 
   /** Returns the version history of a file set, which is empty if no version was ever published. */
   FileSetVersionHistory historyOf(String set) {
-    return sets.getOrDefault(set, FileSetVersionHistory.NONE);
+    return sets.getOrDefault(set, FileSetVersionHistory.NONE)
+        .withRestoredIndex(restoredIndex.getAsLong());
+  }
+
+  /** Tells {@link #historyOf} which versions come from a backup. */
+  void setRestoredIndex(LongSupplier index) {
+    restoredIndex = index;
   }
 
   /** Returns the version histories by file set name. */
@@ -75,7 +83,8 @@ final class FileSetVersionTable implements StateMachine {
     } catch (IOException e) {
       return Outcome.MALFORMED;
     }
-    FileSetVersionHistory before = historyOf(step.fileSetName());
+    FileSetVersionHistory before =
+        sets.getOrDefault(step.fileSetName(), FileSetVersionHistory.NONE);
     Outcome outcome = before.predictOutcomeOfApplying(step);
     if (outcome == Outcome.APPLIED) {
       if (!sets.containsKey(step.fileSetName()) && sets.size() >= MAX_SETS) {

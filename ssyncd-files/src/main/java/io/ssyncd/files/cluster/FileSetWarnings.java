@@ -65,7 +65,15 @@ final class FileSetWarnings {
         }
       }
     }
-    if (!started) {
+    FileSetVersion restored = versions.lastRestoredVersion();
+    if (restored != null && versions.current() == null) {
+      String text =
+          ("no files are replicated, because the cluster was restored from a backup. Run ssyncdctl"
+                  + " files write %s on the member with the correct files, or ssyncdctl files"
+                  + " restore %s %d to return to the backup's version")
+              .formatted(set, set, restored.number());
+      all.add(createWarning(WarningCatalogue.FILES_NOT_STARTED, set, text));
+    } else if (!started) {
       all.add(
           createWarning(
               WarningCatalogue.FILES_NOT_STARTED,

@@ -76,8 +76,10 @@ final class LocalFileSets implements AutoCloseable {
 
   private FileSetWorker createWorker(FileSet set) {
     FileSetStateFile stateFile = new FileSetStateFile(directory.resolve(set.name() + ".set"));
+    LocalFileSetDirectory tree = treeFactory.apply(set);
+    tree.bindToCluster(shared.link()::clusterIdentity, () -> shared.link().restoredIndex() != 0);
     return new FileSetWorker(
-        treeFactory.apply(set),
+        tree,
         stateFile,
         shared,
         new FileFilterConsistencyCheck(set, shared.link(), peers, stateFile));

@@ -135,7 +135,7 @@ final class LocallyPublishedVersionTracker {
         return repair.state() == RolloutState.PROVEN;
       }
       FileSetVersion before = versions.find(version.base());
-      if (before == null && version.base() != 0) {
+      if (before == null ? version.base() != 0 : versions.isRestored(before)) {
         before = versions.current();
       }
       tree.saveRolledBackChangesAsConflictCopies(

@@ -14,9 +14,12 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,6 +30,7 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>{@code live}: the installed version and its manifest
+ *   <li>{@code cluster}: the identity of the cluster that installed it
  *   <li>{@code journal}: the version being installed and its manifest; an interrupted switch is
  *       completed on the next access
  *   <li>{@code plan}: how that switch treats local edits
@@ -103,6 +107,11 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   @Override
   public FileSet fileSetConfig() {
     return set;
+  }
+
+  @Override
+  public void bindToCluster(Supplier<Optional<String>> identity, BooleanSupplier formedFromBackup) {
+    markers.bindToCluster(new ClusterStamp(metadataDirectory, identity, formedFromBackup));
   }
 
   @Override

@@ -34,12 +34,18 @@ final class FileSetVersionMarkerStore {
   private Map<String, Object> lastDirectoryId = Map.of();
 
   private String cachedMountId = "";
+  private ClusterStamp stamp;
 
   FileSetVersionMarkerStore(Path root, Path metadataDirectory, BeforeDiskWriteHook writeObserver) {
     this.root = root;
     this.liveFile = metadataDirectory.resolve("live");
     this.journalFile = metadataDirectory.resolve("journal");
     this.writeObserver = writeObserver;
+    this.stamp = new ClusterStamp(metadataDirectory, Optional::empty, () -> false);
+  }
+
+  void bindToCluster(ClusterStamp clusterStamp) {
+    stamp = clusterStamp;
   }
 
   /**
@@ -50,7 +56,10 @@ final class FileSetVersionMarkerStore {
   InstalledVersionMarker installedVersionMarker() throws IOException {
     Object now = currentMountId();
     boolean same = now == null || now.equals(lastMountId);
-    if (!same || live.version() == 0 && hasMarkerFileChanged()) {
+    if (!same
+        || now != null && stamp.isUnchecked()
+        || live.version() == 0 && hasMarkerFileChanged()) {
+      stamp.discardMarkersOfOtherCluster(journalFile, liveFile);
       liveStat = statInstalledVersionFile();
       live =
           liveStat == null
@@ -111,6 +120,7 @@ final class FileSetVersionMarkerStore {
   }
 
   private void writeInstalledVersionFile(InstalledVersionMarker next) throws IOException {
+    stamp.write();
     next.write(liveFile, writeObserver);
     live = next;
     liveStat = statInstalledVersionFile();
@@ -146,6 +156,7 @@ final class FileSetVersionMarkerStore {
   }
 
   void recordVersionInstallStarted(InstalledVersionMarker next) throws IOException {
+    stamp.write();
     next.write(journalFile, writeObserver);
   }
 
