@@ -60,14 +60,31 @@ final class DatasetClusterGateway {
 
   /**
    * Returns a dataset's replicated metadata as of the last applied Raft log entry, or null if its
-   * replication has not been started.
+   * replication has not been started. A catalogue from a backup counts as not started, because the
+   * disks may hold newer data than it lists, or none.
    */
   @Nullable DatasetCatalogue findCatalogue(String datasetName) {
-    return table.get(datasetName);
+    DatasetCatalogue catalogue = table.get(datasetName);
+    return catalogue == null || isRestored(catalogue) ? null : catalogue;
+  }
+
+  /** Returns the catalogue that {@link #findCatalogue} hides because it comes from a backup. */
+  @Nullable DatasetCatalogue findRestoredCatalogue(String datasetName) {
+    DatasetCatalogue catalogue = table.get(datasetName);
+    return catalogue != null && isRestored(catalogue) ? catalogue : null;
+  }
+
+  private boolean isRestored(DatasetCatalogue catalogue) {
+    return link.restoredIndex() != 0 && catalogue.epoch() <= link.restoredIndex();
+  }
+
+  /** Returns the cluster's identity, or an empty string if it has none. */
+  String clusterIdentity() {
+    return link.clusterIdentity().orElse("");
   }
 
   DatasetCatalogue requireCatalogue(String datasetName) throws DatasetException {
-    DatasetCatalogue catalogue = table.get(datasetName);
+    DatasetCatalogue catalogue = findCatalogue(datasetName);
     if (catalogue == null) {
       throw DatasetException.refused(
           "dataset "

@@ -147,7 +147,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
       return subjects;
     }
     for (String set : currentSupervisor.view.datasetNames()) {
-      DatasetCatalogue catalogue = table.get(set);
+      DatasetCatalogue catalogue = currentSupervisor.cluster.findCatalogue(set);
       DatasetWorker worker = currentSupervisor.workers.get(set);
       if (catalogue != null) {
         subjects.put(

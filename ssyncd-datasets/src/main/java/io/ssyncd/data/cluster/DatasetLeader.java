@@ -116,6 +116,10 @@ final class DatasetLeader {
     LeadershipTerm term = awaitLeadershipTermOrThrow();
     local.disk.checkHostRequirements();
     local.disk.recoverInterruptedOperations(term.epoch());
+    if (before == null) {
+      local.promoteReplicaIfNoLiveDataset(term.epoch());
+      before = cluster.findRestoredCatalogue(name);
+    }
     String id = local.disk.adoptExistingDataAsLiveDataset(term.epoch());
     Generation first =
         local.takeInitialSnapshot(

@@ -39,8 +39,14 @@ final class DatasetRequestHandler implements DatasetStreamServer.Handler {
       throw DatasetException.refused(member + " is not a balancer in this cluster");
     }
     DataInput in = DatasetCodec.openMessageForReading(request);
-    int kind = in.readUnsignedByte();
+    int type = in.readUnsignedByte();
+    int kind = type & ~RemoteDatasetClient.WITH_IDENTITY;
     Requester requester = new Requester(member, in.readUTF());
+    // Certificates carry only the cluster's name, which two histories can share.
+    if (!cluster.clusterIdentity().equals(type == kind ? "" : in.readUTF())) {
+      throw DatasetException.refused(
+          member + " and " + cluster.self + " hold the histories of different clusters");
+    }
     DatasetWorker set = workers.get(requester.datasetName());
     if (set == null) {
       throw DatasetException.refused(

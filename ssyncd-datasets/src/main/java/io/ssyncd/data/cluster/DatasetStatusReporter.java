@@ -146,11 +146,17 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
     }
     DatasetCatalogue catalogue = cluster.findCatalogue(datasetName);
     if (catalogue == null) {
-      all.add(
-          WarningCatalogue.DATA_NOT_STARTED.createWarning(
-              "dataset "
-                  + datasetName
-                  + " has not been started, so none of its data is replicated"));
+      DatasetCatalogue restored = cluster.findRestoredCatalogue(datasetName);
+      String text =
+          restored == null
+              ? " has not been started, so none of its data is replicated"
+              : " is not replicated, because the cluster was restored from a backup. It was live on"
+                  + " "
+                  + restored.liveMember()
+                  + " when the backup was saved. On the member with the newest data, run ssyncdctl"
+                  + " switch master and ssyncdctl data start "
+                  + datasetName;
+      all.add(WarningCatalogue.DATA_NOT_STARTED.createWarning("dataset " + datasetName + text));
       return all;
     }
     if (!isDatasetWritableOnLeader(datasetName)) {

@@ -56,6 +56,19 @@ final class LocalDataset {
     return catalogue.liveDatasetId().equals(disk.liveDatasetId());
   }
 
+  /**
+   * Makes the newest local snapshot writable if this disk has only a replica. The survivor of a
+   * disaster may have been a standby.
+   */
+  void promoteReplicaIfNoLiveDataset(long epoch) throws IOException {
+    Optional<DatasetSnapshot> newest = newestSnapshot(disk.snapshots());
+    if (newest.isPresent() && disk.liveDatasetId() == null) {
+      log.info("Dataset {}: starting from the replica's snapshot {}.", name, newest.get().name());
+      String unused = disk.beginPromotion(newest.get().name(), epoch);
+      disk.makeAvailableToApplications(epoch);
+    }
+  }
+
   Generation takeInitialSnapshot(long epoch, long lastUsedNumber) throws IOException {
     long nowMs = System.currentTimeMillis();
     long bytes =

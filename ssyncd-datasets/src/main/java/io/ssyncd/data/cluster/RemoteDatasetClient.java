@@ -36,6 +36,12 @@ final class RemoteDatasetClient implements AutoCloseable {
   static final int SNAPSHOT = 3;
   static final int SEND = 4;
 
+  /**
+   * Set in the request type if the cluster's identity follows the dataset name. A cluster has an
+   * identity only once all of its members can read this.
+   */
+  static final int WITH_IDENTITY = 0x80;
+
   private final DatasetClusterGateway cluster;
   private final String set;
   private final DatasetStreamClient client;
@@ -148,10 +154,14 @@ final class RemoteDatasetClient implements AutoCloseable {
   }
 
   private byte[] encodeRequest(int requestType, DatasetCodec.DatasetFieldWriter bodyWriter) {
+    String identity = cluster.clusterIdentity();
     return DatasetCodec.encodeWithFormatByte(
         out -> {
-          out.writeByte(requestType);
+          out.writeByte(identity.isEmpty() ? requestType : requestType | WITH_IDENTITY);
           out.writeUTF(set);
+          if (!identity.isEmpty()) {
+            out.writeUTF(identity);
+          }
           bodyWriter.write(out);
         });
   }

@@ -196,6 +196,10 @@ final class BtrfsDriver implements DatasetDriver {
 
   @Override
   public String adoptExistingDataAsLiveDataset(long epoch) throws IOException {
+    if (!Files.exists(live) && Files.exists(offlinePath)) {
+      // A promotion or a handover was interrupted, and left the writable dataset offline.
+      moveAtomically(offlinePath, live);
+    }
     if (!isSubvolume(live)) {
       throw DatasetException.refused(
           live
