@@ -135,7 +135,8 @@ final class DaemonRunner {
       node.show(files);
       systemd.setStatusSupplier(
           () -> SystemdNotifier.DaemonStatusReport.starting("Replaying the Raft log"));
-      node.start();
+      StagedBackup backup = new StagedBackup(settings.node().dataDirectory());
+      backup.start(node);
       for (OptionalServiceControl part : optionalServices.configuredOptionalServices()) {
         node.show(part);
         if (part instanceof FileSetControlAndMonitoring sets) {
@@ -174,7 +175,9 @@ final class DaemonRunner {
           "Member {} has started. Its control socket is {}.", name, settings.control().socket());
       systemd.setStatusSupplier(SystemdStatusSupplier.of(node));
       CompletableFuture<String> halted = node.halted();
-      Object unused = CompletableFuture.anyOf(exitCode, halted).get();
+      CompletableFuture<Object> stopping = CompletableFuture.anyOf(exitCode, halted);
+      backup.deleteOnceJoined(node, stopping);
+      Object unused = stopping.get();
       // Check the free disk space before the member is closed. Space may be freed during the
       // shutdown, which would hide that a full disk caused the stop.
       boolean low = disk.isFreeSpaceTooLowToRestart();

@@ -17,6 +17,8 @@ import picocli.CommandLine.Parameters;
       "Starts replicating the leader's copy of a dataset.",
       "Run the command on the leader. The leader takes the first snapshot of the dataset."
           + " Until you run the command, ssyncd does not touch the dataset on any member."
+          + " If the leader has only a replica, such as after a restore into a new cluster, its"
+          + " newest snapshot becomes writable."
     },
     footer = {
       "",

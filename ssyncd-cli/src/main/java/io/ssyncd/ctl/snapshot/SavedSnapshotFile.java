@@ -6,6 +6,8 @@ import io.ssyncd.ctl.args.RecordKindArgument;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.IoErrorText;
 import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.data.cluster.DatasetClusterService;
+import io.ssyncd.files.cluster.FileSetClusterService;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.SavedTable;
@@ -20,19 +22,24 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** Reads and verifies a file written by {@code ssyncdctl snapshot save}. */
-final class SavedSnapshotFile {
-  private SavedSnapshotFile() {}
+/**
+ * A verified file that {@code ssyncdctl snapshot save} wrote.
+ *
+ * @param services the cluster services whose state the file holds. The daemon's own services have
+ *     the name of their configuration section.
+ */
+record SavedSnapshotFile(SavedTable header, List<String> services) {
+  static final String FILE_SETS = "files";
+  static final String DATASETS = "data";
 
   /**
    * Reads and verifies the whole file.
    *
    * @param recordConsumer receives every record; the records are known to be valid only after this
    *     method returns
-   * @return the file's header
    * @throws ControlException if the file is unreadable or corrupt
    */
-  static SavedTable read(Path file, Consumer<SessionRecord> recordConsumer)
+  static SavedSnapshotFile read(Path file, Consumer<SessionRecord> recordConsumer)
       throws ControlException {
     try {
       return readOrThrowIoException(file, recordConsumer);
@@ -54,7 +61,7 @@ final class SavedSnapshotFile {
    *
    * @throws UnusableSnapshotException if the file is corrupt; the message gives the position
    */
-  static SavedTable readOrThrowIoException(Path file, Consumer<SessionRecord> recordConsumer)
+  static SavedSnapshotFile readOrThrowIoException(Path file, Consumer<SessionRecord> recordConsumer)
       throws IOException {
     try (InputStream in = new BufferedInputStream(Files.newInputStream(file))) {
       SavedTableReader reader = new SavedTableReader(in);
@@ -63,8 +70,17 @@ final class SavedSnapshotFile {
         batch.forEach(recordConsumer);
         batch = reader.next();
       }
-      return reader.header();
+      return new SavedSnapshotFile(
+          reader.header(), reader.services().stream().map(SavedSnapshotFile::serviceName).toList());
     }
+  }
+
+  private static String serviceName(int code) {
+    return switch (code) {
+      case FileSetClusterService.CODE -> FILE_SETS;
+      case DatasetClusterService.CODE -> DATASETS;
+      default -> "service " + code;
+    };
   }
 
   /** Returns one line with a saved snapshot's record counts, cluster name and Raft log index. */

@@ -16,7 +16,7 @@ import picocli.CommandLine.Command;
       SnapshotRestoreCommand.class,
       SnapshotAbandonCommand.class
     },
-    description = "Saves the replicated records to a file, or restores them.")
+    description = "Saves the replicated state to a file, or restores it.")
 public final class SnapshotCommand extends BaseCommand {
 
   @Override

@@ -9,6 +9,7 @@ import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.table.SavedTable;
 import java.nio.file.Path;
 import java.time.Instant;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -23,18 +24,24 @@ import picocli.CommandLine.Parameters;
       "Replaces the records on all members with those in a saved file.",
       "Sessions that were used after the file was saved are kept. The leader writes the restored"
           + " records to its proxy and kernel before it resumes replication. On a terminal, the"
-          + " command asks for confirmation first."
+          + " command asks for confirmation first.",
+      "With --new-cluster, the command instead prepares this host's stopped daemon to form a new"
+          + " cluster from the whole file. Run it with the same file on a majority of the"
+          + " configured members, then start their daemons."
     },
     footer = {
       "",
       "Examples:",
       "  ssyncdctl snapshot restore /root/before-the-move",
+      "  ssyncdctl snapshot restore /root/survivor --new-cluster",
       "",
       "Exit codes: 0 restored; 65 the file is damaged, too large or from another",
       "cluster; 66 the file cannot be read; 75 no quorum, and nothing has changed; 77",
-      "permission denied."
+      "permission denied. With --new-cluster: 73 the data directory cannot be written;",
+      "75 the daemon is running; 78 the configuration does not allow the restore."
     })
 final class SnapshotRestoreCommand extends BaseCommand {
+  private static final String CONFIG = "/etc/ssyncd/ssyncd.conf";
 
   @Parameters(
       index = "0",
@@ -50,9 +57,28 @@ final class SnapshotRestoreCommand extends BaseCommand {
   @Option(names = "--yes", description = "Skip the confirmation prompt.")
   private boolean yes;
 
+  @Option(
+      names = "--new-cluster",
+      description = "Move this host's Raft log aside, and form a new cluster at the next start.")
+  private boolean newCluster;
+
+  @Option(
+      names = {"-c", "--config"},
+      paramLabel = "FILE",
+      description = "With --new-cluster, the daemon's configuration (default: " + CONFIG + ").")
+  private @Nullable Path config;
+
   @Override
   protected int run(CliContext context) throws ControlException {
-    SavedTable saved = SavedSnapshotFile.read(file, record -> {});
+    if (config != null && !newCluster) {
+      throw usageError("--config requires --new-cluster");
+    }
+    SavedSnapshotFile verified = SavedSnapshotFile.read(file, record -> {});
+    if (newCluster) {
+      return new NewClusterRestore(file, verified, config == null ? Path.of(CONFIG) : config)
+          .run(context, force, yes);
+    }
+    SavedTable saved = verified.header();
     String question =
         "Replace all records in the cluster with the "
             + saved.records()

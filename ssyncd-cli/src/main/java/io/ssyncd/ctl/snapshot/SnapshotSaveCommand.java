@@ -9,7 +9,6 @@ import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.client.IoErrorText;
 import io.ssyncd.ctl.terminal.TerminalProgressLine;
 import io.ssyncd.daemon.control.api.ExitCode;
-import io.ssyncd.table.SavedTable;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.Channels;
@@ -28,14 +27,14 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * Implements {@code ssyncdctl snapshot save}, which saves all replicated records to a file. The
+ * Implements {@code ssyncdctl snapshot save}, which saves the replicated state to a file. The
  * command writes a temporary file with mode 0600, syncs it to disk and verifies it. It then renames
  * the file atomically.
  */
 @Command(
     name = "save",
     description = {
-      "Saves all replicated records to a file on this host.",
+      "Saves the replicated state to a file on this host.",
       "The file is a consistent copy at one log index. Only you can read it, because it contains"
           + " session keys."
     },
@@ -46,9 +45,10 @@ import picocli.CommandLine.Parameters;
       "",
       "Examples:",
       "  ssyncdctl snapshot save /root/before-the-move",
+      "  ssyncdctl snapshot save /root/survivor --allow-stale",
       "",
       "Exit codes: 0 saved; 73 the file already exists or cannot be created; 75 no",
-      "quorum; 77 permission denied."
+      "quorum and no --allow-stale, or no state to save; 77 permission denied."
     })
 final class SnapshotSaveCommand extends BaseCommand {
 
@@ -57,6 +57,13 @@ final class SnapshotSaveCommand extends BaseCommand {
 
   @Option(names = "--force", description = "Replace FILE if it exists.")
   private boolean force;
+
+  @Option(
+      names = "--allow-stale",
+      description =
+          "Without a quorum, save what this member has instead of failing. The file may then lack"
+              + " the latest changes.")
+  private boolean allowStale;
 
   @Override
   protected int run(CliContext context) throws ControlException {
@@ -72,13 +79,14 @@ final class SnapshotSaveCommand extends BaseCommand {
           Files.createTempFile(
               Objects.requireNonNull(target.getParent()), target.getFileName() + ".", ".part");
       DaemonResponse response = downloadSnapshot(context, temporaryFile);
-      SavedTable unused = SavedSnapshotFile.readOrThrowIoException(temporaryFile, record -> {});
+      var unused = SavedSnapshotFile.readOrThrowIoException(temporaryFile, record -> {});
       Files.move(
           temporaryFile,
           target,
           StandardCopyOption.ATOMIC_MOVE,
           StandardCopyOption.REPLACE_EXISTING);
       fsyncDirectory(Objects.requireNonNull(target.getParent()));
+      context.warnIfReplicaMayBeBehind(response);
       if (context.isJsonOutput()) {
         context.printJson(response.result());
       } else {
@@ -98,7 +106,7 @@ final class SnapshotSaveCommand extends BaseCommand {
     }
   }
 
-  private static DaemonResponse downloadSnapshot(CliContext context, Path targetFile)
+  private DaemonResponse downloadSnapshot(CliContext context, Path targetFile)
       throws ControlException, IOException {
     try (FileChannel channel = FileChannel.open(targetFile, StandardOpenOption.WRITE);
         OutputStream out = Channels.newOutputStream(channel);
@@ -106,7 +114,7 @@ final class SnapshotSaveCommand extends BaseCommand {
       IOException[] failed = new IOException[1];
       DaemonResponse response =
           context.sendRequest(
-              CliContext.newRequest("snapshot-save"),
+              CliContext.newRequest("snapshot-save").put("allowStale", allowStale),
               item -> {
                 try {
                   if (failed[0] == null) {
@@ -125,7 +133,7 @@ final class SnapshotSaveCommand extends BaseCommand {
     }
   }
 
-  private static void fsyncDirectory(Path directory) throws IOException {
+  static void fsyncDirectory(Path directory) throws IOException {
     try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
       channel.force(true);
     }

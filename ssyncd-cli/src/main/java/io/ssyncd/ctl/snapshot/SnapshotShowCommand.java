@@ -15,8 +15,8 @@ import io.ssyncd.ctl.view.FarmAndTableStatusText;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.json.SavedSnapshotJson;
 import io.ssyncd.session.Scope;
-import io.ssyncd.table.SavedTable;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import picocli.CommandLine.Command;
@@ -51,13 +51,15 @@ final class SnapshotShowCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     SortedMap<Scope, Long> counts = new TreeMap<>();
-    SavedTable saved =
+    SavedSnapshotFile saved =
         SavedSnapshotFile.read(
             file,
             record ->
                 counts.merge(
                     new Scope(record.key().kind(), record.key().scopeName()), 1L, Long::sum));
-    ObjectNode result = SavedSnapshotJson.toJson(saved);
+    ObjectNode result = SavedSnapshotJson.toJson(saved.header());
+    ArrayNode services = result.putArray("services");
+    saved.services().forEach(services::add);
     ArrayNode scopes = result.putArray("scopes");
     counts.forEach(
         (scope, records) ->
@@ -68,7 +70,23 @@ final class SnapshotShowCommand extends BaseCommand {
                 .put("records", records));
     return context.printResponse(
         new DaemonResponse(ExitCode.OK, result),
-        json -> SnapshotShowCommand.formatSummary(new SnapshotResponse(json)));
+        json ->
+            SnapshotShowCommand.formatSummary(new SnapshotResponse(json))
+                + formatServices(saved.services()));
+  }
+
+  private static String formatServices(List<String> services) {
+    StringBuilder text = new StringBuilder();
+    for (String service : services) {
+      String content =
+          switch (service) {
+            case SavedSnapshotFile.FILE_SETS -> "the versions of file sets, but not their files";
+            case SavedSnapshotFile.DATASETS -> "the catalogue of datasets, but not their data";
+            default -> "the state of " + service;
+          };
+      text.append("The file also holds ").append(content).append(".\n");
+    }
+    return text.isEmpty() ? "" : "\n" + text;
   }
 
   private static String formatSummary(SnapshotResponse saved) {

@@ -99,8 +99,8 @@ final class PairModeBackupStartup {
   /**
    * Formats the options saved by earlier starts as command-line flags.
    *
-   * <p>An error message tells the operator to rejoin the cluster by emptying the data directory and
-   * restarting. The restart needs these flags, because the saved options are deleted with the data.
+   * <p>An error message tells the operator to rejoin the cluster by moving the data directory aside
+   * and restarting. The restart needs these flags, because the saved options move with the data.
    */
   private String savedOptionsAsCommandLineFlags() {
     SavedPairModeOptions saved = node.savedOptions();

@@ -140,6 +140,7 @@ final class CodingRules {
             "BtrfsPreservedCopies",
             "BtrfsDriver",
             "DelayedSubvolumeDeleter",
+            "NewClusterRestore",
             "SnapshotSaveCommand",
             "VersionStagingDirectory",
             "CrashSafeSnapshot",

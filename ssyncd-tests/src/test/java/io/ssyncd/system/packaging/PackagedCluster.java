@@ -180,6 +180,9 @@ final class PackagedCluster implements AutoCloseable {
     } else if (line.host().equals("ca")) {
       String path = ca + ":" + UnpackedDistribution.currentBuild().home().resolve("bin") + ":$PATH";
       ExternalCommand.run(ca, List.of("sh", "-c", "PATH=" + path + "; " + command)).assertSuccess();
+    } else if (command.startsWith("scp ")) {
+      String[] words = command.split("[ :]", -1);
+      copy(host(line.host()).path(words[1]), host(words[2]).path(words[3]));
     } else if (command.equals(FAILURE)) {
       killLeaderAndAwaitFailover(line);
     } else if (command.startsWith("ssyncdctl status")) {

@@ -10,6 +10,7 @@ import io.ssyncd.daemon.control.api.NotPermittedException;
 import io.ssyncd.daemon.control.api.SecretRedactor;
 import io.ssyncd.daemon.control.json.SavedSnapshotJson;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.ReplicaState;
 import io.ssyncd.node.RestoreRefusedException;
 import io.ssyncd.node.RestoreReport;
 import io.ssyncd.node.SyncNode;
@@ -49,7 +50,26 @@ public final class SnapshotHandlers {
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     OutputStream to = new BufferedOutputStream(new ReplyOutputStream(reply), CHUNK_BYTES);
-    Optional<SavedTable> saved = node.save(to, redactor::mustHideKeyFromClient);
+    boolean allowStale = request.path("allowStale").asBoolean();
+    boolean stale = allowStale && !(node.status().quorum() && isCurrentMember());
+    Optional<SavedTable> saved;
+    try {
+      saved =
+          stale
+              ? node.saveLocalReplica(to, redactor::mustHideKeyFromClient)
+              : node.save(to, redactor::mustHideKeyFromClient);
+    } catch (LogUnavailableException e) {
+      // Both methods fail before they write anything.
+      if (!allowStale) {
+        throw new LogUnavailableException(
+            String.valueOf(e.getMessage()).replaceFirst("\\.$", "")
+                + ". Nothing was saved. Add --allow-stale to save this member's state, which may"
+                + " lack the latest changes.",
+            e);
+      }
+      stale = true;
+      saved = node.saveLocalReplica(to, redactor::mustHideKeyFromClient);
+    }
     if (saved.isEmpty()) {
       throw new NotPermittedException(
           "the snapshot would contain session keys that may be passwords, so only "
@@ -57,7 +77,20 @@ public final class SnapshotHandlers {
               + " may save it");
     }
     to.flush();
-    reply.sendResult(ExitCode.OK, SavedSnapshotJson.toJson(saved.get()));
+    ObjectNode result = SavedSnapshotJson.toJson(saved.get()).put("stale", stale);
+    if (stale) {
+      result.put(
+          "notice",
+          node.replicaState() == ReplicaState.INCOMPLETE
+              ? "This member has not caught up with a leader since an upgrade or a power failure,"
+                  + " so the file may lack many changes."
+              : "This member is not part of a quorum, so the file may lack the latest changes.");
+    }
+    reply.sendResult(ExitCode.OK, result);
+  }
+
+  private boolean isCurrentMember() {
+    return node.replicaState() != ReplicaState.REMOVED;
   }
 
   private void handleRestore(ObjectNode request, ControlResponse reply)
