@@ -70,7 +70,6 @@ abstract class AbstractFileSetCommandService implements FileSets {
   private FileSetStatus status(FileSetWorker worker) {
     FileSet set = worker.localDirectory().fileSetConfig();
     FileSetVersionHistory versions = context().table().historyOf(set.name());
-    long current = versions.currentVersionNumber();
     List<FileSetStatus.MemberCopyStatus> members =
         FileSetPeerStates.membersAssignedToFileSet(context().link(), set).stream()
             .map(
@@ -78,13 +77,16 @@ abstract class AbstractFileSetCommandService implements FileSets {
                     memberStatus(
                         member,
                         localFileSetsOrThrow().peerStates().stateOf(member, set.name()),
-                        current))
+                        versions))
             .toList();
     return new FileSetStatus(set, versions.current(), versions.versionBeingRolledOut(), members);
   }
 
   private static FileSetStatus.MemberCopyStatus memberStatus(
-      ClusterLink.Member member, @Nullable FileSetMemberState reported, long currentVersion) {
+      ClusterLink.Member member,
+      @Nullable FileSetMemberState reported,
+      FileSetVersionHistory versions) {
+    long currentVersion = versions.currentVersionNumber();
     if (reported == null) {
       return FileSetStatus.MemberCopyStatus.forMemberWithoutReport(
           member.name(), member.reachable());
@@ -103,7 +105,8 @@ abstract class AbstractFileSetCommandService implements FileSets {
               : reported.liveVersion() == currentVersion && currentVersion != 0
                   ? "the files have unpublished edits"
                   : currentVersion == 0
-                      ? "no version has been published yet"
+                      ? "no version has been published "
+                          + (versions.lastRestoredVersion() == null ? "yet" : "since the restore")
                       : "the file set's current version has not been applied yet";
     }
     return new FileSetStatus.MemberCopyStatus(
