@@ -2,10 +2,12 @@ package io.ssyncd.data.cluster;
 
 import io.ssyncd.data.DatasetApplicationLifecycle;
 import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.DatasetSnapshot;
 import io.ssyncd.data.Generation;
 import io.ssyncd.node.WriteOrder;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -116,14 +118,27 @@ final class DatasetLeader {
     LeadershipTerm term = awaitLeadershipTermOrThrow();
     local.disk.checkHostRequirements();
     local.disk.recoverInterruptedOperations(term.epoch());
+    List<Generation> generations = new ArrayList<>();
     if (before == null) {
       local.promoteReplicaIfNoLiveDataset(term.epoch());
       before = cluster.findRestoredCatalogue(name);
+      // Snapshots that the catalogue does not list would be pruned.
+      generations.addAll(before == null ? List.of() : before.generations());
     }
     String id = local.disk.adoptExistingDataAsLiveDataset(term.epoch());
+    List<DatasetSnapshot> held = local.disk.snapshots();
+    generations.removeIf(each -> !held.contains(each.snapshot()));
     Generation first =
         local.takeInitialSnapshot(
             term.epoch(), before == null ? 0 : before.newestGeneration().name().number());
+    long earlierBytes =
+        generations.stream().mapToLong(Generation::totalWrittenBytes).max().orElse(0);
+    generations.add(
+        new Generation(
+            first.snapshot(),
+            first.takenMs(),
+            first.takenMs(),
+            earlierBytes + first.totalWrittenBytes()));
     cluster.commitCatalogueToRaftLog(
         name,
         before,
@@ -132,7 +147,7 @@ final class DatasetLeader {
             cluster.self,
             id,
             "started with generation " + first.name(),
-            List.of(first),
+            generations,
             new TreeMap<>()));
     state.liveEpoch = 0;
     scheduleCycle.run();

@@ -32,8 +32,16 @@ class DatasetRestoreTest {
         new DatasetTestCluster(
             dir, fileSystem.equals("zfs") ? ZfsDisk::new : BtrfsDisk::new, "lb1", "lb2", "lb3")) {
       DaemonCluster cluster = data.cluster;
+      cluster
+          .members()
+          .forEach(
+              each ->
+                  each.replaceInConfigFile("min-free = 0 %", "min-free = 0 %, keep.seconds = 64"));
       data.startWithDataset();
+      data.write("in-the-backup", 10_000);
       data.awaitAllWritesReplicated();
+      String listed = DatasetTestCluster.status(data.awaitServing()).path("generation").asText();
+      Set<String> listedContents = Set.copyOf(data.expectedContents());
       String backup = dir.resolve("backup").toString();
       cluster.member("lb1").runCtl("snapshot", "save", backup).assertSuccess();
       data.write("newer-than-the-backup", 10_000);
@@ -75,6 +83,7 @@ class DatasetRestoreTest {
 
       survivor.runCtl("data", "start", DatasetTestDisk.SET).assertSuccess();
 
+      assertThat(data.disk(survivor).generationContents(listed)).isEqualTo(listedContents);
       data.awaitAllWritesReplicated();
       cluster.awaitThat(
           "the late member reports its preserved copies",
