@@ -263,7 +263,9 @@ public final class ClusterMember implements AutoCloseable {
   /**
    * Writes all maps and records to a file for {@link Builder#restoreFrom}, while writes continue.
    * With a quorum, the file includes every write that completed before this call. Without one, it
-   * holds what this member knows to be committed. Only the owner can read the file.
+   * holds this member's whole log, which may lack the latest writes and may include writes of
+   * unknown outcome. It then never replaces a backup of a later log entry. Only the owner can read
+   * the file.
    *
    * @return completes once the file is on disk. Fails with an {@link IOException}, or with {@link
    *     ClusterUnavailableException} if this member has stopped or has no state yet. An existing

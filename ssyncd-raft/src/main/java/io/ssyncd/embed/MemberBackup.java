@@ -5,9 +5,13 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.node.SyncNode;
+import io.ssyncd.table.SavedTableReader;
+import io.ssyncd.table.UnusableSnapshotException;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.UUID;
 import java.util.concurrent.CompletionException;
@@ -26,7 +30,8 @@ final class MemberBackup {
       throw new ClusterUnavailableException(
           "No backup was written, because the member has stopped.");
     }
-    if (!hasCaughtUp(raft)) {
+    boolean current = hasCaughtUp(raft);
+    if (!current) {
       log.warn("This member has no quorum, so the backup {} may lack the latest writes.", file);
     }
     Path temporary = file.resolveSibling("." + file.getFileName() + "." + UUID.randomUUID());
@@ -37,7 +42,15 @@ final class MemberBackup {
             temporary,
             to -> save(node, to),
             AtomicFile.FsyncMode.CONTENT_AND_DIRECTORY,
-            () -> {});
+            () -> {
+              if (!current && logIndexOf(file) > logIndexOf(temporary)) {
+                throw new ClusterUnavailableException(
+                    "The backup "
+                        + file
+                        + " was kept, because this member has no quorum and its state is older."
+                        + " Choose another file name to save that state.");
+              }
+            });
       } finally {
         Files.deleteIfExists(temporary);
       }
@@ -48,7 +61,23 @@ final class MemberBackup {
   }
 
   private static boolean hasCaughtUp(ReplicatedLog raft) {
-    return raft.status().quorum() && raft.barrier().handle((index, error) -> error == null).join();
+    if (raft.status().quorum() && raft.barrier().handle((index, error) -> error == null).join()) {
+      return true;
+    }
+    if (raft.status().quorum()) {
+      throw new ClusterUnavailableException(
+          "No backup was written, because this member has not caught up with the leader yet.");
+    }
+    return false;
+  }
+
+  /** Returns 0 if the file is missing or is not a backup. */
+  private static long logIndexOf(Path file) throws IOException {
+    try (InputStream in = Files.newInputStream(file)) {
+      return new SavedTableReader(in).header().index();
+    } catch (NoSuchFileException | UnusableSnapshotException e) {
+      return 0;
+    }
   }
 
   private static void save(SyncNode node, OutputStream to) throws IOException {

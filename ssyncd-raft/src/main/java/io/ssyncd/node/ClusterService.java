@@ -32,8 +32,8 @@ public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
 
   /**
    * Returns a new, empty state machine that applies this service's entries without any effect on
-   * the host. A member that cannot tell which stored entries were committed, as after a power
-   * failure, uses it to include them all in a backup. By default, such a backup omits them.
+   * the host. A backup without a quorum uses it to include the entries that this member does not
+   * know to be committed. By default, such a backup omits them.
    *
    * @param epoch supplies {@link io.ssyncd.table.TableView#epoch} as of the entry being applied
    */

@@ -337,9 +337,9 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Like {@link #save(OutputStream, Predicate)}, but needs no quorum. It saves what this member
-   * knows to be committed, which may lack the latest changes. If the replica is {@linkplain
-   * ReplicaState#INCOMPLETE incomplete}, it saves the result of all stored entries.
+   * Like {@link #save(OutputStream, Predicate)}, but needs no quorum. Without one, it saves the
+   * result of all entries in this member's log. That may lack the latest changes, and may include
+   * changes that were proposed but never confirmed.
    *
    * @throws LogUnavailableException if this member has no replicated state yet
    */

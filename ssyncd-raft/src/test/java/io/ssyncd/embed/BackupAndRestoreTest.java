@@ -109,6 +109,36 @@ class BackupAndRestoreTest {
   }
 
   @Test
+  void memberWithoutAQuorumDoesNotReplaceALaterBackup() throws Exception {
+    formClusterAndBackUp();
+    rig.crash("n3");
+    rig.awaitLeader("n1", "n2");
+    map(rig.member("n1")).put("owner", "bob").join();
+    rig.member("n1").backup(backup).join();
+    byte[] later = Files.readAllBytes(backup);
+    rig.crash("n1", "n2");
+    rig.start("n3");
+
+    assertThatThrownBy(rig.member("n3").backup(backup)::join).hasMessageContaining("was kept");
+    assertThat(backup).hasBinaryContent(later);
+  }
+
+  @Test
+  void restoringTheSameFileAgainFormsAnotherCluster() throws Exception {
+    formClusterAndBackUp();
+    loseAllMembers();
+    rig.restore(backup, "n1", "n2", "n3");
+    rig.awaitLeader("n1", "n2", "n3");
+    map(rig.member("n3")).put("owner", "bob").join();
+
+    rig.moveAside("n1", "n2");
+    rig.restore(backup, "n1", "n2");
+    rig.awaitLeader("n1");
+    assertThat(contents(rig.member("n1"))).isEqualTo(SAVED);
+    rig.awaitWarning("n3", "cluster-differs");
+  }
+
+  @Test
   void memberThatFindsARunningClusterIgnoresTheFile() throws Exception {
     formClusterAndBackUp();
     map(rig.member("n1")).remove("owner").join();

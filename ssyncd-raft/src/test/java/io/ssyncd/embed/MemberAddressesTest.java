@@ -165,7 +165,7 @@ class MemberAddressesTest {
     List<String> forwarded = List.of("192.0.2.1:7777");
     assertThatThrownBy(() -> builder("n1", forwarded).start())
         .isInstanceOf(LogRefusedException.class)
-        .hasMessageContainingAll("Cannot listen on 192.0.2.1:7777", "Builder.listen");
+        .hasMessageContainingAll("Cannot listen on 192.0.2.1:7777", "listen(...)");
 
     ClusterMember member = start(builder("n1", forwarded).listen(address(1)));
 

@@ -100,8 +100,8 @@ public final class ReplicatedStateBackupAndRestore {
   /** Like {@link #save}, but does not wait for entries that this member has not applied. */
   public Optional<SavedTable> saveLocalReplica(OutputStream to, Predicate<SessionKey> isSecretKey)
       throws IOException, LogUnavailableException {
-    boolean incomplete = raft.replicaState() == ReplicaState.INCOMPLETE;
-    StateBackup backup = (incomplete ? replayWholeLog().orElse(table) : table).captureBackup();
+    boolean cutOff = raft.replicaState() != ReplicaState.FOLLOWING;
+    StateBackup backup = (cutOff ? replayWholeLog().orElse(table) : table).captureBackup();
     if (backup.records().index() == 0) {
       throw new LogUnavailableException(
           "This member has no replicated state yet, so there is nothing to save.");

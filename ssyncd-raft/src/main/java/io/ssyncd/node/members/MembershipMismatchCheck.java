@@ -66,8 +66,8 @@ public final class MembershipMismatchCheck {
       differences.add(
           member.name()
               + (member.witness()
-                  ? " is a witness, but is not listed as one"
-                  : " is listed as a witness, but is not one"));
+                  ? " is a witness, but is listed as a balancer"
+                  : " is a balancer, but is listed as a witness"));
     }
   }
 }

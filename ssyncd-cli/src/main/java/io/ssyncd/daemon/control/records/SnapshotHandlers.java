@@ -81,10 +81,8 @@ public final class SnapshotHandlers {
     if (stale) {
       result.put(
           "notice",
-          node.replicaState() == ReplicaState.INCOMPLETE
-              ? "This member has not caught up with a leader since an upgrade or a power failure,"
-                  + " so the file may lack many changes."
-              : "This member is not part of a quorum, so the file may lack the latest changes.");
+          "This member is not part of a quorum, so the file may lack the latest changes, and may"
+              + " include changes that were never committed.");
     }
     reply.sendResult(ExitCode.OK, result);
   }
