@@ -144,7 +144,7 @@ class CommittedStateRecoveryTest {
   }
 
   @Test
-  void haltsOnceIfAMajorityLostAnEntryThatItAppliedAtStartup() throws Exception {
+  void haltsAndKeepsCommittedEntriesThatAMajorityHasLost() throws Exception {
     cluster.startAll().leader().propose("kept");
     cluster.awaitConvergence();
     cluster.names().forEach(cluster::kill);
@@ -152,7 +152,11 @@ class CommittedStateRecoveryTest {
     for (String name : majority) {
       copyLog(directory.resolve(name), directory.resolve(name + ".old"));
     }
-    cluster.startAll().leader().propose("lost");
+    cluster.startAll();
+    // The majority will reuse this term, so lose more entries than it appends in one term.
+    for (int i = 0; i < 50; i++) {
+      cluster.leader().propose("lost");
+    }
     cluster.awaitConvergence();
     long lostTerm = cluster.leader().log().status().term();
     cluster.names().forEach(cluster::kill);
@@ -166,12 +170,11 @@ class CommittedStateRecoveryTest {
     }
     cluster.leader().propose("new");
 
-    LogCluster.Node ahead = cluster.start("m1");
-    await().atMost(LogCluster.TIMEOUT).until(() -> ahead.log().status().role() == Role.INACTIVE);
-    cluster.kill("m1");
-
-    LogCluster.Node again = cluster.start("m1");
-    cluster.awaitConvergence();
-    assertThat(again.machine().entries()).containsExactly("kept", "new");
+    for (int start = 0; start < 2; start++) {
+      LogCluster.Node ahead = cluster.start("m1");
+      await().atMost(LogCluster.TIMEOUT).until(() -> ahead.log().status().role() == Role.INACTIVE);
+      assertThat(ahead.machine().entries()).hasSize(51).doesNotContain("new");
+      cluster.kill("m1");
+    }
   }
 }

@@ -131,18 +131,14 @@ public final class CommittedStateRecovery implements DurabilityTrackingLogWriter
 
   @Override
   public void onCommittedEntryConflict(long index) {
-    // Forget the commit index, so that the member accepts the leader's log after a restart.
-    store(Content.NONE, 0);
-    close();
-    if (index <= recoveredIndex) {
-      String reason =
-          "the leader lacks the committed log entry "
-              + index
-              + ", probably because a majority of the members lost data; a restart makes this"
-              + " member adopt the leader's log, so first copy its data directory, which may hold"
-              + " the only copy of that entry";
-      throw halt.halt(reason, new IllegalStateException(reason));
-    }
+    // The commit index stays on disk, so that an automatic restart does not discard the entry.
+    String reason =
+        "the leader lacks the committed log entry "
+            + index
+            + ", probably because a majority of the members lost data; this member may hold the"
+            + " only copy; to follow the leader instead, move its data directory aside and start it"
+            + " again";
+    throw halt.halt(reason, new IllegalStateException(reason));
   }
 
   private void store(Content newContent, long logEnd) {
