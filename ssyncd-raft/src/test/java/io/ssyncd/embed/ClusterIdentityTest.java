@@ -86,9 +86,31 @@ class ClusterIdentityTest {
     rig.awaitLeader("n1", "n2", "n3");
     for (String name : rig.names()) {
       assertThat(contents(rig.member(name))).isEqualTo(Map.of("owner", "alice"));
-      assertThat(identity(name)).isEqualTo(first);
+      assertThat(identity(name)).isEqualTo(identity("n1"));
       await(() -> rig.warning(name, "cluster-differs").isEmpty());
     }
+  }
+
+  /** The data volumes of two hosts are not mounted at first, and return later. */
+  @Test
+  void laggingSurvivorContinuesUnderAnIdentityThatRejectsTheOldDirectories() throws Exception {
+    String first = identity("n1");
+    rig.crash("n3");
+    rig.awaitLeader("n1", "n2");
+    map(rig.member("n1")).put("owner", "bob").join();
+    rig.crash("n1", "n2");
+    Path volume = Files.move(rig.directory("n1"), directory.resolve("volume"));
+    rig.moveAside("n2");
+    rig.start("n3", "n1", "n2");
+    rig.awaitLeader("n1", "n2", "n3");
+    map(rig.member("n1")).put("owner", "carol").join();
+    assertThat(identity("n3")).isNotEqualTo(first).isEqualTo(identity("n1"));
+
+    rig.moveAside("n1");
+    Files.move(volume, rig.directory("n1"));
+    rig.start("n1");
+    rig.names().forEach(name -> rig.awaitWarning(name, "cluster-differs"));
+    assertThat(contents(rig.member("n1"))).isEqualTo(Map.of("owner", "bob"));
   }
 
   @Test

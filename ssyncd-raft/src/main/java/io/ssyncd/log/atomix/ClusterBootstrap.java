@@ -81,9 +81,6 @@ final class ClusterBootstrap {
     guard = new IdentityGuard(config.member(), membership, poller);
     if (joiner.hasJoined()) {
       guard.onJoined();
-    } else {
-      // A crash may have interrupted a join, before this member took part in Raft.
-      membership.identities().setIdentity(null);
     }
   }
 
@@ -241,8 +238,11 @@ final class ClusterBootstrap {
                 || join.catchUpTarget().index() <= backup.index() + 1);
     if (restore) {
       prepareBackup();
-    } else if (own.backup() != 0 && !fromThisBackup) {
-      log.warn("{} found a running cluster. It joins it, and ignores the backup.", config.member());
+    } else if (own.backup() != 0) {
+      log.warn(
+          "{} found a running cluster. It copies the state from that cluster, and ignores the"
+              + " backup.",
+          config.member());
     }
     return joiner.join(join, restore, ballot, guard::onJoined);
   }

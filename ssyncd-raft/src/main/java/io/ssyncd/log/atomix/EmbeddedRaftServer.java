@@ -280,7 +280,7 @@ final class EmbeddedRaftServer {
 
   /**
    * Starts the periodic tasks. If this member has already joined a cluster, it also starts taking
-   * part in Raft. Returns once the entries that are known to be committed have been applied.
+   * part in Raft.
    */
   void start(Duration timeout) throws TimeoutException {
     LeaderHeartbeats heartbeats = eligibility.heartbeats();
@@ -306,7 +306,6 @@ final class EmbeddedRaftServer {
           refreshRoleLeaderAndTerm();
         },
         timeout);
-    recovery.awaitRecovery();
   }
 
   ClusterJoiner clusterJoiner() {

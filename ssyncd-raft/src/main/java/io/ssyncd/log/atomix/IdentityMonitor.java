@@ -132,10 +132,12 @@ final class IdentityMonitor implements Runnable {
   }
 
   private boolean isCompatible(PeerState own, String name, PeerState peer) {
-    if (own.identity() == null) {
-      return peer.identity() == null || own.belongsTo(peer.identity(), config.member());
+    if (peer.identity() != null && own.belongsTo(peer.identity(), config.member())) {
+      return true;
     }
-    return peer.belongsTo(own.identity(), name) || (peer.supportsIdentity() && !peer.hasJoined());
+    return own.identity() == null
+        ? peer.identity() == null
+        : peer.belongsTo(own.identity(), name) || (peer.supportsIdentity() && !peer.hasJoined());
   }
 
   private boolean mayCommitIdentity(Map<String, PeerState> responses) {

@@ -15,6 +15,7 @@ import io.ssyncd.log.atomix.base.AppliedIndexTracker;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
+import io.ssyncd.log.atomix.base.PeriodicRaftTasks;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import io.ssyncd.log.atomix.base.ShutdownSequence;
@@ -24,6 +25,7 @@ import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.log.atomix.disk.SegmentPreallocator;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.guard.LeaderStickiness;
+import io.ssyncd.log.atomix.net.SubjectRouter;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.net.TransportIdentity;
 import io.ssyncd.log.atomix.peers.MemberToMemberRpc;
@@ -122,6 +124,8 @@ final class LocalRaftMember {
     this.config = config;
     this.tuning = tuning;
     this.transport = transport;
+    // Atomix registers its handlers before the identity can be checked.
+    transport.setRouter(SubjectRouter.REFUSE_ALL);
     this.ledgers = ledgers;
     proposalThread = newSingleThreadScheduler("ssyncd-propose-" + config.member());
     probeThread = newSingleThreadScheduler("ssyncd-peers-" + config.member());
@@ -205,11 +209,11 @@ final class LocalRaftMember {
   void start() throws TimeoutException {
     var unused =
         listenerThread.scheduleWithFixedDelay(
-            () -> {
-              diskSpaceMonitor.run();
-              removal.update();
-              identityMonitor.run();
-            },
+            new PeriodicRaftTasks(counters.failedTicks)
+                    .add("check the free disk space", diskSpaceMonitor)
+                    .add("check for this member's removal", removal::update)
+                    .add("compare the cluster identities", identityMonitor)
+                ::run,
             CHECK_INTERVAL.toMillis(),
             CHECK_INTERVAL.toMillis(),
             TimeUnit.MILLISECONDS);
@@ -217,7 +221,9 @@ final class LocalRaftMember {
     peers.start(tuning.probeInterval(), raftServer::takeOverLeadership);
     changeClient.start();
     raftServer.start(tuning.startTimeout());
+    // Respond to state requests during the recovery, or empty members would form a new cluster.
     clusterBootstrap.start();
+    raftServer.recovery.awaitRecovery();
     if (config.pairing().isPresent()) {
       transport.enableJoinRequests(
           new PairModeJoinHandler(config, membership, this::changeMembershipWithoutForce));

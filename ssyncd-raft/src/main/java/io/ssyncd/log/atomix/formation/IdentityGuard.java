@@ -7,6 +7,7 @@ import io.ssyncd.log.atomix.roster.ClusterIdentity;
 import io.ssyncd.log.atomix.roster.Membership;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
@@ -85,22 +86,15 @@ public final class IdentityGuard implements SubjectRouter {
                 });
   }
 
-  /** Learns an identity that the cluster has committed, but that this member has not applied. */
+  /** Learns an identity that the cluster has gained or changed to, but that this member lacks. */
   private CompletableFuture<Void> adoptIfFounder(String sender) {
-    if (membership.identities().identity() != null) {
-      return CompletableFuture.completedFuture(null);
-    }
     return poller
         .poll(List.of(sender), StateRequest.QUERY)
         .thenAccept(
-            responses -> {
-              PeerState state = responses.get(sender);
-              ClusterIdentity identity = state == null ? null : state.identity();
-              if (identity != null
-                  && identity.hasFounder(self, membership.identities().directoryId())) {
-                membership.adoptIdentity(identity);
-              }
-            });
+            responses ->
+                Optional.ofNullable(responses.get(sender))
+                    .map(PeerState::identity)
+                    .ifPresent(membership::adoptIfFounder));
   }
 
   private static CompletableFuture<byte[]> refuse(String reason) {

@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <ol>
  *   <li>If a majority of some cluster responds, this member joins that cluster.
- *   <li>If any member was given a backup, clusters that were not formed from such a backup are
- *       ignored from here on, because the operator is replacing them.
+ *   <li>If any member was given a backup, clusters that are not being formed from it are ignored
+ *       from here on, because the operator is replacing them.
  *   <li>If members of several clusters respond, the operator must choose.
  *   <li>If members of one cluster respond, this member joins it.
  *   <li>A majority of the configured members forms a cluster if it has the same backup, or if no
@@ -81,7 +81,7 @@ public final class JoinPolicy {
     if (clusters.stream().anyMatch(Cluster::hasMajority)) {
       clusters.removeIf(cluster -> !cluster.hasMajority());
     } else if (!restoring.isEmpty()) {
-      clusters.removeIf(cluster -> !isFormedFromAGivenBackup(cluster.identity()));
+      clusters.removeIf(cluster -> !isBeingRestored(cluster));
     }
     if (clusters.size() > 1) {
       return new JoinDecision.Wait(
@@ -101,7 +101,7 @@ public final class JoinPolicy {
           left.values().stream()
               .map(PeerState::identity)
               .filter(Objects::nonNull)
-              .findFirst()
+              .max(Comparator.comparingLong(ClusterIdentity::generation))
               .orElse(null);
       SortedMap<String, PeerState> members = new TreeMap<>(left);
       members.entrySet().removeIf(each -> !each.getValue().belongsTo(identity, each.getKey()));
@@ -111,10 +111,18 @@ public final class JoinPolicy {
     return clusters;
   }
 
-  private boolean isFormedFromAGivenBackup(@Nullable ClusterIdentity identity) {
-    return identity != null
-        && identity.backup() != 0
-        && responses.values().stream().anyMatch(peer -> peer.backup() == identity.backup());
+  /** Tells a cluster that is forming from a given backup from an earlier one of the same file. */
+  private boolean isBeingRestored(Cluster cluster) {
+    ClusterIdentity identity = cluster.identity();
+    if (identity == null || identity.backup() == 0) {
+      return false;
+    }
+    boolean untouched =
+        cluster.members().values().stream()
+            .allMatch(peer -> identity.origin().isAtLeastAsUpToDateAs(peer.cluster().lastEntry()));
+    return responses.entrySet().stream()
+        .filter(each -> each.getValue().backup() == identity.backup())
+        .anyMatch(each -> untouched || isFounder(each.getKey(), each.getValue(), identity));
   }
 
   private JoinDecision form(SortedSet<String> restoring, boolean rejected) {
@@ -126,7 +134,8 @@ public final class JoinPolicy {
           ? new JoinDecision.Form(founders)
           : new JoinDecision.Wait(
               "a cluster is formed from a backup only when %d of the members %s run with an empty directory and the same backup (started with a backup so far: %s)"
-                  .formatted(configured.size() / 2 + 1, new TreeSet<>(configured), restoring),
+                      .formatted(configured.size() / 2 + 1, new TreeSet<>(configured), restoring)
+                  + describeIgnoredMembers(),
               null);
     }
     if (!majority || rejected) {
@@ -136,6 +145,15 @@ public final class JoinPolicy {
     return membersThat(peer -> !peer.supportsIdentity() || peer.hasJoined()).isEmpty()
         ? new JoinDecision.Form(founders)
         : JoinDecision.Join.newCluster(null);
+  }
+
+  private String describeIgnoredMembers() {
+    SortedSet<String> ignored = membersThat(PeerState::hasHistory);
+    return ignored.isEmpty()
+        ? ""
+        : "; the data on "
+            + String.join(" and ", ignored)
+            + " may be newer; to keep it, start the other members without a backup";
   }
 
   private JoinDecision join(Cluster cluster) {
@@ -179,7 +197,31 @@ public final class JoinPolicy {
             .reduce(
                 identity == null ? LastLogPosition.EMPTY : identity.origin(),
                 BinaryOperator.maxBy(Comparator.naturalOrder()));
-    return new JoinDecision.Join(identity, newest.cluster(), target, term);
+    return new JoinDecision.Join(
+        silent.isEmpty() ? branchIfMajorityIsLost(cluster, voters) : identity,
+        newest.cluster(),
+        target,
+        term);
+  }
+
+  /** Members that rejoin at the same time compute the same branch, from all directory IDs. */
+  private @Nullable ClusterIdentity branchIfMajorityIsLost(Cluster cluster, List<String> voters) {
+    ClusterIdentity identity = cluster.identity();
+    long branch = voters.stream().mapToLong(name -> stateOf(name).directoryId()).sum();
+    long lost =
+        voters.stream()
+            .filter(
+                name ->
+                    cluster.members().containsKey(name)
+                        ? stateOf(name).isCatchingUp()
+                        : !isFounder(name, stateOf(name), identity))
+            .count();
+    if (identity == null || identity.branch() == branch || lost <= voters.size() / 2) {
+      return identity;
+    }
+    Map<String, Long> survivors = new TreeMap<>();
+    cluster.members().forEach((name, peer) -> survivors.put(name, peer.directoryId()));
+    return identity.branch(branch, survivors);
   }
 
   /** Returns whether a member can start from the beginning of the history as one of its voters. */

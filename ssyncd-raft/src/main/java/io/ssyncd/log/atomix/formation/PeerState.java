@@ -39,14 +39,18 @@ public record PeerState(
         || !catchUpTarget.equals(LastLogPosition.EMPTY);
   }
 
+  /** Returns whether the member has lost its log, and has not copied it again yet. */
+  boolean isCatchingUp() {
+    return !cluster.lastEntry().isAtLeastAsUpToDateAs(catchUpTarget);
+  }
+
   /** Returns whether the named member has the identity, or only has yet to learn of it. */
   public boolean belongsTo(@Nullable ClusterIdentity other, String member) {
     if (other == null) {
       return identity == null && hasHistory();
     }
-    return identity != null
-        ? identity.id() == other.id()
-        : supportsIdentity && other.hasFounder(member, directoryId);
+    return (identity != null && identity.text().equals(other.text()))
+        || (supportsIdentity && other.replaces(identity, member, directoryId));
   }
 
   public byte[] encode() {

@@ -10,6 +10,7 @@
  *       during the formation therefore never splits them.
  *   <li>Only a founder that still has its original directory votes freely with an empty log. Any
  *       other member first learns where the other members' logs end.
+ *   <li>If a majority has lost its logs, the remaining logs continue under a new identity.
  *   <li>Every request between members carries the identity; see {@link IdentityGuard}.
  * </ul>
  */

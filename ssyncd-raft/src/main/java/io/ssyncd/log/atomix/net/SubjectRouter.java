@@ -8,6 +8,16 @@ import org.jspecify.annotations.Nullable;
  * wire. Called on any thread, so it must not block.
  */
 public interface SubjectRouter {
+  /** Finds no handler for any subject. */
+  SubjectRouter REFUSE_ALL =
+      new SubjectRouter() {
+        @Override
+        public @Nullable TransportRequestHandler findHandler(
+            String wireSubject, Map<String, TransportRequestHandler> handlers) {
+          return null;
+        }
+      };
+
   /** Returns the subject with which a request is sent. */
   default String toWire(String subject) {
     return subject;

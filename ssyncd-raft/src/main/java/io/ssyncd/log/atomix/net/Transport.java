@@ -382,7 +382,7 @@ public final class Transport {
             TimeUnit.MILLISECONDS);
   }
 
-  /** Sets the translation of all subjects. Call this before any handler is registered. */
+  /** Sets the translation of all subjects. */
   public void setRouter(SubjectRouter subjectRouter) {
     router = subjectRouter;
   }

@@ -63,20 +63,10 @@ public final class IdentityStore {
     }
   }
 
-  /** Replaces the identity. This is safe only while this member takes no part in Raft. */
   public synchronized void setIdentity(@Nullable ClusterIdentity newIdentity) {
     if (newIdentity != null || identity != null) {
       store(vote, newIdentity);
     }
-  }
-
-  /** Stores the identity unless there already is one, and returns whether it did. */
-  public synchronized boolean adopt(ClusterIdentity committed) {
-    if (identity != null) {
-      return false;
-    }
-    store(vote, committed);
-    return true;
   }
 
   private void store(FormationVote newVote, @Nullable ClusterIdentity newIdentity) {

@@ -11,6 +11,7 @@ import io.ssyncd.log.atomix.peers.RaftPeerProber;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -52,12 +53,31 @@ public final class Membership implements ClusterMembershipService {
     return identities;
   }
 
-  /** Stores the identity that the cluster has committed, unless this member already has one. */
-  public void adoptIdentity(ClusterIdentity identity) {
-    if (identities.adopt(identity)) {
+  /** Changes to another member's identity, if that identity lists this directory as a founder. */
+  public synchronized void adoptIfFounder(ClusterIdentity identity) {
+    if (identity.replaces(identities.identity(), config.member(), identities.directoryId())) {
+      adopt(identity);
+    }
+  }
+
+  private synchronized void adoptUnlessPresent(ClusterIdentity committed) {
+    if (identities.identity() == null) {
+      adopt(committed);
+    }
+  }
+
+  private void adopt(ClusterIdentity identity) {
+    identities.setIdentity(identity);
+    if (identity.generation() == 0) {
       log.info(
           "All members are upgraded, and the cluster now has the identity {}. Members can no longer"
               + " be downgraded.",
+          identity.text());
+    } else {
+      log.warn(
+          "A majority of the members has lost its Raft log. The cluster continues from the logs of"
+              + " {}, which may lack the latest writes. Its new identity is {}.",
+          new TreeSet<>(identity.founders().keySet()),
           identity.text());
     }
   }
@@ -106,7 +126,7 @@ public final class Membership implements ClusterMembershipService {
   public void apply(long index, byte[] change) {
     MemberListChange decoded = MemberListChange.decode(change);
     if (decoded instanceof MemberListChange.AdoptIdentity adopt) {
-      adoptIdentity(adopt.identity());
+      adoptUnlessPresent(adopt.identity());
     } else {
       replaceMemberListIfNewer(memberList.withChange(index, decoded));
     }

@@ -52,6 +52,11 @@ public final class ClusterJoiner {
     this.membership = membership;
     this.backup = backup;
     this.onJoined = onJoined;
+    if (!configurations.hasConfiguration()) {
+      // A crash may have interrupted a join, before this member took part in Raft.
+      membership.identities().setIdentity(null);
+      lostLog.setCatchUpTarget(LastLogPosition.EMPTY);
+    }
   }
 
   /**

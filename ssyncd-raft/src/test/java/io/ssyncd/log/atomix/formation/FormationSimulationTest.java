@@ -24,6 +24,9 @@ class FormationSimulationTest {
 
   private final SortedMap<String, Member> members = new TreeMap<>();
 
+  /** The directories that were moved aside. They may return. */
+  private final List<Member> wiped = new ArrayList<>();
+
   private Random random;
 
   private final class Member {
@@ -128,6 +131,7 @@ class FormationSimulationTest {
   private void createMembers(long seed) {
     random = new Random(seed);
     members.clear();
+    wiped.clear();
     for (int i = 2 + random.nextInt(4); i > 0; i--) {
       members.put("n" + i, new Member("n" + i));
     }
@@ -163,7 +167,7 @@ class FormationSimulationTest {
   }
 
   @Test
-  void noLeaderLacksACommittedEntryThatAnotherMemberStillHas() {
+  void noLeaderLacksACommittedEntryOfAnyDirectoryWithItsIdentity() {
     long first = RandomRecords.seedOfThisRun();
     long commits = 0;
     for (long seed = first; seed < first + RUNS; seed++) {
@@ -176,6 +180,7 @@ class FormationSimulationTest {
           member.step(0.2);
         }
         if (random.nextInt(12) == 0) {
+          wiped.add(member);
           members.put(member.name, new Member(member.name));
         }
         commits += electAndCommit(anyMember(), seed) ? 1 : 0;
@@ -189,8 +194,16 @@ class FormationSimulationTest {
     if (candidate.identity == null || candidate.logLength < candidate.target.index()) {
       return false;
     }
+    for (Member member : members.values()) {
+      if (member.identity != null
+          && candidate.identity.replaces(member.identity, member.name, member.directoryId)) {
+        member.identity = candidate.identity;
+      }
+    }
     List<Member> cluster = new ArrayList<>(members.values());
-    cluster.removeIf(member -> !candidate.identity.equals(member.identity));
+    cluster.removeIf(
+        member ->
+            member.identity == null || !candidate.identity.text().equals(member.identity.text()));
     List<Member> voters = new ArrayList<>(cluster);
     voters.removeIf(
         voter ->
@@ -200,6 +213,10 @@ class FormationSimulationTest {
     if (voters.size() <= members.size() / 2) {
       return false;
     }
+    wiped.stream()
+        .filter(
+            old -> old.identity != null && old.identity.text().equals(candidate.identity.text()))
+        .forEach(cluster::add);
     for (Member member : cluster) {
       assertThat(candidate.logLength)
           .as("the new leader's log with seed %d", seed)
