@@ -370,8 +370,9 @@ public final class ClusterMember implements AutoCloseable {
      * file to a majority of the {@link #members}, and start those first. The cluster gets a new
      * identity, so it rejects the members of the old one.
      *
-     * <p>The file is ignored if the directory is already in use, or if this member finds a running
-     * cluster. Otherwise {@link #start} refuses a missing or damaged file, and changes nothing.
+     * <p>The file is ignored if the directory already belongs to a cluster, or if this member finds
+     * a running cluster. Otherwise {@link #start} refuses a missing or damaged file, and changes
+     * nothing.
      */
     public Builder restoreFrom(Path backupFile) {
       backup = backupFile.toAbsolutePath();

@@ -56,8 +56,15 @@ final class MemberBackup {
       }
     } catch (IOException e) {
       throw new CompletionException(
-          new IOException("The backup " + file + " cannot be written: " + e, e));
+          new IOException("The backup " + file + " cannot be written: " + describe(e, file), e));
     }
+  }
+
+  private static String describe(IOException error, Path file) {
+    if (Files.isDirectory(file)) {
+      return "it is a directory";
+    }
+    return error instanceof NoSuchFileException ? "its directory does not exist" : error.toString();
   }
 
   private static boolean hasCaughtUp(ReplicatedLog raft) {

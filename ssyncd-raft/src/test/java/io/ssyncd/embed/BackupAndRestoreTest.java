@@ -139,6 +139,18 @@ class BackupAndRestoreTest {
   }
 
   @Test
+  void loneSurvivorWarnsWhileTheLostHostsRunTheOldCluster() throws Exception {
+    formClusterAndBackUp();
+    rig.moveAside("n1");
+    rig.start("n1", builder -> builder.members("n1=" + rig.address("n1")).restoreFrom(backup));
+    rig.awaitLeader("n1");
+
+    assertThat(rig.awaitWarning("n1", "cluster-differs")).contains("may still run the old cluster");
+    rig.crash("n2", "n3");
+    await(() -> rig.warning("n1", "cluster-differs").isEmpty());
+  }
+
+  @Test
   void memberThatFindsARunningClusterIgnoresTheFile() throws Exception {
     formClusterAndBackUp();
     map(rig.member("n1")).remove("owner").join();

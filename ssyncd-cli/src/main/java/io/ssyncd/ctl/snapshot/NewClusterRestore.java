@@ -94,11 +94,19 @@ final class NewClusterRestore {
 
   private String describeNextSteps(@Nullable Path aside) {
     Set<String> members = settings.node().log().members().keySet();
-    return "The backup is staged in %s.%s\n"
-            .formatted(directory, aside == null ? "" : " The old Raft log is in " + aside + ".")
+    return "The backup of %s (%d records, log index %d) is staged in %s.%s\n"
+            .formatted(
+                Instant.ofEpochMilli(backup.header().savedAtMs()),
+                backup.header().records(),
+                backup.header().index(),
+                directory,
+                aside == null ? "" : " The old Raft log is in " + aside + ".")
         + "A new cluster forms when the daemon starts with this backup on %d of the members %s.\n"
             .formatted(members.size() / 2 + 1, members)
-        + "If the old cluster still has a quorum, this member rejoins it and ignores the backup.";
+        + "If those members still run the old cluster with a quorum, this member rejoins it"
+        + " instead.\n"
+        + "Keep all other hosts of the old cluster stopped until you have moved their data"
+        + " directories aside.";
   }
 
   private void checkThatBackupFitsConfiguration(boolean allowOtherCluster) throws ControlException {

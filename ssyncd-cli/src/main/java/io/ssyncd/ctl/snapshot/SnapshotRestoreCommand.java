@@ -36,9 +36,10 @@ import picocli.CommandLine.Parameters;
       "  ssyncdctl snapshot restore /root/survivor --new-cluster",
       "",
       "Exit codes: 0 restored; 65 the file is damaged, too large or from another",
-      "cluster; 66 the file cannot be read; 75 no quorum, and nothing has changed; 77",
-      "permission denied. With --new-cluster: 73 the data directory cannot be written;",
-      "75 the daemon is running; 78 the configuration does not allow the restore."
+      "cluster; 66 the file cannot be read; 75 no quorum (if it is lost for good, use",
+      "--new-cluster); 77 permission denied. With --new-cluster: 73 the data directory",
+      "cannot be written; 75 the daemon is running; 78 the configuration does not",
+      "allow the restore."
     })
 final class SnapshotRestoreCommand extends BaseCommand {
   private static final String CONFIG = "/etc/ssyncd/ssyncd.conf";

@@ -13,6 +13,7 @@ import io.ssyncd.log.atomix.roster.Membership;
 import java.security.SecureRandom;
 import java.util.Comparator;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -70,8 +71,21 @@ final class IdentityMonitor implements Runnable {
     return rejected.get(member);
   }
 
-  Optional<LogWarning> warning() {
-    return Optional.ofNullable(warning).map(text -> new LogWarning("cluster-differs", text));
+  /**
+   * @param nonMembers the addresses of hosts that keep connecting although they are not members
+   */
+  Optional<LogWarning> warning(List<String> nonMembers) {
+    String text = warning;
+    ClusterIdentity identity = membership.identities().identity();
+    if (text == null && identity != null && identity.backup() != 0 && !nonMembers.isEmpty()) {
+      text =
+          "This cluster was formed from a backup, and hosts that are not its members keep"
+              + " connecting: "
+              + String.join(", ", nonMembers)
+              + ". They may still run the old cluster and accept changes. Stop them. To add such a"
+              + " host, first move its data directory aside.";
+    }
+    return Optional.ofNullable(text).map(each -> new LogWarning("cluster-differs", each));
   }
 
   @Override

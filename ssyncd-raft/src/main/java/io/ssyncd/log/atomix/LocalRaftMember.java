@@ -403,7 +403,7 @@ final class LocalRaftMember {
   List<LogWarning> warnings() {
     List<LogWarning> all = new ArrayList<>(transport.tlsAndNetworkWarnings());
     diskSpaceMonitor.lowSpaceWarning().ifPresent(text -> all.add(new LogWarning("disk-low", text)));
-    identityMonitor.warning().ifPresent(all::add);
+    identityMonitor.warning(transport.retryingNonMembers()).ifPresent(all::add);
     List<String> blocked = peers.membersUnableToReachThisMember();
     if (!blocked.isEmpty()) {
       all.add(

@@ -36,6 +36,9 @@ public final class BackupFile implements InitialState {
 
   private BackupFile(Path file) throws IOException {
     this.file = file;
+    if (Files.size(file) == 0) {
+      throw new IOException("the file is empty");
+    }
     try (DigestInputStream in = open(file)) {
       SavedTableReader reader = new SavedTableReader(in);
       header = reader.header();
@@ -56,8 +59,9 @@ public final class BackupFile implements InitialState {
       throws LogRefusedException {
     if (!raft.isEmpty()) {
       log.warn(
-          "The backup {} is ignored, because this member already belongs to a cluster. To restore"
-              + " it, move the data directories of all members aside first.",
+          "The backup {} is ignored, because this member already belongs to a cluster. If the"
+              + " restore is finished, no longer pass the file at startup. A restore needs an empty"
+              + " data directory.",
           file);
       return;
     }

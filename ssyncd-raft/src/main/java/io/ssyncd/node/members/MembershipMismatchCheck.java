@@ -41,7 +41,12 @@ public final class MembershipMismatchCheck {
         .values()
         .forEach(
             member ->
-                all.add("member " + member.name() + " at " + member.address() + " is not listed"));
+                all.add(
+                    "member "
+                        + member.name()
+                        + " at "
+                        + member.address()
+                        + " is missing from the list"));
     return all.isEmpty()
         ? Optional.empty()
         : Optional.of(

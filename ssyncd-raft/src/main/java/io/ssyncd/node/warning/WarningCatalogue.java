@@ -63,12 +63,12 @@ public enum WarningCatalogue {
       Severity.CRITICAL,
       WarningPrivacy.PRIVATE,
       "This daemon is not a member of the cluster",
-      "Run ssyncdctl member add on a member, or stop this daemon.",
+      "Follow the message. A new or removed host needs ssyncdctl member add.",
       "The other members do not recognise this daemon. Either this daemon has not been added yet,"
-          + " or it was removed, or a disaster recovery gave the cluster a new name.",
-      "Follow the message, which gives either the command that adds this member or the steps to"
-          + " move its data directory aside and rejoin. If the removal was intended, stop this"
-          + " daemon."),
+          + " or it was removed, or it has no Raft log and waits for other members.",
+      "Follow the message. If it asks for the same backup, see [After a"
+          + " disaster](../operations/backup.md#after-a-disaster). If the removal was intended,"
+          + " stop this daemon."),
   CLUSTER_DIFFERS(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,

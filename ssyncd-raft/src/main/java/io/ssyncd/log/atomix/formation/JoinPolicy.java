@@ -133,9 +133,12 @@ public final class JoinPolicy {
       return majority && own.backup() != 0
           ? new JoinDecision.Form(founders)
           : new JoinDecision.Wait(
-              "a cluster is formed from a backup only when %d of the members %s run with an empty directory and the same backup (started with a backup so far: %s)"
-                      .formatted(configured.size() / 2 + 1, new TreeSet<>(configured), restoring)
-                  + describeIgnoredMembers(),
+              "a cluster is formed from a backup only when %d of the members %s run with an empty directory and the same backup; %s; restart the other members with the same file%s"
+                  .formatted(
+                      configured.size() / 2 + 1,
+                      new TreeSet<>(configured),
+                      describeBackups(restoring),
+                      describeIgnoredMembers()),
               null);
     }
     if (!majority || rejected) {
@@ -145,6 +148,13 @@ public final class JoinPolicy {
     return membersThat(peer -> !peer.supportsIdentity() || peer.hasJoined()).isEmpty()
         ? new JoinDecision.Form(founders)
         : JoinDecision.Join.newCluster(null);
+  }
+
+  private String describeBackups(SortedSet<String> restoring) {
+    boolean differ = restoring.stream().map(name -> stateOf(name).backup()).distinct().count() > 1;
+    return differ
+        ? String.join(" and ", restoring) + " were not all given the same file"
+        : "a backup was given only to " + String.join(" and ", restoring);
   }
 
   private String describeIgnoredMembers() {

@@ -226,7 +226,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
 
   private void sendRejectionAndClose(ChannelHandlerContext context, HandshakeResponse rejection) {
     handshakeAbandoned = true;
-    rejectedPeerLog.warnOfFailedConnection(context.channel(), rejection.text());
+    rejectedPeerLog.warnOfRejection(context.channel(), rejection);
     var unused =
         context
             .writeAndFlush(rejection.encode(context.alloc()))

@@ -15,6 +15,8 @@ final class RejectedPeerLog {
 
   private static final int MAX_WARNINGS_PER_MINUTE = 10;
 
+  final RetryingNonMembers nonMembers = new RetryingNonMembers();
+
   private final String self;
   private final MinuteRation rateLimiter = new MinuteRation(MAX_WARNINGS_PER_MINUTE);
 
@@ -25,6 +27,13 @@ final class RejectedPeerLog {
    */
   RejectedPeerLog(String self) {
     this.self = self;
+  }
+
+  void warnOfRejection(Channel channel, HandshakeResponse rejection) {
+    if (rejection.isRejectedAsNonMember()) {
+      nonMembers.onRejected(NettyChannels.remoteAddress(channel), System.nanoTime());
+    }
+    warnOfFailedConnection(channel, rejection.text());
   }
 
   void warnOfFailedConnection(Channel channel, String reason) {

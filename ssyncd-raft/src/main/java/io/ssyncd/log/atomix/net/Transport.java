@@ -310,7 +310,7 @@ public final class Transport {
     if (addressRejection != null) {
       counters.notAllowed.increment();
       counters.rejectedHandshakes.increment();
-      rejectedPeerLog.warnOfFailedConnection(channel, addressRejection.text());
+      rejectedPeerLog.warnOfRejection(channel, addressRejection);
       var unused =
           channel
               .writeAndFlush(
@@ -419,6 +419,11 @@ public final class Transport {
               member + " is not one of the other members of this cluster"));
     }
     return to.sendRequest(router.toWire(subject), payload, timeout);
+  }
+
+  /** Returns the addresses of the hosts that are not members, but keep connecting like one. */
+  public List<String> retryingNonMembers() {
+    return rejectedPeerLog.nonMembers.addresses(System.nanoTime());
   }
 
   /** Returns the transport's event counters. */
