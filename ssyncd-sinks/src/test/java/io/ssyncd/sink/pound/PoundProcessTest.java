@@ -8,6 +8,7 @@ import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgWriter;
+import io.ssyncd.source.pound.LinkException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -159,7 +160,13 @@ class PoundProcessTest extends PoundFixture {
         closeAfterTest(new SimulatedPoundProcess(directory, other, nowS.get()));
     awaitWithTimeout().until(() -> endpoint.link().status().connections() == 2);
     table.put(session(0, 0, 0, "a", 1));
-    assertThat(write(endpoint).reasons()).isEqualTo(Map.of(Reason.NO_CONFIGURATION, 1L));
+    // The link counts a connection shortly before it accepts writes on it.
+    assertThat(
+            awaitWithTimeout()
+                .ignoreException(LinkException.class)
+                .until(() -> write(endpoint), report -> true)
+                .reasons())
+        .isEqualTo(Map.of(Reason.NO_CONFIGURATION, 1L));
     assertThat(two.isAlive()).isTrue();
   }
 }
