@@ -31,12 +31,23 @@ final class DigestComparison {
    * The digest that one member last reported.
    *
    * @param winsTies whether this member's digest wins a tied vote, which is true for the leader
+   * @param appliedIndex an index that the member had applied before it read its digest, or 0
    */
   record ReportedDigest(
       String member,
       boolean reachable,
       boolean winsTies,
-      MemberStatusMessage.@Nullable StateDigest stateDigest) {}
+      MemberStatusMessage.@Nullable StateDigest stateDigest,
+      long appliedIndex) {
+    long markIndex() {
+      return stateDigest == null ? 0 : stateDigest.index();
+    }
+
+    /** A member that has passed a mark without recording it applies another log than the others. */
+    boolean hasSkipped(long mark) {
+      return reachable && appliedIndex >= mark && markIndex() < mark;
+    }
+  }
 
   private static final MarkedScopes.Marked EMPTY_SCOPE_DIGEST =
       new MarkedScopes.Marked(0, "0".repeat(16));
@@ -44,7 +55,7 @@ final class DigestComparison {
   /**
    * Compares the members' state digests at one log index. That index is the highest one for which
    * two reachable members have reported a digest. If there is no such index, the highest reported
-   * index is used.
+   * index is used, as it is if a member has skipped that index.
    *
    * <p>The most common digest counts as correct. In a tie, the leader's digest counts as correct.
    *
@@ -62,7 +73,7 @@ final class DigestComparison {
           !each.reachable()
               ? Result.UNREACHABLE
               : !hasDigestAtLogIndex(each, index)
-                  ? Result.BEHIND
+                  ? (each.hasSkipped(index) ? Result.DIFFERS : Result.BEHIND)
                   : requireStateDigest(each).digest().equals(majorityDigest)
                       ? Result.EQUAL
                       : Result.DIFFERS;
@@ -84,6 +95,10 @@ final class DigestComparison {
       if (each.reachable() && mark != null && mark.index() >= minIndex) {
         members.merge(mark.index(), 1, Integer::sum);
       }
+    }
+    if (!members.isEmpty()
+        && reports.stream().anyMatch(each -> each.hasSkipped(members.firstKey()))) {
+      return members.firstKey();
     }
     Optional<Long> shared =
         members.entrySet().stream()

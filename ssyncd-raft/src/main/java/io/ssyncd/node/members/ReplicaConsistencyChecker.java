@@ -106,9 +106,17 @@ public final class ReplicaConsistencyChecker {
                         known.member().name(),
                         known.member().reachable(),
                         known.member().role() == Role.LEADER,
-                        known.statusMessage() == null ? null : known.statusMessage().stateDigest()))
+                        known.statusMessage() == null ? null : known.statusMessage().stateDigest(),
+                        appliedIndexOf(known.statusMessage())))
             .toList(),
         minLogIndex);
+  }
+
+  /**
+   * Only the index of release 1.1.0 or later is known to exclude a snapshot that is not loaded yet.
+   */
+  private static long appliedIndexOf(@Nullable MemberStatusMessage status) {
+    return status == null || status.release() == null ? 0 : status.appliedIndex();
   }
 
   public static @Nullable Warning warningIfReplicasDiffer(DigestReport report) {

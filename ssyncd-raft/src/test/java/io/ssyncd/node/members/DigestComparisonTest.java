@@ -25,7 +25,8 @@ class DigestComparisonTest {
         member,
         reachable,
         leads,
-        new MemberStatusMessage.StateDigest(index, digest, true, new TreeMap<>()));
+        new MemberStatusMessage.StateDigest(index, digest, true, new TreeMap<>()),
+        0);
   }
 
   private static List<Result> results(DigestReport report) {
@@ -40,6 +41,23 @@ class DigestComparisonTest {
     assertThat(report.index()).isEqualTo(7);
     assertThat(results(report)).containsExactly(Result.BEHIND, Result.EQUAL, Result.EQUAL);
     assertThat(report.differs()).isFalse();
+  }
+
+  /** Older releases could merge two histories. A member then drops the leader's entries. */
+  @Test
+  void memberThatPassedAMarkWithoutRecordingItDiffers() {
+    MemberStatusMessage.StateDigest old = memberDigest("b", 3, B).stateDigest();
+    DigestReport report =
+        DigestComparison.of(
+            List.of(
+                memberDigest("a", 9, A),
+                new ReportedDigest("b", true, false, old, 9),
+                new ReportedDigest("c", true, false, old, 8),
+                new ReportedDigest("d", true, false, null, 12)),
+            0);
+    assertThat(results(report))
+        .containsExactly(Result.EQUAL, Result.DIFFERS, Result.BEHIND, Result.DIFFERS);
+    assertThat(report.differs()).isTrue();
   }
 
   @Test
@@ -78,13 +96,14 @@ class DigestComparisonTest {
         DigestComparison.of(
             List.of(
                 new ReportedDigest(
-                    "a", true, true, new MemberStatusMessage.StateDigest(7, B, true, one)),
+                    "a", true, true, new MemberStatusMessage.StateDigest(7, B, true, one), 0),
                 memberDigest("b", 7, A),
                 new ReportedDigest(
                     "c",
                     true,
                     false,
-                    new MemberStatusMessage.StateDigest(7, B, false, new TreeMap<>()))),
+                    new MemberStatusMessage.StateDigest(7, B, false, new TreeMap<>()),
+                    0)),
             0);
     assertThat(report.scopes().get(0).members())
         .extracting(DigestReport.ScopeDigest::result)
@@ -95,7 +114,7 @@ class DigestComparisonTest {
   @Test
   void reportHasNoDigestIfNoMemberHasComputedOne() {
     DigestReport report =
-        DigestComparison.of(List.of(new ReportedDigest("a", true, true, null)), 0);
+        DigestComparison.of(List.of(new ReportedDigest("a", true, true, null, 0)), 0);
     assertThat(report.index()).isZero();
     assertThat(report.digest()).isNull();
     assertThat(results(report)).containsExactly(Result.BEHIND);
