@@ -159,6 +159,7 @@ class BackupAndRestoreTest {
     rig.awaitLeader("n3");
 
     assertThat(contents(rig.member("n3"))).isEmpty();
+    assertThat(rig.warning("n3", "backup-ignored")).isPresent();
     assertThat(rig.member("n3").raft.identity()).isEqualTo(rig.member("n1").raft.identity());
   }
 

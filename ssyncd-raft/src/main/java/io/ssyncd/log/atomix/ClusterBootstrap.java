@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.formation.FormationBallot;
 import io.ssyncd.log.atomix.formation.IdentityGuard;
@@ -21,6 +22,7 @@ import java.time.Duration;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
@@ -61,6 +63,7 @@ final class ClusterBootstrap {
   private final Map<String, String> rejections = new ConcurrentHashMap<>();
 
   private int roundsWaited;
+  private volatile @Nullable LogWarning ignoredBackup;
   private volatile @Nullable String waitReason;
 
   ClusterBootstrap(
@@ -105,6 +108,10 @@ final class ClusterBootstrap {
               }
               return state.cluster().encode();
             });
+  }
+
+  Optional<LogWarning> ignoredBackupWarning() {
+    return Optional.ofNullable(ignoredBackup);
   }
 
   void stop() {
@@ -238,11 +245,17 @@ final class ClusterBootstrap {
                 || join.catchUpTarget().index() <= backup.index() + 1);
     if (restore) {
       prepareBackup();
+    } else if (fromThisBackup) {
+      log.info(
+          "{} copies the state from a cluster that was formed from its backup.", config.member());
     } else if (own.backup() != 0) {
-      log.warn(
-          "{} found a running cluster. It copies the state from that cluster, and ignores the"
-              + " backup.",
-          config.member());
+      String text =
+          config.member()
+              + " found a running cluster. It joined that cluster, and did not restore the backup."
+              + " To restore it, stop all members and give the backup to a majority of them."
+              + " Otherwise, restart this member to clear this warning.";
+      log.warn("{}", text);
+      ignoredBackup = new LogWarning("backup-ignored", text);
     }
     return joiner.join(join, restore, ballot, guard::onJoined);
   }

@@ -187,8 +187,9 @@ final class IdentityMonitor implements Runnable {
   }
 
   private String describe(PeerState own, Map<String, PeerState> foreign) {
-    if (foreign.values().stream().noneMatch(peer -> peer.supportsIdentity() || peer.hasHistory())) {
-      return "The release on %s cannot check this cluster's identity, so it cannot join. Upgrade it."
+    // An older release reports no identity even if its directory has one.
+    if (foreign.values().stream().noneMatch(PeerState::supportsIdentity)) {
+      return "The release on %s cannot check this cluster's identity, so it is rejected. Upgrade it, and keep its data directory."
           .formatted(String.join(" and ", foreign.keySet()));
     }
     return ("These members hold the histories of different clusters with the same name: %s; %s."

@@ -404,6 +404,7 @@ final class LocalRaftMember {
     List<LogWarning> all = new ArrayList<>(transport.tlsAndNetworkWarnings());
     diskSpaceMonitor.lowSpaceWarning().ifPresent(text -> all.add(new LogWarning("disk-low", text)));
     identityMonitor.warning(transport.retryingNonMembers()).ifPresent(all::add);
+    clusterBootstrap.ignoredBackupWarning().ifPresent(all::add);
     List<String> blocked = peers.membersUnableToReachThisMember();
     if (!blocked.isEmpty()) {
       all.add(

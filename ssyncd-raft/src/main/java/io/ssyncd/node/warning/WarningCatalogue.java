@@ -73,12 +73,22 @@ public enum WarningCatalogue {
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
-      "Members hold the histories of different clusters",
-      "Choose one history, and move the other members' data directories aside.",
+      "Members reject each other as parts of different clusters",
+      "Follow the message, and do not delete any data directory.",
       "The members that the message names have different cluster identities, so they reject each"
           + " other. Usually a majority started with empty directories or from a backup, and a"
           + " member of the old cluster has returned. No data was changed.",
       "See [Choose one of two histories](../operations/backup.md#choose-one-of-two-histories)."),
+  BACKUP_IGNORED(
+      WarningTopic.CLUSTER,
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "This member did not restore its backup",
+      "Restore on a majority of the members, or restart this daemon.",
+      "This member started with a backup, but its configured members already had a quorum. It"
+          + " joined their cluster, so the backup's state is not in use.",
+      "To use the backup, follow [After a disaster](../operations/backup.md#after-a-disaster) on"
+          + " all members. To keep the running cluster, restart this member."),
   MEMBERS_DIFFER(
       WarningTopic.CLUSTER,
       Severity.DEGRADED,
@@ -178,7 +188,7 @@ public enum WarningCatalogue {
       Severity.DEGRADED,
       WarningPrivacy.PRIVATE,
       "Members hold different records",
-      "Find the diverged member with ssyncdctl diff, and rebuild its replica.",
+      "Save a snapshot on each member, then compare them with ssyncdctl diff.",
       "The replicated state differs between members at the same log index. The message names the"
           + " members and the affected farms, tables or maps.",
       "`ssyncdctl digest` compares the members' checksums again, and `ssyncdctl diff MEMBER MEMBER`"
