@@ -10,8 +10,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -20,6 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Tests a dataset in a cluster that was formed from a backup that is older than the data. */
 @Tag("share-6")
 @ExtendWith(ShowsLogsOnFailure.class)
+@Timeout(value = 6, unit = TimeUnit.MINUTES)
 class DatasetRestoreTest {
   @TempDir Path dir;
 
