@@ -79,7 +79,7 @@ final class DatasetReplicaUpdater {
     boolean cleared = false;
     try {
       local.takeLiveDatasetOffline(catalogue);
-      local.rollBackToLastSnapshotSharedWithLeader(catalogue);
+      local.rollBackToLastSnapshotSharedWithLeader(catalogue, cluster.link.restoredIndex());
       cleared = true;
     } finally {
       livePathBlocked = !cleared;

@@ -89,7 +89,7 @@ final class DatasetTakeover {
 
   private Generation updateReplicaFromPeers(boolean wasWritableOnThisMember) throws IOException {
     local.takeLiveDatasetOffline(catalogue);
-    local.rollBackToLastSnapshotSharedWithLeader(catalogue);
+    local.rollBackToLastSnapshotSharedWithLeader(catalogue, cluster.link.restoredIndex());
     newestLocal =
         wasWritableOnThisMember
             ? local.findFinalSnapshotForHandover(catalogue)

@@ -172,13 +172,21 @@ final class LocalDataset {
   /**
    * Rolls the replica back to the last snapshot that it has in common with the leader's dataset.
    * Newer local data is kept for the operator as a preserved copy.
+   *
+   * @param restoredIndex the last log index of the backup from which the cluster was formed, or 0
    */
-  void rollBackToLastSnapshotSharedWithLeader(DatasetCatalogue catalogue) throws IOException {
+  void rollBackToLastSnapshotSharedWithLeader(DatasetCatalogue catalogue, long restoredIndex)
+      throws IOException {
     List<DatasetSnapshot> held = disk.snapshots();
     Optional<DatasetSnapshot> common =
         newestSnapshot(
             held.stream().filter(each -> isSnapshotInLeaderHistory(each, catalogue)).toList());
-    if (common.isEmpty() || findUncommittedGeneration(catalogue, held).isEmpty()) {
+    // The cluster that a backup came from may have used the same epoch for other snapshots.
+    boolean followsThisCluster =
+        common
+            .filter(each -> each.name().epoch() > restoredIndex || restoredIndex == 0)
+            .isPresent();
+    if (!followsThisCluster || findUncommittedGeneration(catalogue, held).isEmpty()) {
       rollBackToSnapshot(held, common, catalogue);
     }
   }

@@ -39,7 +39,7 @@ class DatasetRestoreTest {
           .members()
           .forEach(
               each ->
-                  each.replaceInConfigFile("min-free = 0 %", "min-free = 0 %, keep.seconds = 64"));
+                  each.replaceInConfigFile("min-free = 0 %", "min-free = 0 %, keep.seconds = 16"));
       data.startWithDataset();
       data.write("in-the-backup", 10_000);
       data.awaitAllWritesReplicated();
