@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-@Tag("long")
+@Tag("share-15")
 class TableMemoryTest {
   private static final Logger log = LoggerFactory.getLogger(TableMemoryTest.class);
   private static final int BATCH = 500;

@@ -7,9 +7,11 @@ import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs the dataset fault scenarios on the running kernel's btrfs. */
+@Tag("share-12")
 class DataBtrfsTest extends DatasetFaultScenarios {
   @Override
   DatasetTestDisk disk(Path dir) {

@@ -4,7 +4,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 
 /** Runs the dataset handover scenarios on zfs-fuse. */
-@Tag("share-6")
+@Tag("share-9")
 class HandOverZfsTest extends DatasetHandoverScenarios {
   @Override
   DatasetTestDisk disk(Path dir) {

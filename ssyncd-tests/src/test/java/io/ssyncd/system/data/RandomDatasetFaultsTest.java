@@ -48,7 +48,7 @@ import org.slf4j.LoggerFactory;
  * <p>{@code -Dssyncd.rounds} sets the number of rounds. {@code -Dssyncd.seed} repeats the sequence
  * of faults, but not their timing.
  */
-@Tag("long")
+@Tag("share-12")
 @ExtendWith(ShowsLogsOnFailure.class)
 class RandomDatasetFaultsTest {
   private static final Logger log = LoggerFactory.getLogger(RandomDatasetFaultsTest.class);

@@ -97,7 +97,7 @@ class KeepalivedTest {
   }
 
   @Test
-  @Tag("share-7")
+  @Tag("share-13")
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void vipMovesOnlyAfterSessionsAreRestoredInRepeatedFailovers() throws Exception {
     runStrictGateFailovers(20);

@@ -154,7 +154,7 @@ class VipMovementTest {
 
   @ParameterizedTest
   @CsvSource({"priority, true", "strict, true", "priority, false", "strict, false"})
-  @Tag("share-7")
+  @Tag("share-13")
   void everyKindOfHandoverMovesVipDirectlyToNewLeader(String gate, boolean heartbeat)
       throws Exception {
     start(gate, heartbeat);
@@ -170,7 +170,7 @@ class VipMovementTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"priority", "strict", FOLLOW_VIP})
-  @Tag("share-7")
+  @Tag("share-13")
   void hungDaemonLosesTheVipButBrieflyPausedDaemonKeepsIt(String gate) throws Exception {
     start(gate, true);
     for (int round = 0; round < ROUNDS; round++) {
@@ -195,7 +195,7 @@ class VipMovementTest {
   }
 
   @Test
-  @Tag("share-7")
+  @Tag("share-13")
   void leaderKeepsVipIfAllDaemonsHang() throws Exception {
     start("strict", true);
     TestClusterMember leader = awaitStableVipHolder();
@@ -215,7 +215,7 @@ class VipMovementTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"priority", "strict"})
-  @Tag("share-7")
+  @Tag("share-13")
   void vipAndLeadershipConvergeOnOneMemberAfterACrash(String gate) throws Exception {
     start(gate, true);
     for (int round = 0; round < ROUNDS; round++) {
@@ -227,7 +227,7 @@ class VipMovementTest {
   }
 
   @Test
-  @Tag("share-7")
+  @Tag("share-13")
   void standbyWarnsIfKeepalivedOrNetworkInterfaceIsDown() throws Exception {
     start("strict", true);
     TestClusterMember standby = lowestPriorityStandby(awaitStableVipHolder());

@@ -90,7 +90,7 @@ class ReleasedClusterTest {
   /** {@code ReleasedLogTest} decodes the data of these releases in every run. */
   @ParameterizedTest
   @MethodSource("olderReleases")
-  @Tag("share-6")
+  @Tag("share-10")
   @Timeout(value = 6, unit = TimeUnit.MINUTES)
   void currentBuildServesAllDataStoredByAnOlderRelease(String release) throws Exception {
     assertServesAllDataStoredBy(release);
