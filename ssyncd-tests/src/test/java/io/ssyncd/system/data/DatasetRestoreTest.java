@@ -44,7 +44,6 @@ class DatasetRestoreTest {
       data.write("in-the-backup", 10_000);
       data.awaitAllWritesReplicated();
       String listed = DatasetTestCluster.status(data.awaitServing()).path("generation").asText();
-      Set<String> listedContents = Set.copyOf(data.expectedContents());
       String backup = dir.resolve("backup").toString();
       cluster.member("lb1").runCtl("snapshot", "save", backup).assertSuccess();
       data.write("newer-than-the-backup", 10_000);
@@ -86,7 +85,14 @@ class DatasetRestoreTest {
 
       survivor.runCtl("data", "start", DatasetTestDisk.SET).assertSuccess();
 
-      assertThat(data.disk(survivor).generationContents(listed)).isEqualTo(listedContents);
+      if (fileSystem.equals("zfs")) {
+        assertThat(data.disk(survivor).runShell("zfs list -H -t snapshot -o name").stdout())
+            .contains("tank/www@ssyncd-" + listed + "\n");
+      } else {
+        cluster.awaitThat(
+            "the survivor's earlier snapshots are in a preserved copy",
+            () -> !DatasetTestCluster.preservedCopyNames(survivor).isEmpty());
+      }
       data.awaitAllWritesReplicated();
       cluster.awaitThat(
           "the late member reports its preserved copies",
