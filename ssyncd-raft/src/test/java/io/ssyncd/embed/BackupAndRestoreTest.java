@@ -20,12 +20,15 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("long")
@@ -151,6 +154,31 @@ class BackupAndRestoreTest {
   }
 
   @Test
+  void restoredClusterThatLosesEveryCopyAsksForTheBackupInsteadOfStartingEmpty() throws Exception {
+    formClusterAndBackUp();
+    loseAllMembers();
+    rig.restore(backup, "n1", "n2", "n3");
+    rig.awaitLeader("n1", "n2", "n3");
+    rig.crash("n3");
+    rig.moveAside("n1", "n2");
+    // Leave n3 as it is just after it has rejoined, before it has copied anything.
+    try (Stream<Path> files = Files.list(rig.directory("n3").resolve("log"))) {
+      for (Path file : files.toList()) {
+        if (!file.getFileName().toString().matches("cluster-id|configuration|ssyncd.conf")) {
+          Files.delete(file);
+        }
+      }
+    }
+    rig.start("n3", "n1", "n2");
+
+    for (String name : rig.names()) {
+      await(
+          () -> rig.warning(name, "not-a-member").orElse("").contains("no member has a complete"));
+      assertThat(rig.member(name).leadership().leader()).isEmpty();
+    }
+  }
+
+  @Test
   void memberThatFindsARunningClusterIgnoresTheFile() throws Exception {
     formClusterAndBackUp();
     map(rig.member("n1")).remove("owner").join();
@@ -257,12 +285,49 @@ class BackupAndRestoreTest {
 
   @Test
   @Tag("share-8")
+  @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void backupOfAMillionEntriesTakenUnderWritesRestoresOnOtherAddresses() throws Exception {
-    backUpUnderWritesAndRestore(1_000_000);
+    // Three replicas of this size do not fit into the heap of a test JVM.
+    Path output = directory.resolve("output");
+    Process child =
+        new ProcessBuilder(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-Xmx4g",
+                "-XX:+UseG1GC",
+                "-Dlogback.configurationFile=" + System.getProperty("logback.configurationFile"),
+                "-cp",
+                System.getProperty("java.class.path"),
+                MillionEntries.class.getName(),
+                directory.toString())
+            .redirectErrorStream(true)
+            .redirectOutput(output.toFile())
+            .start();
+    try {
+      assertThat(child.waitFor()).as(Files.readString(output)).isZero();
+    } finally {
+      child.destroyForcibly();
+    }
+  }
+
+  static final class MillionEntries {
+    private MillionEntries() {}
+
+    public static void main(String[] args) throws Exception {
+      BackupAndRestoreTest test = new BackupAndRestoreTest();
+      test.directory = Path.of(args[0]);
+      test.createRig();
+      try {
+        test.backUpUnderWritesAndRestore(1_000_000);
+      } finally {
+        test.stopCluster();
+      }
+    }
   }
 
   private void backUpUnderWritesAndRestore(int entries) throws Exception {
-    rig.start("n1", "n2", "n3");
+    for (String name : rig.names()) {
+      rig.start(name, builder -> builder.requestTimeout(RecoveryRig.TIMEOUT));
+    }
     rig.awaitLeader("n1", "n2", "n3");
     ReplicatedMap<String, String> large = rig.member("n1").map("large", Codec.UTF8, Codec.UTF8);
     for (int from = 0; from < entries; from += 5000) {

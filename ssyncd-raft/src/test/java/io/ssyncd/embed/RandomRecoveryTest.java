@@ -176,7 +176,7 @@ class RandomRecoveryTest {
         member.awaitLeader(Duration.ofNanos(Math.max(200_000_000, deadline - System.nanoTime())));
         members.add(member);
       } catch (ClusterUnavailableException e) {
-        history.add(member.name() + " has no leader");
+        totals.merge("members without a leader", 1, Integer::sum);
       }
     }
     return members;

@@ -52,6 +52,7 @@ final class IdentityMonitor implements Runnable {
   private volatile Map<String, String> rejected = Map.of();
 
   private volatile @Nullable String warning;
+  private volatile boolean restoredStateIsLost;
 
   IdentityMonitor(
       LogConfig config,
@@ -64,6 +65,15 @@ final class IdentityMonitor implements Runnable {
     this.raftServer = raftServer;
     this.poller = poller;
     this.isReachable = isReachable;
+  }
+
+  /** Returns why the cluster can never elect a leader, or null if no such reason is known. */
+  @Nullable String reasonClusterIsLost() {
+    return restoredStateIsLost && raftServer.roleLeaderAndTerm().leader() == null
+        ? "this cluster was formed from a backup, but no member has a complete copy of its state"
+            + " any more; stop all members, move their data directories aside, and start them"
+            + " with the same backup"
+        : null;
   }
 
   /** Returns why requests to and from the member are refused, or null if they are not. */
@@ -127,19 +137,19 @@ final class IdentityMonitor implements Runnable {
     foreign.entrySet().removeIf(each -> isCompatible(own, each.getKey(), each.getValue()));
     report(own, foreign);
     if (!responses.keySet().containsAll(members)) {
+      restoredStateIsLost = false;
       return CompletableFuture.completedFuture(null);
     }
     // All members have responded, so an entry that none of them has is lost for good.
     ClusterIdentity identity = own.identity();
-    raftServer
-        .clusterJoiner()
-        .lowerCatchUpTarget(
-            responses.entrySet().stream()
-                .filter(each -> !foreign.containsKey(each.getKey()))
-                .map(each -> each.getValue().cluster().lastEntry())
-                .reduce(
-                    identity == null ? LastLogPosition.EMPTY : identity.origin(),
-                    BinaryOperator.maxBy(Comparator.naturalOrder())));
+    LastLogPosition origin = identity == null ? LastLogPosition.EMPTY : identity.origin();
+    LastLogPosition longest =
+        responses.entrySet().stream()
+            .filter(each -> !foreign.containsKey(each.getKey()))
+            .map(each -> each.getValue().cluster().lastEntry())
+            .reduce(LastLogPosition.EMPTY, BinaryOperator.maxBy(Comparator.naturalOrder()));
+    restoredStateIsLost = !longest.isAtLeastAsUpToDateAs(origin);
+    raftServer.clusterJoiner().lowerCatchUpTarget(restoredStateIsLost ? origin : longest);
     return lacksIdentity && mayCommitIdentity(responses)
         ? raftServer.propose(new MemberListChange.AdoptIdentity(newIdentity(responses)))
         : CompletableFuture.completedFuture(null);

@@ -301,7 +301,9 @@ final class LocalRaftMember {
       refused = rejectingPeer + " refused the last connection";
     }
     if (refused == null || raftServer.roleLeaderAndTerm().leader() != null) {
-      return clusterBootstrap.reasonNotJoined();
+      return hasJoined()
+          ? identityMonitor.reasonClusterIsLost()
+          : clusterBootstrap.reasonNotJoined();
     }
     if (transport.isClusterDissolved()) {
       return refused

@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix.server;
 
 import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.storage.snapshot.Snapshot;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.formation.FormationBallot;
 import io.ssyncd.log.atomix.formation.JoinDecision;
@@ -169,9 +170,13 @@ public final class ClusterJoiner {
 
   private ClusterStateResponse readClusterState() {
     LastLogPosition end = eligibility.lastLogEntry();
-    boolean hasData = end.index() > 0 || context.getSnapshotStore().getCurrentSnapshot() != null;
+    Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();
+    if (end.index() == 0 && snapshot != null) {
+      // Members with empty logs must not start over beside a snapshot that was just received.
+      end = new LastLogPosition(1, snapshot.index());
+    }
     return new ClusterStateResponse(
-        hasData && hasJoined(),
+        end.index() > 0 && hasJoined(),
         context.getTerm(),
         end,
         hasJoined()
