@@ -3,7 +3,10 @@ package io.ssyncd.log.atomix;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.google.common.util.concurrent.Uninterruptibles;
 import io.ssyncd.log.LogCluster;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.RecordingMachine;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.atomix.disk.CommitIndexFile;
@@ -11,7 +14,9 @@ import io.ssyncd.log.atomix.disk.CommitIndexFile.Content;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -141,6 +146,31 @@ class CommittedStateRecoveryTest {
     cluster.startAll().leader().propose("next");
     cluster.awaitConvergence();
     assertThat(cluster.node("m1").machine().entries()).containsExactly("saved", "next");
+  }
+
+  @Test
+  void electsALeaderAfterRecoveriesThatOutlastTheElectionTimer() throws Exception {
+    cluster.startAll().leader().propose("slow");
+    cluster.awaitConvergence();
+    cluster.names().forEach(cluster::kill);
+
+    for (String name : List.of("m1", "m2")) {
+      Duration delay = cluster.config(name).electionTimeout().multipliedBy(3);
+      cluster.start(
+          name,
+          new RecordingMachine() {
+            @Override
+            public synchronized Outcome apply(long index, byte[] entry) {
+              // The delay stands for a large state.
+              if (size() == 0) {
+                Uninterruptibles.sleepUninterruptibly(delay.toMillis(), TimeUnit.MILLISECONDS);
+              }
+              return super.apply(index, entry);
+            }
+          });
+    }
+
+    assertThat(cluster.leader().propose("next").outcome()).isEqualTo(Outcome.APPLIED);
   }
 
   @Test

@@ -4,9 +4,11 @@ import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.cluster.RaftMember;
 import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.roles.FollowerRole;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.PeerTimeoutDetector;
 import io.ssyncd.log.atomix.peers.RaftPeerProber;
+import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
@@ -22,7 +24,8 @@ import org.slf4j.LoggerFactory;
  * <p>Second, a restarted follower does not stand for election until it has caught up to the first
  * commit index that the leader sent. If the leader dies before then, the follower's election timer
  * stops for good, which can leave the cluster without a leader. After a long time without leader
- * contact, this class runs a {@link PreVote} and starts an election if a majority agrees.
+ * contact, this class runs a {@link PreVote} and starts an election if a majority agrees. It also
+ * restarts the timer once the follower has caught up, which takes long with a large state.
  */
 public final class RaftStallWatchdog {
   private static final Logger log = LoggerFactory.getLogger(RaftStallWatchdog.class);
@@ -59,6 +62,20 @@ public final class RaftStallWatchdog {
     this.contactTimer =
         new PeerTimeoutDetector(
             timeout.multipliedBy(ELECTION_TIMEOUTS_BEFORE_PRE_VOTE), timeout, System.nanoTime());
+    context.addStateChangeListener(state -> restartElectionTimerOnceCaughtUp());
+  }
+
+  private void restartElectionTimerOnceCaughtUp() {
+    if (context.getState() == RaftContext.State.READY
+        && context.getRaftRole() instanceof FollowerRole follower) {
+      try {
+        Method restart = FollowerRole.class.getDeclaredMethod("resetHeartbeatTimeout");
+        restart.setAccessible(true);
+        restart.invoke(follower);
+      } catch (ReflectiveOperationException e) {
+        throw new IllegalStateException("unsupported Atomix version; ssyncd requires 3.1.12", e);
+      }
+    }
   }
 
   public void recoverStalledElectionOrReplication() {
