@@ -25,6 +25,7 @@ import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.LoggerFactory;
@@ -33,6 +34,7 @@ import org.slf4j.LoggerFactory;
  * Takes embedded members through typical mishaps. Their log, warnings and exceptions must name Java
  * methods, and nothing that only the daemon has.
  */
+@Tag("long")
 class LibraryMessagesTest {
   private static final Pattern DAEMON_TERMS =
       Pattern.compile(

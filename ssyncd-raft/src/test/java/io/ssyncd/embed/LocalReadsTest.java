@@ -14,10 +14,12 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests what local reads return after a restart without a quorum, and after a removal. */
+@Tag("long")
 class LocalReadsTest {
   private static final List<String> NAMES = List.of("n1", "n2", "n3");
 

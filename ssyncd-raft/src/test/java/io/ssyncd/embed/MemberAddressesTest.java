@@ -23,6 +23,7 @@ import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -33,6 +34,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests clusters whose members move, use host names, or run behind address translation. */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("long")
 class MemberAddressesTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final String HOSTS_FILE = "jdk.net.hosts.file";

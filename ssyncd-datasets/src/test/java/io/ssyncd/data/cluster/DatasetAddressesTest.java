@@ -26,10 +26,12 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Member a fetches from member b, whose committed host is 127.0.0.2. */
+@Tag("long")
 class DatasetAddressesTest {
   @TempDir static Path directory;
 

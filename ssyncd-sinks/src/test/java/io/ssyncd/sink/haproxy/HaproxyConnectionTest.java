@@ -32,6 +32,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests the handshake, reloads, stalls and concurrent traffic with real HAProxy processes. */
+@Tag("long")
 class HaproxyConnectionTest extends HaproxyFixture {
   private static void edit(HaproxyProcess haproxy, String from, String to) throws IOException {
     Files.writeString(
@@ -80,7 +81,6 @@ class HaproxyConnectionTest extends HaproxyFixture {
   }
 
   @Test
-  @Tag("long")
   void idleConnectionOutlastsThePeerTimeout() throws Exception {
     Balancer leader = start(sticky("type string len 32 size 1k expire 11s")).lead();
     populate(leader);
@@ -173,7 +173,6 @@ class HaproxyConnectionTest extends HaproxyFixture {
   }
 
   @Test
-  @Tag("long")
   void refillsAfterReloadInChrootThatHidesThePeerSocket() throws Exception {
     assumeTrue("root".equals(System.getProperty("user.name")), "chroot needs root");
     populate(start(STICKY).lead());
@@ -187,7 +186,6 @@ class HaproxyConnectionTest extends HaproxyFixture {
   }
 
   @Test
-  @Tag("long")
   void readsUnderTrafficAndDuringReloadDeleteNothing() throws Exception {
     List<String> many = HaproxyProcess.cookies(0, 50_000);
     Balancer leader = start(STICKY).lead();

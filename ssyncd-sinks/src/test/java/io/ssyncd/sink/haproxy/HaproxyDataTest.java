@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -26,6 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * Copies entries between real HAProxy processes, and checks the result with clients or show table.
  */
+@Tag("long")
 class HaproxyDataTest extends HaproxyFixture {
   private static List<String> rows(Balancer balancer, String table) throws IOException {
     return balancer

@@ -20,6 +20,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * The peers protocol has no deletion, in either direction. These tests use real HAProxy processes.
  */
+@Tag("long")
 class HaproxyDeletionTest extends HaproxyFixture {
   @Test
   void replicatesClearTableOnTheLeaderEvenAfterADryRun() throws Exception {
@@ -88,7 +89,6 @@ class HaproxyDeletionTest extends HaproxyFixture {
   }
 
   @Test
-  @Tag("long")
   void scanOfLargeTablesDeletesOnlyTheClearedEntriesOfEveryKeyType() throws Exception {
     useAdminSocket = true;
     Map<String, List<String>> keys =

@@ -10,12 +10,14 @@ import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.testkit.HaproxyProcess;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks which entries survive reloads, handovers and smaller tables, with real HAProxys. */
+@Tag("long")
 class HaproxyReloadTest extends HaproxyFixture {
   private static final String CLEARED = CLIENTS.get(0);
 

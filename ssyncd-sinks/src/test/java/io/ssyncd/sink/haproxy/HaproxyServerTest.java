@@ -16,6 +16,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks with real HAProxy processes that every entry keeps its own server. */
+@Tag("long")
 class HaproxyServerTest extends HaproxyFixture {
   /** Returns a backend whose servers all respond with the name under which they were chosen. */
   private static String backend(String name, String stick, List<String> servers) {
@@ -150,7 +151,6 @@ class HaproxyServerTest extends HaproxyFixture {
 
   /** HAProxy's own transfer loses names too, and would give some clients another's server. */
   @ParameterizedTest
-  @Tag("long")
   @ValueSource(booleans = {true, false})
   void repairsTheServersThatAReloadMixesUp(boolean admin) throws Exception {
     useAdminSocket = admin;
