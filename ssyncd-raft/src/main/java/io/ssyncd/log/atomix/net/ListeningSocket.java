@@ -60,7 +60,7 @@ final class ListeningSocket {
     }
   }
 
-  /** Binds the socket anew if its host name has another address. Runs on the network thread. */
+  /** Rebinds the socket if its host name has a new address. Runs on the network thread. */
   void followHostName() {
     List<InetAddress> addresses = addressBook.knownAddresses(endpoint);
     InetSocketAddress current = localAddress();

@@ -34,7 +34,7 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
   private final FatalErrorHandler halt;
   private @Nullable Observer observer;
 
-  /** Is told about changes of the log, on the Raft thread. */
+  /** Observes appends and conflicts in the log. Called on the Raft thread. */
   public interface Observer {
     void beforeAppend(long index);
 
