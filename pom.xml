@@ -532,7 +532,8 @@
             <parameters>true</parameters>
             <showWarnings>true</showWarnings>
             <compilerArgs>
-              <arg>-Xlint:all,-processing,-serial,-options,-classfile</arg>
+              <!-- The product uses its own deprecated types. DeprecationRules reports the use of others. -->
+              <arg>-Xlint:all,-processing,-serial,-options,-classfile,-deprecation</arg>
             </compilerArgs>
           </configuration>
         </plugin>

@@ -17,8 +17,9 @@ import java.util.UUID;
  * Entry.Batch}. Any single mutation fits into an empty batch. Not thread-safe; reusable after
  * {@link #clear}.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class BatchBuilder {
   private static final int INITIAL_BUFFER_BYTES = 4 * 1024;
 

@@ -8,8 +8,9 @@ import java.util.OptionalLong;
  * ones. It is meant for messages that remote peers can trigger. For a message that is always the
  * same, use {@link RepeatedFailure}. Thread-safe.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class MinuteRation {
   private static final Duration MINUTE = Duration.ofMinutes(1);
 

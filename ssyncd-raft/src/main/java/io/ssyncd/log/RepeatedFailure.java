@@ -6,8 +6,9 @@ import java.time.Duration;
  * Throttles the logging of a recurring failure, so that it cannot flood the log. The first failure
  * is logged, and then at most one per minute with a count. Thread-safe.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class RepeatedFailure {
   private static final Duration LOG_INTERVAL = Duration.ofMinutes(1);
 

@@ -18,8 +18,9 @@ import java.util.List;
  *
  * <p>Immutable. Construction takes about 0.1 s per million records.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class ScopeBuckets {
   /** The maximum number of buckets, chosen so that all bucket digests fit into one response. */
   public static final int MAX_BUCKETS = 1 << 14;

@@ -8,8 +8,9 @@ import org.jspecify.annotations.Nullable;
  * operation can then continue after one table or map has failed, and report all failures at the
  * end. Not thread-safe.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class ScopeFailures {
   private final String noun;
   private final String action;

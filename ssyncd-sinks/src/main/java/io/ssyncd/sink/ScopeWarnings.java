@@ -18,8 +18,9 @@ import org.slf4j.LoggerFactory;
  * or until its cause is gone. A warning is logged when it is new or its text changes. Only one
  * thread may write, but any thread may call {@link #all}.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class ScopeWarnings {
   private static final Logger log = LoggerFactory.getLogger(ScopeWarnings.class);
 

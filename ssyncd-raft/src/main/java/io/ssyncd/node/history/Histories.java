@@ -19,8 +19,9 @@ import java.util.function.Predicate;
  * 256 MiB, which takes seconds. One query runs at a time, and up to {@value #MAX_WAITING} more may
  * wait. Thread-safe.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class Histories {
   /** The maximum number of records in one response. */
   public static final int MAX_RECORDS = 100;

@@ -94,19 +94,28 @@ public final class NftEndpoint implements ClusterAwareEndpoint {
     return Optional.of(readiness.currentReadiness(table).worseOf(comparison.readiness()));
   }
 
-  /** This method is internal. */
+  /**
+   * @deprecated Internal to ssyncd, and not part of the library's API.
+   */
+  @Deprecated(since = "1.2.0")
   @Override
   public void setPeers(PeerEndpoints peers) {
     comparison.setPeers(peers);
   }
 
-  /** This method is internal. */
+  /**
+   * @deprecated Internal to ssyncd, and not part of the library's API.
+   */
+  @Deprecated(since = "1.2.0")
   @Override
   public byte[] respond(byte[] request) {
     return comparison.respond(request);
   }
 
-  /** This method is internal. */
+  /**
+   * @deprecated Internal to ssyncd, and not part of the library's API.
+   */
+  @Deprecated(since = "1.2.0")
   @Override
   public boolean needsHandoverPreparation() {
     return false;

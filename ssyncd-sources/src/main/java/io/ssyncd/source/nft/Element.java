@@ -5,13 +5,13 @@ import io.ssyncd.session.Bytes;
 /**
  * An element of an nftables map, with its key and data in the kernel's byte layout.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
- *
  * @param data empty for an element of a set
  * @param timeoutMs the element's own timeout, or 0 if the map's timeout applies
  * @param endMs the expiry time in wall-clock milliseconds since 1970, or 0 if the element never
  *     expires
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public record Element(Bytes key, Bytes data, long timeoutMs, long endMs) {
   /**
    * Returns the remaining lifetime to use when adding this element to the map.

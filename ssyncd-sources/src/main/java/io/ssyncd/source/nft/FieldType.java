@@ -15,8 +15,9 @@ import java.util.regex.Pattern;
  * defined by {@code enum datatypes} in the nft program's datatype.h. The nft program stores the
  * code in the map's declaration, and the kernel does not interpret it.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public enum FieldType {
   IPV4_ADDR(7, 4),
   IPV6_ADDR(8, 16),

@@ -17,10 +17,10 @@ import java.util.stream.Collectors;
  * kernel, each field of a concatenation is padded to four bytes. The kernel stores packet marks in
  * host byte order, but records store them big-endian.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
- *
  * @param fields the fields in order; empty for the data of a set
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public record FieldTypes(List<FieldType> fields) {
   /**
    * An empty list of fields, used as the value type of an nftables set. Unlike a map, a set has

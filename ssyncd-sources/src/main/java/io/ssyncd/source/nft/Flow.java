@@ -6,10 +6,10 @@ import io.ssyncd.session.Bytes;
  * A new connection that conntrack reported, with the addresses and ports of its first packet. Each
  * address has 4 or 16 bytes. Both ports are 0 if the protocol has no ports.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
- *
  * @param protocol the IP protocol number
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public record Flow(
     Bytes source, Bytes destination, int protocol, int sourcePort, int destinationPort) {
   private static final int TUPLE = 1;

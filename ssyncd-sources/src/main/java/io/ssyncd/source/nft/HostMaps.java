@@ -6,8 +6,9 @@ import java.util.Optional;
 /**
  * Opens the nftables maps of this host.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class HostMaps {
   private static final Optional<String> NETLINK_LOAD_ERROR = loadNetlinkLibraryOrReturnError();
 

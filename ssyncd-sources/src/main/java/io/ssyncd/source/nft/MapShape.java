@@ -5,8 +5,6 @@ import java.util.Optional;
 /**
  * The declared properties of an nftables map or set.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
- *
  * @param name {@code FAMILY TABLE MAP}, in nft syntax
  * @param identity changes when the map is re-created, as by a reload of the rules, but not when the
  *     map is flushed
@@ -16,7 +14,9 @@ import java.util.Optional;
  * @param size the maximum number of elements, or 0 if not declared
  * @param objection why the map cannot be replicated, or empty if it can
  * @param intervals whether the keys are ranges instead of single values
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public record MapShape(
     String name,
     String identity,

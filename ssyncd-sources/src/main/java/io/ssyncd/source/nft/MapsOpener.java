@@ -5,8 +5,9 @@ import java.io.IOException;
 /**
  * Opens access to the nftables maps of a network namespace, for use by the calling thread.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 @FunctionalInterface
 public interface MapsOpener {
   /**

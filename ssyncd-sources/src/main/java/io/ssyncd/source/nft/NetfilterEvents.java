@@ -11,8 +11,9 @@ import org.jspecify.annotations.Nullable;
  * The events cannot replace periodic scans of the maps, because the kernel drops events under load.
  * Connections are reported only if a rule enables conntrack.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class NetfilterEvents implements Closeable {
   /**
    * The netlink multicast group for new connections ({@code NFNLGRP_CONNTRACK_NEW} in nfnetlink.h).

@@ -14,8 +14,9 @@ import java.util.function.Consumer;
  * Reads and writes the nftables maps of one network namespace. An operation on a missing map throws
  * {@link java.nio.file.NoSuchFileException}. Not thread-safe.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public interface NftMaps extends Closeable {
   /** Returns all named maps and sets of all families and tables. */
   List<MapShape> all() throws IOException;

@@ -7,11 +7,11 @@ import org.jspecify.annotations.Nullable;
  * An error with which the kernel rejected an nftables write. No part of that transaction was
  * applied.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
- *
  * @param key the first element that the kernel rejected, or null if the error names no element
  * @param why the type of error
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public record Refusal(@Nullable Bytes key, Why why) {
   /**
    * The reason why the kernel rejected an nftables write, limited to the errors that callers need

@@ -16,8 +16,9 @@ import java.time.Duration;
  *
  * <p>Not thread-safe.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class DumpEnd {
   /** The dump is considered complete if no frame arrives for this long. */
   static final Duration QUIET = Duration.ofSeconds(3);

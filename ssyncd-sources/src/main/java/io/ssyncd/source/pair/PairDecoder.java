@@ -16,8 +16,9 @@ import org.jspecify.annotations.Nullable;
  * PairFrame.Refused} and decoding continues. A wrong magic number, an unknown type or a length
  * below the header size means that framing is lost, which is fatal.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class PairDecoder {
   private final byte[] frame = new byte[MAX_FRAME];
   private final LegacyFrameParser fields = new LegacyFrameParser();

@@ -12,8 +12,9 @@ import java.util.Optional;
  * to a buffer, which must have {@link #MAX_FRAME} bytes free. The buffer's byte order is ignored
  * and left unchanged.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class PairEncoder {
   /** The maximum length of a frame, in bytes. */
   public static final int MAX_FRAME = LegacyFrameFormat.MAX_FRAME;

@@ -13,8 +13,9 @@ import java.util.Set;
  *
  * <p>This class reads no clock; the caller passes the current time. Not thread-safe.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class PollSchedule {
   /** The maximum share of one CPU for the scheduled scans of all tables. */
   static final double MAX_SHARE = 0.06;

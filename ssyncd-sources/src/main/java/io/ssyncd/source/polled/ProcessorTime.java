@@ -6,8 +6,9 @@ import java.lang.management.ThreadMXBean;
 /**
  * Reads the current thread's CPU time, to measure the cost of a scan.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class ProcessorTime {
   private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
 

@@ -7,8 +7,9 @@ import java.time.Duration;
  * repeatedly does not cause constant writes. One instance is shared across restarts of a poller.
  * Thread-safe.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class WriteBack {
   /**
    * The minimum interval between two requests to write the replicated records back to the kernel.

@@ -3,13 +3,13 @@ package io.ssyncd.source.pound;
 /**
  * The result of a completed session dump from Pound.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
- *
  * @param generation the dump's sequence number on this link
  * @param end how the end of the dump was detected
  * @param liveness whether Pound still sends session events
  * @param atNanos when the dump ended, by {@link System#nanoTime()}
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public record Dump(long generation, End end, Liveness liveness, long atNanos) {
   /** The way in which the end of a dump was detected. Pound sends no end marker. */
   public enum End {

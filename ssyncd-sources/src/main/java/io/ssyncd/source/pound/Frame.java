@@ -13,8 +13,9 @@ import io.ssyncd.session.HttpSession;
  *   <li>Actions 2, 4 and 5 then add {@code c u8, address[c] | lastAccess u64} (Unix seconds).
  * </ul>
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public sealed interface Frame {
   /** Action 1, sent to Pound: requests a dump of all sessions, followed by live events. */
   record SyncRequest(String farm) implements Frame {}

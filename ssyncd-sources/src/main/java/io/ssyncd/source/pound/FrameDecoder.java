@@ -37,8 +37,9 @@ import org.jspecify.annotations.Nullable;
  *   <li>A last access time that exceeds 32 bits.
  * </ul>
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class FrameDecoder {
   private static final int INCOMPLETE = -1;
 

@@ -22,8 +22,9 @@ import org.slf4j.LoggerFactory;
  * disabled after a failover. The leader polls its Pound and sends the state to the other members,
  * which apply it when they write to their Pound. The state is saved on disk. Thread-safe.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class MaintenanceLink {
   private static final Logger log = LoggerFactory.getLogger(MaintenanceLink.class);
 

@@ -28,8 +28,9 @@ import org.jspecify.annotations.Nullable;
  *   <li>The sequence number of the latest requested session dump, as {@code i64}.
  * </ul>
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class Mirrored {
   /**
    * The number of bytes at the start of an encoded session that hold its listener and service IDs.

@@ -11,12 +11,12 @@ import jnr.unixsocket.Credentials;
 /**
  * The Pound process that listens on a session socket.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
- *
  * @param process the process identity
  * @param uid the process's user ID
  * @param configuredAtMs when the process read its configuration, in wall-clock milliseconds
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public record Peer(PeerProcess process, int uid, long configuredAtMs) {
   /**
    * A counter that supplies a unique identity for each connection to a Pound in another PID

@@ -10,8 +10,9 @@ import org.jspecify.annotations.Nullable;
  * backend. If this host's Pound has the service or backend, the fields show its local index and
  * name. Otherwise they show the IDs from the replicated session. Scripts depend on the field names.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class ShownPlace {
   private ShownPlace() {}
 

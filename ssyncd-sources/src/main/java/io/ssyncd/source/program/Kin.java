@@ -7,8 +7,9 @@ import io.ssyncd.log.process.ProcessTracker;
  * can be killed together. The processes are identified by a marker environment variable, which
  * children inherit. A process that clears its environment is found only while its parent is alive.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class Kin {
   private final ProcessTracker tracker = new ProcessTracker();
 

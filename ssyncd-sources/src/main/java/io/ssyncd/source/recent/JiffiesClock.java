@@ -26,8 +26,9 @@ import org.slf4j.LoggerFactory;
  * <p>Calibration takes 20 to 350 ms. It runs on the first call, and again one minute after a clock
  * jump. Other calls take up to 0.2 ms.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class JiffiesClock {
   /** The number of readings per calibration. */
   static final int READINGS = 50;

@@ -5,8 +5,9 @@ package io.ssyncd.source.recent;
  * wrap-around arithmetic. On a 32-bit kernel the counter first wraps five minutes after boot, so
  * only differences are meaningful.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public enum JiffiesWidth {
   /** A 32-bit kernel, on which jiffies wrap modulo 2^32. */
   BITS_32 {

@@ -19,8 +19,9 @@ import org.jspecify.annotations.Nullable;
  * from its first read of the table until it has verified the write. The poller skips a locked
  * table.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class KernelTable {
   private final String name;
   private final ReentrantLock lock = new ReentrantLock();

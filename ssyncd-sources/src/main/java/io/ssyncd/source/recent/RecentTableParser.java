@@ -13,8 +13,9 @@ import java.util.Arrays;
  * A malformed row is reported and skipped. An instance parses one table once, and is not
  * thread-safe.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class RecentTableParser {
   /**
    * The maximum row length. It allows for 65,536 timestamps, each with 20 digits and a two-byte

@@ -3,8 +3,9 @@ package io.ssyncd.source.recent;
 /**
  * Receives the rows of an xt_recent table as they are parsed.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public interface RowHandler {
   /**
    * Called for each valid row.

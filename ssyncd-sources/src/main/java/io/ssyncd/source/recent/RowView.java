@@ -6,8 +6,9 @@ import java.util.Arrays;
  * A mutable view of the xt_recent row that was just parsed. The parser reuses it for each row. Not
  * thread-safe.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public final class RowView {
   /**
    * The maximum number of timestamps per row: 65,536 from the kernel's ring buffer, plus one for

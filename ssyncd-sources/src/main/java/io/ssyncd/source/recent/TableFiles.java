@@ -8,8 +8,9 @@ import java.util.List;
 /**
  * Access to the kernel's xt_recent directory, which has one file per table. Thread-safe.
  *
- * <p>This type is internal. It stays public for compatibility, and new programs should not use it.
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
+@Deprecated(since = "1.2.0")
 public interface TableFiles {
   /** The maximum number of tables that are listed. */
   int MAX_TABLES = 4096;

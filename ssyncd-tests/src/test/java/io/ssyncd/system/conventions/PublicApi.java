@@ -78,7 +78,34 @@ public final class PublicApi {
   }
 
   private static SortedSet<String> signaturesOf(String name) throws ClassNotFoundException {
-    return PublicSignatures.of(Class.forName(name, false, PublicApi.class.getClassLoader()));
+    Class<?> type = Class.forName(name, false, PublicApi.class.getClassLoader());
+    SortedSet<String> signatures = PublicSignatures.of(type);
+    for (Class<?> implemented : type.getInterfaces()) {
+      if (implemented.getName().matches(INTERNAL)) {
+        additionsOf(implemented).forEach(line -> signatures.remove(name + line));
+      }
+    }
+    return signatures;
+  }
+
+  /**
+   * Returns the signatures, without the type's name, that an internal interface adds to its
+   * superinterfaces. A public class that implements the interface does not promise them.
+   */
+  private static SortedSet<String> additionsOf(Class<?> internal) {
+    SortedSet<String> added = withoutTypeName(internal);
+    for (Class<?> inherited : internal.getInterfaces()) {
+      added.removeAll(withoutTypeName(inherited));
+      added.remove(": is " + inherited.getName());
+    }
+    added.add(": is " + internal.getName());
+    return added;
+  }
+
+  private static SortedSet<String> withoutTypeName(Class<?> type) {
+    SortedSet<String> lines = new TreeSet<>();
+    PublicSignatures.of(type).forEach(line -> lines.add(line.substring(type.getName().length())));
+    return lines;
   }
 
   /**

@@ -32,6 +32,17 @@ class ReleasedSignaturesTest {
         .isEmpty();
   }
 
+  /** Otherwise the next release's baseline would freeze the internal interface. */
+  @Test
+  void internalInterfaceOfAPublicClassIsNotPromised() throws Exception {
+    String endpoint = "io.ssyncd.sink.nft.NftEndpoint: ";
+
+    assertThat(PublicApi.signatures())
+        .filteredOn(line -> line.startsWith(endpoint))
+        .contains(endpoint + "is io.ssyncd.node.Endpoint", endpoint + "void close()")
+        .noneMatch(line -> line.matches(".*(node\\.peer|respond|queuePendingChanges).*"));
+  }
+
   @Test
   void manualListsExactlyThePublicApiPackages() throws Exception {
     SortedSet<String> packages = new TreeSet<>();
