@@ -27,15 +27,12 @@ public final class LegacyListingWriter {
   private boolean hasOutput;
 
   /**
-   * Creates an empty listing.
-   *
    * @param out receives each line as soon as it is formatted
    */
   public LegacyListingWriter(Consumer<byte[]> out) {
     this.out = out;
   }
 
-  /** Returns whether no line has been written. */
   public boolean isEmpty() {
     return !hasOutput;
   }
@@ -84,7 +81,6 @@ public final class LegacyListingWriter {
     return TerminalEscaper.escapeByteString(item.key());
   }
 
-  /** Writes one item of {@code show}, in the format of its record kind. */
   public void writeRecord(JsonNode json) {
     RecordView item = new RecordView(json);
     if (item.hasFormattedValue()) {
@@ -128,7 +124,6 @@ public final class LegacyListingWriter {
     }
   }
 
-  /** Writes the record count of one farm, table or map. */
   public void writeRecordCount(JsonNode json) {
     RecordCountView item = new RecordCountView(json);
     String name = TerminalEscaper.escape(item.farmOrTableName());

@@ -25,7 +25,6 @@ public final class ReadinessSummary {
     return status.members().stream().anyMatch(MemberView::hasReadinessReport);
   }
 
-  /** Returns a member's readiness as a table cell. */
   public static String formatFailoverReadiness(MemberView member) {
     if (!member.reachable()) {
       return "UNREACHABLE";
@@ -44,7 +43,6 @@ public final class ReadinessSummary {
     };
   }
 
-  /** Returns whether the member reports that it is in maintenance mode. */
   public static boolean isInMaintenance(MemberView member) {
     return member.readinessReport().readinessPerComponent().stream()
         .anyMatch(subject -> subject.componentName().equals(MemberReadiness.MAINTENANCE));

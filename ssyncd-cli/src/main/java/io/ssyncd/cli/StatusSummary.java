@@ -56,7 +56,6 @@ public final class StatusSummary {
         };
   }
 
-  /** Returns a summary of whether all members hold the same records. */
   public static String describeReplicaConsistency(
       StatusResponse status, UnaryOperator<String> formatName) {
     long all = members(status).count();
@@ -91,7 +90,6 @@ public final class StatusSummary {
         : "replicating; the newest changes have not yet reached " + joinNames(behind);
   }
 
-  /** Returns a summary of the quorum, including how many more members may fail. */
   public static String describeQuorum(ClusterView status) {
     if (status.members().isEmpty()) {
       return NOT_IN_CLUSTER;
@@ -126,7 +124,6 @@ public final class StatusSummary {
         serving - countMembersInMaintenance(status) - 1);
   }
 
-  /** Returns whether the reachable voters could form a quorum. */
   public static boolean enoughVotersAreReachable(ClusterView status) {
     return countReachableVoters(status) >= quorumSize(status);
   }
@@ -159,7 +156,6 @@ public final class StatusSummary {
     return members(status).anyMatch(m -> m.name().equals(name) && m.reachable());
   }
 
-  /** Returns a summary of whether the file sets are equal on all members. */
   public static String describeFileSets(StatusResponse status, UnaryOperator<String> formatName) {
     List<String> differing = new ArrayList<>();
     for (FileSetSummary set : status.fileSetSummaries()) {
@@ -179,7 +175,6 @@ public final class StatusSummary {
         : "NOT EQUAL: " + joinNames(differing) + "; see ssyncdctl files status";
   }
 
-  /** Returns a summary that names the members for which a rolling upgrade is waiting. */
   public static String describeMembersAwaitingUpgrade(
       StatusResponse status, UnaryOperator<String> formatName) {
     List<String> awaited = new ArrayList<>();

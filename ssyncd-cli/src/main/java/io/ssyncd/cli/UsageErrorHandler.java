@@ -49,7 +49,6 @@ public final class UsageErrorHandler implements IParameterExceptionHandler {
     return "unexpected argument \"" + word + "\"";
   }
 
-  /** Returns the message for a word that is not a subcommand of {@code parent}. */
   public static String unknownCommandMessage(String typedCommand, CommandSpec parent) {
     return "unknown command "
         + typedCommand

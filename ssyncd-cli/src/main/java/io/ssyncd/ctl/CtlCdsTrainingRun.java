@@ -44,7 +44,7 @@ final class CtlCdsTrainingRun {
 
   private CtlCdsTrainingRun() {}
 
-  /** Runs the training commands. The arguments are ignored. */
+  /** The arguments are ignored. */
   public static void main(String[] args) throws IOException {
     Path dir = Files.createTempDirectory("ssyncdctl");
     Path socket = dir.resolve("s");

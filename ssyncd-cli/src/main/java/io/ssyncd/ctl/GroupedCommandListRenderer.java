@@ -13,7 +13,6 @@ import picocli.CommandLine.Model.UsageMessageSpec;
 final class GroupedCommandListRenderer implements IHelpSectionRenderer {
   private static final int INDENT = 2;
 
-  /** Replaces picocli's flat command list with the grouped list. */
   static void replaceDefaultCommandList(CommandLine line) {
     Map<String, IHelpSectionRenderer> sections = line.getHelpSectionMap();
     sections.put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING, unused -> "%n".formatted());

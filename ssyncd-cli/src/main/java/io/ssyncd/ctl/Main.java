@@ -95,7 +95,6 @@ public final class Main implements Runnable, CliContext.Provider {
     this.terminal = terminal;
   }
 
-  /** Runs one command and exits with the command's exit code. */
   public static void main(String[] args) {
     int exit = run(System.out, System.err, args);
     System.out.flush();

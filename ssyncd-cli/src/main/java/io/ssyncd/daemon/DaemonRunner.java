@@ -254,7 +254,6 @@ final class DaemonRunner {
     return new HookRunner(settings.hooks(), log.member(), log.cluster()).start();
   }
 
-  /** Restarts the metrics server on the currently configured address. */
   private synchronized void restartMetricsServer(
       SyncNode node,
       HookRunner hooks,

@@ -40,7 +40,6 @@ final class FreeDiskSpaceWaiter {
     this.restartThresholdBytes = space.minFreeBytes() + space.minFreeBytes() / 4;
   }
 
-  /** Returns whether the free space is below the minimum that the member needs to start. */
   boolean isFreeSpaceBelowConfiguredMinimum() {
     return freeBytes() < space.minFreeBytes();
   }
@@ -57,7 +56,6 @@ final class FreeDiskSpaceWaiter {
     return freeBytes() < restartThresholdBytes;
   }
 
-  /** Returns the message that tells operators that the daemon is waiting for free disk space. */
   String waitingForSpaceMessage() {
     return statusMessage;
   }

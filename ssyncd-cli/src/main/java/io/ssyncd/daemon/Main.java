@@ -157,17 +157,10 @@ public final class Main implements Callable<Integer> {
     return line;
   }
 
-  /**
-   * Returns the options that apply only in pair mode (two members without a configuration file).
-   */
   public static List<OptionSpec> pairModeOptions(CommandSpec daemonCommand) {
     return Objects.requireNonNull(daemonCommand.mixins().get("pair")).options();
   }
 
-  /**
-   * Returns the options that are not specific to pair mode (two members without a configuration
-   * file).
-   */
   public static List<OptionSpec> generalOptions(CommandSpec daemonCommand) {
     List<OptionSpec> pair = pairModeOptions(daemonCommand);
     return daemonCommand.options().stream().filter(option -> !pair.contains(option)).toList();

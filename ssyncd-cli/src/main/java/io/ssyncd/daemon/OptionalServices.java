@@ -36,7 +36,6 @@ final class OptionalServices implements AutoCloseable {
     }
   }
 
-  /** Returns the services to pass to the {@link io.ssyncd.node.SyncNode} constructor. */
   List<ClusterService> clusterServices() {
     return List.copyOf(services);
   }

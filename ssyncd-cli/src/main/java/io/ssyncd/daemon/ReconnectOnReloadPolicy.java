@@ -9,8 +9,6 @@ import java.util.function.Predicate;
  * Decides whether a configuration reload requires reopening the connection to Pound or the kernel
  * for a farm, table or map. Reopening is required if a setting of that farm, table or map has
  * changed. It is also required if a setting of the whole record kind, such as http, has changed.
- *
- * @param changedKeys the configuration keys that changed
  */
 record ReconnectOnReloadPolicy(Collection<String> changedKeys) implements Predicate<Feed> {
   /**

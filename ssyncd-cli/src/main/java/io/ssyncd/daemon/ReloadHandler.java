@@ -61,8 +61,6 @@ public final class ReloadHandler implements ControlHandler {
   }
 
   /**
-   * Creates the handler.
-   *
    * @param file the configuration file, or null if the daemon was started without one
    * @param settings the settings at startup
    * @param settingsListener receives the complete new settings on a reload, before they are passed
@@ -77,8 +75,6 @@ public final class ReloadHandler implements ControlHandler {
   /**
    * Registers a component that applies reloaded values of the configuration keys that match a
    * pattern. Must be called before the first reload request.
-   *
-   * @param keyRegex a regular expression that matches the component's configuration keys
    */
   ReloadHandler registerComponent(String keyRegex, Reloadable component) {
     components.put(Pattern.compile(keyRegex), component);

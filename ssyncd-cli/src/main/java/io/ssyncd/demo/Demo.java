@@ -44,7 +44,6 @@ public final class Demo {
 
   private final PrintStream out;
 
-  /** Creates a demo that prints its progress to {@code out}. */
   public Demo(PrintStream out) {
     this.out = out;
   }

@@ -38,7 +38,6 @@ public final class HaproxyDemo {
     boolean holds(HaproxyDemoBalancer balancer) throws IOException;
   }
 
-  /** Creates a demo that prints its progress to {@code out}. */
   public HaproxyDemo(PrintStream out) {
     this.out = out;
   }

@@ -30,7 +30,6 @@ final class CommandManPageRenderer {
     this.page = page;
   }
 
-  /** Appends the options that all subcommands inherit. */
   CommandManPageRenderer appendGlobalOptions(CommandSpec command) {
     return appendOptions(command.options());
   }

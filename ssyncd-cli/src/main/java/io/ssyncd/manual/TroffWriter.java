@@ -16,12 +16,10 @@ final class TroffWriter {
         "TH", name.toUpperCase(java.util.Locale.ROOT), Integer.toString(section), date, version);
   }
 
-  /** Appends a section heading. */
   TroffWriter appendSectionHeading(String title) {
     return appendMacro("SH", title);
   }
 
-  /** Appends a subsection heading. */
   TroffWriter appendSubsectionHeading(String title) {
     return appendMacro("SS", title);
   }
@@ -45,7 +43,6 @@ final class TroffWriter {
     return text.isBlank() ? this : appendMacro("IP").appendText(text);
   }
 
-  /** Appends the lines as a preformatted example block. */
   TroffWriter appendPreformattedBlock(List<String> lines) {
     appendMacro("IP").appendMacro("EX");
     for (String line : lines) {
@@ -54,7 +51,6 @@ final class TroffWriter {
     return appendMacro("EE");
   }
 
-  /** Appends text to the current paragraph. */
   TroffWriter appendText(String text) {
     String escaped = escape(text);
     boolean control = escaped.startsWith(".") || escaped.startsWith("'");

@@ -10,7 +10,6 @@ public final class ClearResponse extends JsonView {
     super(json);
   }
 
-  /** Returns how many records were removed from each local table or map. */
   public Map<String, Long> removedRecordCounts() {
     return toCountsByFieldName(field("emptied"));
   }

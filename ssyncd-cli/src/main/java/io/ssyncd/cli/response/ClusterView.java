@@ -51,7 +51,6 @@ public class ClusterView extends JsonView {
     return field(WARNINGS);
   }
 
-  /** Returns the name of the leader, if one is known. */
   public Optional<String> leader() {
     return Optional.ofNullable(field("leader").textValue());
   }

@@ -52,7 +52,6 @@ public final class DataStatusResponse extends JsonView {
       return mapArrayElements(field("copies"), DatasetReplica::new);
     }
 
-    /** Returns the members on which replication of the dataset is failing. */
     public List<String> membersWithFailingReplication() {
       return stringListField("failing");
     }
@@ -62,7 +61,6 @@ public final class DataStatusResponse extends JsonView {
     }
   }
 
-  /** One ZFS or btrfs snapshot of a replicated dataset. */
   public static final class DatasetSnapshotView extends JsonView {
 
     DatasetSnapshotView(JsonNode json) {
@@ -78,7 +76,6 @@ public final class DataStatusResponse extends JsonView {
     }
   }
 
-  /** The replica of a dataset on one member. */
   public static final class DatasetReplica extends JsonView {
     private static final String AGE_SECONDS = "ageSeconds";
 

@@ -35,7 +35,6 @@ public final class DiffResponse extends JsonView {
     return mapArrayElements(field("records"), RecordPair::new);
   }
 
-  /** Returns whether more records differ than are listed. */
   public boolean hasMoreDifferingRecords() {
     return field("more").asBoolean();
   }
@@ -48,7 +47,6 @@ public final class DiffResponse extends JsonView {
     return field(MEMBERS).path(1).asText();
   }
 
-  /** The comparison of one farm, table or map. */
   public static final class FarmOrTableDiff extends FarmOrTableView {
     private static final String RECORDS = "records";
 

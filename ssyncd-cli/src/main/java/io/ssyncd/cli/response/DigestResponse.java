@@ -21,7 +21,6 @@ public final class DigestResponse extends JsonView {
     return stringField("result");
   }
 
-  /** Returns each member's digest of the entire replicated state. */
   public List<MemberDigest> memberDigests() {
     return mapArrayElements(field("members"), MemberDigest::new);
   }
@@ -30,7 +29,6 @@ public final class DigestResponse extends JsonView {
     return mapArrayElements(field("scopes"), FarmOrTableDigests::new);
   }
 
-  /** The digests of one farm, table or map. */
   public static final class FarmOrTableDigests extends FarmOrTableView {
 
     FarmOrTableDigests(JsonNode json) {
@@ -42,7 +40,6 @@ public final class DigestResponse extends JsonView {
     }
   }
 
-  /** The digest that one member computed. */
   public static final class MemberDigest extends JsonView {
     private static final String RECORDS = "records";
     private static final String DIGEST = "digest";

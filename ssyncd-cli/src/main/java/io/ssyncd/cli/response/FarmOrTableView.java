@@ -22,7 +22,6 @@ public class FarmOrTableView extends JsonView {
     return json().hasNonNull(SCOPE);
   }
 
-  /** Returns the name of the farm, table or map. */
   public String farmOrTableName() {
     return stringField(SCOPE);
   }

@@ -23,7 +23,6 @@ public final class FilesDiffResponse extends JsonView {
     return mapArrayElements(field("files"), FileDiff::new);
   }
 
-  /** Returns how many differing files were omitted from the response. */
   public long omittedFileCount() {
     return field("more").asLong();
   }
@@ -39,7 +38,6 @@ public final class FilesDiffResponse extends JsonView {
     return stringField(WITHHELD);
   }
 
-  /** The difference in one file. */
   public static final class FileDiff extends JsonView {
 
     FileDiff(JsonNode json) {

@@ -10,7 +10,6 @@ public final class FilesHistoryResponse extends JsonView {
     super(json);
   }
 
-  /** Returns the number of the file set version that is currently in use. */
   public long currentVersionNumber() {
     return field("current").asLong();
   }

@@ -47,7 +47,6 @@ public final class FilesStatusResponse extends JsonView {
       return field(PENDING_VERSION).isObject();
     }
 
-    /** Returns the new version of the file set that is still being distributed to the members. */
     public FileSetVersionView versionBeingRolledOut() {
       return new FileSetVersionView(field(PENDING_VERSION));
     }

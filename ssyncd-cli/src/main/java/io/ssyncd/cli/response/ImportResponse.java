@@ -97,10 +97,6 @@ public final class ImportResponse extends JsonView {
       return field("expired").asLong();
     }
 
-    /**
-     * Returns how many records the import deleted from the cluster because the legacy C++ master
-     * had deleted them.
-     */
     public long appliedDeletionCount() {
       return field("removed").asLong();
     }
@@ -122,10 +118,6 @@ public final class ImportResponse extends JsonView {
       return field("kept").asLong();
     }
 
-    /**
-     * Returns how many records from the legacy C++ master the import rejected as invalid, keyed by
-     * the reason.
-     */
     public Map<String, Long> refusalCountsByReason() {
       return toCountsByFieldName(field("refused"));
     }

@@ -125,10 +125,6 @@ public final class MemberView extends JsonView {
       return stringField("reason");
     }
 
-    /**
-     * Returns whether this problem results from a setting that the operator chose deliberately,
-     * rather than from a fault.
-     */
     public boolean isProblemDueToDeliberateSetting() {
       return field("deliberate").asBoolean();
     }

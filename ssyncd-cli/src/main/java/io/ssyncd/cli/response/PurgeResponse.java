@@ -22,9 +22,6 @@ public final class PurgeResponse extends JsonView {
     return new ErasureProgress(field("members"));
   }
 
-  /**
-   * Returns the local kernel tables and maps from which the purged records could not be removed.
-   */
   public List<String> kernelTablesAndMapsNotPurged() {
     return stringListField("stays");
   }

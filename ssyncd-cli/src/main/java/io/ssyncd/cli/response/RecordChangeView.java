@@ -23,7 +23,6 @@ public final class RecordChangeView extends RecordView {
     return stringField(OP);
   }
 
-  /** Returns the log index of the change. */
   public long logIndex() {
     return field(INDEX).asLong();
   }

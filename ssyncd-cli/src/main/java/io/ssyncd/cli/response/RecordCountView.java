@@ -19,7 +19,6 @@ public final class RecordCountView extends FarmOrTableView {
     return json().has(SERVICES);
   }
 
-  /** Returns one session count for each Pound service of the farm. */
   public List<RecordCountView> countsPerService() {
     return mapArrayElements(field(SERVICES), RecordCountView::new);
   }

@@ -136,7 +136,6 @@ public class RecordView extends FarmOrTableView {
     return json().has(DATA);
   }
 
-  /** Returns the value of an nftables element, such as a packet mark. */
   public String nftElementValue() {
     return stringField(DATA);
   }
@@ -167,7 +166,6 @@ public class RecordView extends FarmOrTableView {
     return json().has(TEXT);
   }
 
-  /** Returns the record's value as text that the daemon has formatted for display. */
   public String formattedValue() {
     return stringField(TEXT);
   }

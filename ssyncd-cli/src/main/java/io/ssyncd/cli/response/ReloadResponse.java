@@ -10,7 +10,6 @@ public final class ReloadResponse extends JsonView {
     super(json);
   }
 
-  /** Returns the configuration keys whose new values are in effect. */
   public List<String> appliedConfigKeys() {
     return stringListField("taken");
   }

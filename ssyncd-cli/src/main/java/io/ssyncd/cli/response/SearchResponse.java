@@ -28,7 +28,6 @@ public final class SearchResponse extends JsonView {
     return new LogRange(field("log"));
   }
 
-  /** Returns whether more records match than are listed. */
   public boolean hasMoreMatches() {
     return field("more").asBoolean();
   }
@@ -57,19 +56,16 @@ public final class SearchResponse extends JsonView {
     }
   }
 
-  /** A record that matches the search term of {@code ssyncdctl find}. */
   public static final class Match extends RecordView {
 
     Match(JsonNode json) {
       super(json);
     }
 
-    /** Returns the Raft log entry that assigned the client to its current backend. */
     public LogPosition logPositionOfBackendAssignment() {
       return new LogPosition(field("since"));
     }
 
-    /** Returns the Raft log entry that last updated the record. */
     public LogPosition positionOfLastUpdate() {
       return new LogPosition(field("latest"));
     }
@@ -114,7 +110,6 @@ public final class SearchResponse extends JsonView {
       super(json);
     }
 
-    /** Returns how many of the record's older changes were left out of the response. */
     public long omittedChangeCount() {
       return field("older").asLong();
     }
@@ -123,7 +118,6 @@ public final class SearchResponse extends JsonView {
       return mapArrayElements(field("changes"), RecordChangeView::new);
     }
 
-    /** Returns whether the record is still in the replicated state. */
     public boolean isStillInReplicatedState() {
       return field("held").asBoolean();
     }

@@ -62,7 +62,6 @@ public final class StatusResponse extends ClusterView {
     return mapArrayElements(field("data"), DatasetView::new);
   }
 
-  /** Returns the members that have not been upgraded yet. */
   public List<String> membersAwaitingUpgrade() {
     return stringListField("awaited");
   }
@@ -124,7 +123,6 @@ public final class StatusResponse extends ClusterView {
       return stringField("trackWhy");
     }
 
-    /** Returns the state of each VRRP instance by name. */
     public Map<String, String> vrrpInstanceStates() {
       return stringMapField("instances");
     }
@@ -214,7 +212,6 @@ public final class StatusResponse extends ClusterView {
       return field("number").isNull();
     }
 
-    /** Returns the members whose copy of this file set differs. */
     public List<String> differingMembers() {
       return stringListField("apart");
     }

@@ -17,7 +17,6 @@ public final class SupportArchiveResult extends JsonView {
     return stringField("file");
   }
 
-  /** Returns the error message for each archive entry that could not be collected. */
   public Map<String, String> collectionErrorsByArchiveEntry() {
     return stringMapField("missing");
   }

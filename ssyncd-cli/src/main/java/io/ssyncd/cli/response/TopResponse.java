@@ -33,7 +33,6 @@ public final class TopResponse extends ClusterView {
     return mapArrayElements(field("backends"), RecordCountPerBackend::new);
   }
 
-  /** Returns how many backends the daemon omitted from the response. */
   public long omittedBackendCount() {
     return field("moreBackends").asLong();
   }
@@ -57,7 +56,6 @@ public final class TopResponse extends ClusterView {
     }
   }
 
-  /** A past change of the leader. */
   public static final class LeaderChangeView extends JsonView {
     private static final String FROM = "from";
     private static final String INGESTING_MS = "ingestingMs";

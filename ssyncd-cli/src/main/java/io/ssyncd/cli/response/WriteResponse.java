@@ -87,7 +87,6 @@ public final class WriteResponse extends JsonView {
       return optionalLongField("refused");
     }
 
-    /** Returns how many records did not have the expected value when the write was verified. */
     public OptionalLong verificationMismatchCount() {
       return optionalLongField("mismatched");
     }

@@ -29,7 +29,6 @@ public abstract class BaseCommand implements Callable<Integer> {
     return run(((CliContext.Provider) spec.root().userObject()).context());
   }
 
-  /** Returns an exception that reports wrong usage of this command. */
   protected final ParameterException usageError(String message) {
     return new ParameterException(spec.commandLine(), message);
   }

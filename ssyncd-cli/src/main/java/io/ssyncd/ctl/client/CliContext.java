@@ -47,7 +47,6 @@ public final class CliContext {
     CliContext context();
   }
 
-  /** The values of {@code --output}. */
   public enum Format {
     TEXT,
     JSON;
@@ -97,7 +96,7 @@ public final class CliContext {
     return JsonNodeFactory.instance.objectNode().put("verb", commandName);
   }
 
-  /** Sends a request and waits for its result. Streamed items are discarded. */
+  /** Streamed items are discarded. */
   public DaemonResponse sendRequest(ObjectNode request) throws ControlException {
     return sendRequest(request, item -> {});
   }
@@ -126,12 +125,6 @@ public final class CliContext {
     }
   }
 
-  /**
-   * Sends a request to the daemon and waits for the result. During the wait, a progress line on the
-   * terminal shows the daemon's current step.
-   *
-   * @param progressLabel the label of the progress line
-   */
   public DaemonResponse sendRequestAndShowProgress(ObjectNode request, String progressLabel)
       throws ControlException {
     try (TerminalProgressLine progress = startProgress(progressLabel)) {
@@ -143,7 +136,6 @@ public final class CliContext {
   /**
    * Sends a request and a file's contents to the daemon. Waits for the result with a long timeout.
    *
-   * @param body the file to send
    * @param activity the label of the progress line that the terminal shows during the wait
    */
   public DaemonResponse upload(ObjectNode request, Path body, String activity)
@@ -166,8 +158,6 @@ public final class CliContext {
   /**
    * Asks the operator for confirmation and returns whether to proceed. Returns true without asking
    * if standard input is not a terminal.
-   *
-   * @param messageIfDeclined the message to print if the operator declines
    */
   public boolean confirm(String question, String messageIfDeclined) {
     boolean confirmed = ConfirmationPrompt.confirm(question, err);
@@ -243,10 +233,6 @@ public final class CliContext {
     out.flush();
   }
 
-  /**
-   * Prints a warning if the daemon's search skipped secret session keys, such as passwords, because
-   * this user may not see them.
-   */
   public void warnIfSecretSessionKeysSkipped(JsonNode result) {
     if (new SearchResponse(result).wereSecretSessionKeysSkipped()) {
       err.println(

@@ -39,7 +39,6 @@ public final class ControlClient {
     default void onRequestSent(StreamStopper stopper) {}
   }
 
-  /** Stops the stream of response items early. */
   public interface StreamStopper {
     /**
      * Asks the daemon to stop sending items. The daemon still sends the final result.

@@ -23,7 +23,6 @@ public final class ControlException extends Exception {
     return exitCode;
   }
 
-  /** Returns the machine-readable error code for the JSON output. */
   public String errorCode() {
     return code;
   }

@@ -23,7 +23,7 @@ final class IdleTimeout implements AutoCloseable {
     thread.start();
   }
 
-  /** Restarts the timeout. Called whenever data arrives. */
+  /** Called whenever data arrives. */
   void reset() {
     lastActivityNanos = System.nanoTime();
   }

@@ -35,7 +35,6 @@ import picocli.CommandLine.Parameters;
       "the reason."
     })
 public final class MaintenanceCommand extends BaseCommand {
-  /** Whether to enter or leave maintenance mode. */
   enum TargetState {
     ON,
     OFF;

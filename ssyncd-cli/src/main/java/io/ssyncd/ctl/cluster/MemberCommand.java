@@ -33,7 +33,6 @@ public final class MemberCommand extends BaseCommand {
     return response.exitCode();
   }
 
-  /** Implements {@code ssyncdctl member add}. */
   @Command(
       name = "add",
       description = {"Adds a member, or changes an existing member's address."},
@@ -78,7 +77,6 @@ public final class MemberCommand extends BaseCommand {
     }
   }
 
-  /** Implements {@code ssyncdctl member remove}. */
   @Command(
       name = "remove",
       description = "Removes a member. A leader first transfers its leadership.",

@@ -51,7 +51,6 @@ public final class ImportCommand extends BaseCommand {
 
   @CommandLine.ArgGroup private @Nullable StopConditionOptions until;
 
-  /** The mutually exclusive options that determine when the import stops. */
   static final class StopConditionOptions {
     @Option(
         names = "--follow",

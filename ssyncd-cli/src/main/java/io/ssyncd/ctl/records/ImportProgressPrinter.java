@@ -129,7 +129,6 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
     return count;
   }
 
-  /** Returns the import report as human-readable lines. */
   static List<String> formatReport(ImportResponse report) {
     List<String> lines = new ArrayList<>();
     lines.add(

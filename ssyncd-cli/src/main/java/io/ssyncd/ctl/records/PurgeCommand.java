@@ -146,7 +146,6 @@ public final class PurgeCommand extends BaseCommand {
     return out.toString();
   }
 
-  /** Returns the total number of records, followed by the count for each farm, table or map. */
   private static String formatRecordCounts(PurgeResponse result) {
     long sum = 0;
     StringBuilder countsByScope = new StringBuilder();

@@ -37,7 +37,6 @@ import picocli.CommandLine.Parameters;
       "admit a newer client."
     })
 public final class WatchCommand extends BaseCommand {
-  /** The types of change that {@code --op} can select. */
   enum ChangeType {
     PUT,
     DELETE,

@@ -83,7 +83,6 @@ record SavedSnapshotFile(SavedTable header, List<String> services) {
     };
   }
 
-  /** Returns one line with a saved snapshot's record counts, cluster name and Raft log index. */
   static String summarizeSnapshot(SnapshotResponse saved) {
     StringBuilder others = new StringBuilder();
     for (Kind kind : Kind.values()) {

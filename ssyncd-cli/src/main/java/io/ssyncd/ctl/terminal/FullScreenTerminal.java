@@ -43,7 +43,6 @@ public final class FullScreenTerminal implements AutoCloseable {
    * Switches to the terminal's alternate screen, as full-screen programs such as top do, and turns
    * off echo and line buffering.
    *
-   * @param keyboardInput the stream from which key presses are read
    * @throws IOException if {@code stty} fails, in which case the terminal is unchanged
    */
   public static FullScreenTerminal open(PrintStream out, InputStream keyboardInput)

@@ -5,11 +5,6 @@ import java.util.Map;
 /**
  * Describes which standard streams are terminals. The {@code bin/ssyncdctl} script detects this,
  * because Java cannot test each stream separately and behaves differently across releases.
- *
- * @param stdinIsTerminal whether standard input is a terminal
- * @param stdoutIsTerminal whether standard output is a terminal
- * @param stderrIsTerminal whether standard error is a terminal
- * @param supportsCursorMovement whether the terminal can move the cursor
  */
 public record Terminal(
     boolean stdinIsTerminal,
@@ -22,7 +17,6 @@ public record Terminal(
    */
   static final String PROPERTY = "ssyncd.terminal";
 
-  /** Returns the terminal capabilities of this process. */
   public static Terminal current() {
     return parse(System.getProperty(PROPERTY, ""), System.getenv());
   }

@@ -12,7 +12,6 @@ import picocli.CommandLine.Help.ColorScheme;
 public final class TerminalColours {
   private TerminalColours() {}
 
-  /** Returns the colour scheme for the help text. */
   public static ColorScheme helpColourScheme() {
     return Help.defaultColorScheme(
         isColourEnabled(Terminal.current(), System.getenv()) ? Ansi.ON : Ansi.OFF);

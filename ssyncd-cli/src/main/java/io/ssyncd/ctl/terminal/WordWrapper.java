@@ -6,12 +6,6 @@ import io.ssyncd.cli.TerminalEscaper;
 public final class WordWrapper {
   private WordWrapper() {}
 
-  /**
-   * Wraps text at spaces.
-   *
-   * @param firstPrefix the prefix of the first line
-   * @param continuationPrefix the prefix of all following lines
-   */
   public static String wrap(String firstPrefix, String continuationPrefix, String text) {
     StringBuilder out = new StringBuilder();
     StringBuilder line = new StringBuilder(firstPrefix);

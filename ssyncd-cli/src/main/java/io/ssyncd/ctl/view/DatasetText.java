@@ -18,7 +18,6 @@ import java.util.Optional;
 public final class DatasetText {
   private DatasetText() {}
 
-  /** Formats the output of {@code ssyncdctl data status}. */
   public static String formatStatus(DataStatusResponse status) {
     List<String> sets = new ArrayList<>();
     status.datasets().forEach(set -> sets.add(formatDataset(set)));
@@ -140,7 +139,6 @@ public final class DatasetText {
         "", "  ", result.datasetName() + ": " + actionDescription + " " + result.snapshotName());
   }
 
-  /** Formats the output of {@code ssyncdctl data drop}. */
   public static String formatDropResult(DatasetCommandResponse result) {
     String actionLabel = result.isDryRun() ? "would destroy " : "destroyed ";
     StringBuilder out = new StringBuilder();

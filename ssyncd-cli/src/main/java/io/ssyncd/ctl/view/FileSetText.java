@@ -20,7 +20,6 @@ public final class FileSetText {
 
   private FileSetText() {}
 
-  /** Formats the output of {@code ssyncdctl files status}. */
   public static String formatStatus(FilesStatusResponse status, Instant now) {
     StringBuilder out = new StringBuilder();
     for (FileSetStatusView set : status.fileSets()) {
@@ -124,7 +123,6 @@ public final class FileSetText {
         });
   }
 
-  /** Formats the output of {@code ssyncdctl files dismiss}. */
   public static String formatDismissResult(FilesDismissResponse result) {
     StringBuilder out = new StringBuilder();
     for (MemberDismissResult member : result.memberResults()) {
@@ -146,7 +144,6 @@ public final class FileSetText {
         : out.toString();
   }
 
-  /** Formats the output of {@code ssyncdctl files history}. */
   public static String formatHistory(FilesHistoryResponse history) {
     long current = history.currentVersionNumber();
     StringBuilder out = new StringBuilder();

@@ -10,10 +10,6 @@ import java.util.OptionalLong;
 public final class MembersText {
   private MembersText() {}
 
-  /**
-   * Returns a table with each member's role, state, reachability, log position, clock offset and
-   * address.
-   */
   public static String format(List<MemberView> members) {
     TextGrid grid =
         TextGrid.of(
@@ -52,7 +48,6 @@ public final class MembersText {
     return Math.abs(value) < 1000 ? value + "ms" : Math.round(value / 1000.0) + "s";
   }
 
-  /** Returns the member's replication lag, or a dash if the member is unreachable. */
   static Object lagOrDash(MemberView member, OptionalLong lag) {
     return member.reachable() ? numberOrDash(lag) : "-";
   }

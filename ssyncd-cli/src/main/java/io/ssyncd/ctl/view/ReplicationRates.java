@@ -14,8 +14,6 @@ import java.util.Map;
  * daemon restart, gives a rate of zero.
  *
  * @param interval the time between the samples
- * @param logEntriesPerSecond Raft log entries applied per second
- * @param recordChangesPerSecond record changes per second
  * @param eventsPerSecondByFarmOrTable local events per second, keyed by record kind and farm or
  *     table name
  */

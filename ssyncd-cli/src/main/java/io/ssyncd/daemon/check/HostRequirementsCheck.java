@@ -37,10 +37,6 @@ public final class HostRequirementsCheck {
     return all;
   }
 
-  /**
-   * Returns a short description of what this member will replicate and which addresses it listens
-   * on.
-   */
   public String summarizeConfiguration() {
     List<String> subjects = new ArrayList<>();
     configuredFarmsAndTables().forEach(feed -> subjects.add(describeRecordSource(feed)));

@@ -23,10 +23,9 @@ final class DatasetControlAndMonitoring implements OptionalServiceControl {
   private final boolean hasDatasets;
 
   /**
-   * Connects the dataset service to the daemon. Closing this object also closes the service.
+   * Closing this object also closes the service.
    *
    * @param sets the dataset service, which must not be queried before the member has started
-   * @param hasDatasets whether at least one dataset is configured
    */
   DatasetControlAndMonitoring(Datasets sets, boolean hasDatasets) {
     this.sets = sets;

@@ -21,11 +21,10 @@ public final class DatasetServiceFactory {
   private DatasetServiceFactory() {}
 
   /**
-   * Creates the dataset replication service. Call this method before the member starts.
+   * Call this method before the member starts.
    *
    * @param hooks runs the operator's programs that start and stop the applications using the
    *     datasets
-   * @param registerService registers the new service with the member
    */
   public static OptionalServiceControl create(
       Settings settings, HookRunner hooks, Consumer<ClusterService> registerService) {

@@ -9,10 +9,7 @@ import java.util.Map;
 
 /** Responds to dataset commands with an error when no datasets are configured. */
 public final class DatasetsNotConfiguredHandler implements ControlHandler {
-  /**
-   * Returns the handlers for a daemon without datasets, keyed by command name. Every dataset
-   * command responds with an error.
-   */
+  /** Every dataset command responds with an error. */
   public static Map<String, ControlHandler> handlersByName() {
     ControlHandler none = new DatasetsNotConfiguredHandler();
     return Map.of(

@@ -28,8 +28,6 @@ final class EffectiveReadPermissions {
   private final Map<String, Integer> readBitsByDirectory = new HashMap<>();
 
   /**
-   * Computes the effective permissions of all directories in a file set.
-   *
    * @param root the file set's directory on this host
    */
   EffectiveReadPermissions(Path root, Manifest tree) {

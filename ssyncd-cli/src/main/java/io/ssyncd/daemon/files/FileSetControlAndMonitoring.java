@@ -21,7 +21,7 @@ public final class FileSetControlAndMonitoring implements OptionalServiceControl
   private final SystemdSandboxCheck sandbox = SystemdSandboxCheck.forCurrentProcess();
 
   /**
-   * Connects the file set service to the daemon. Closing this object also closes the service.
+   * Closing this object also closes the service.
    *
    * @param sets the file set service, which must not be queried before the member has started
    */
@@ -78,7 +78,6 @@ public final class FileSetControlAndMonitoring implements OptionalServiceControl
    * Applies reloaded settings to a file set. Changes to the file set's path and member list are not
    * applied.
    *
-   * @param previousSettings the previous settings of the file set
    * @param reloadedFileSets all file sets in the reloaded configuration
    * @throws IOException if the file set was removed from the configuration
    */

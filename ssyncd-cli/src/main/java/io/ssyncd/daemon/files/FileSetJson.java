@@ -27,7 +27,6 @@ final class FileSetJson {
         && fileSet.members().stream().allMatch(member -> member.reachable() && member.inSync());
   }
 
-  /** Returns the JSON output of {@code files status}. */
   static ObjectNode statusDocument(List<FileSetStatus> sets) {
     ObjectNode document = JSON.objectNode().put("version", 1);
     ArrayNode list = document.putArray("sets");

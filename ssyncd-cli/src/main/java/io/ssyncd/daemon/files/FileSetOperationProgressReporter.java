@@ -22,7 +22,6 @@ final class FileSetOperationProgressReporter {
   /**
    * Waits until the operation completes. The operation continues even if the client disconnects.
    *
-   * @param progress supplies the progress message
    * @throws FileSetRefusedException if the operation was rejected
    * @throws LogUnavailableException if the operation is temporarily impossible
    * @throws IOException if the client has disconnected

@@ -9,7 +9,6 @@ import java.util.Map;
 
 /** Responds to file set commands with an error when no file sets are configured. */
 public final class FileSetsNotConfiguredHandler implements ControlHandler {
-  /** Returns a map that assigns this error handler to every file set command. */
   public static Map<String, ControlHandler> handlersByName() {
     ControlHandler none = new FileSetsNotConfiguredHandler();
     return Map.of(

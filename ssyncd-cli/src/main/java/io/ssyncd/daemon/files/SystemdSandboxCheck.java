@@ -26,8 +26,6 @@ final class SystemdSandboxCheck {
   private final Predicate<Path> readOnly;
 
   /**
-   * Creates the check.
-   *
    * @param capabilities the capability bounding set of this process and its children
    * @param readOnly tests whether a directory is read-only for this process
    */

@@ -89,7 +89,6 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
    * Creates the runner without starting its thread.
    *
    * @param node this member's name
-   * @param cluster the cluster's name
    */
   public HookRunner(HookConfig config, String node, String cluster) {
     this.config = config;
@@ -97,13 +96,12 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
     this.cluster = cluster;
   }
 
-  /** Starts the thread that runs the queued hooks. */
   public HookRunner start() {
     thread.start();
     return this;
   }
 
-  /** Replaces the hook configuration. Runs that are already queued keep their old commands. */
+  /** Runs that are already queued keep their old commands. */
   public void reconfigure(HookConfig next) {
     lock.lock();
     try {

@@ -60,7 +60,7 @@ public final class LegacyCommandTranslator {
     void close();
   }
 
-  /** Executes the request. The caller must close the response after sending it. */
+  /** The caller must close the response after sending it. */
   LegacyResponse execute(LegacyControlRequest request) throws IOException {
     ResponseBuffer text = new ResponseBuffer();
     try {
@@ -193,7 +193,6 @@ public final class LegacyCommandTranslator {
     return reply;
   }
 
-  /** Captures a control handler's reply in memory. */
   private static final class InMemoryControlResponse implements ControlResponse {
     private final Consumer<JsonNode> items;
     private int exit = ExitCode.INTERNAL;

@@ -62,23 +62,15 @@ public final class LegacyCompatibilityServices
     this.imports = new ImportHandler(node, this::importOptions);
   }
 
-  /** Returns the handler for the control socket command {@code import}, indexed by command name. */
   public Map<String, ControlHandler> handlersByName() {
     return Map.of("import", imports);
   }
 
-  /**
-   * Returns the Prometheus collector for the metrics about masters and backups that run the legacy
-   * C++ ssyncd.
-   */
   public LegacyPeerMetricsCollector createMetricsCollector() {
     return new LegacyPeerMetricsCollector(imports::latestReport, this::legacyBackupServerStats);
   }
 
-  /**
-   * Sets the dispatcher that executes requests from the legacy C++ ssyncdctl. Must be called before
-   * {@link #start}.
-   */
+  /** Must be called before {@link #start}. */
   public void setRequestDispatcher(ControlRequestDispatcher dispatcher) {
     requestHandler = dispatcher;
   }
@@ -116,7 +108,6 @@ public final class LegacyCompatibilityServices
     }
   }
 
-  /** Returns whether the state is that of a leader that has applied all committed log entries. */
   private static boolean isCaughtUpLeader(NodeState state) {
     return state == NodeState.WRITING
         || state == NodeState.VERIFIED

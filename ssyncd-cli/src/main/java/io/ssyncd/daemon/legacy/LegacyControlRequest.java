@@ -17,7 +17,6 @@ import java.util.Optional;
  *   <li>for some commands, the length of a name (1 byte) followed by that name.
  * </ul>
  *
- * @param command the requested operation
  * @param farmOrTableName the farm or table name; empty if the command takes no name
  */
 record LegacyControlRequest(LegacyCommand command, String farmOrTableName) {

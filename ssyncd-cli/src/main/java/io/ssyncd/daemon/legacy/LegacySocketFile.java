@@ -20,8 +20,6 @@ import java.util.Map;
  * It is then hard-linked to its final path. Linking fails if anything exists at that path, so
  * ssyncd never replaces another user's file or follows a symbolic link.
  *
- * @param channel the listening channel
- * @param path the socket's path
  * @param inode the socket's inode number, used to detect that the file was replaced
  */
 record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
@@ -107,7 +105,6 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
     return all.values().iterator().next();
   }
 
-  /** Returns whether the path still refers to this socket's inode. */
   boolean pathStillRefersToThisSocket() {
     try {
       return Files.exists(path, LinkOption.NOFOLLOW_LINKS)

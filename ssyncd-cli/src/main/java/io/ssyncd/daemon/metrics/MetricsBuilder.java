@@ -16,7 +16,6 @@ import java.util.stream.Stream;
 final class MetricsBuilder {
   private final MetricSnapshots.Builder all = MetricSnapshots.builder();
 
-  /** One sample of a metric, with its labels. */
   record Point(double value, Labels labels) {
     Point(double value, Feed feed) {
       this(value, MetricsBuilder.labelsOf(feed));
@@ -27,7 +26,6 @@ final class MetricsBuilder {
     return Labels.of("kind", feed.kind().word(), "feed", feed.name());
   }
 
-  /** Adds a gauge with a single unlabelled value. */
   MetricsBuilder gauge(String name, String help, double value) {
     return gauge(name, help, Stream.of(new Point(value, Labels.EMPTY)));
   }
@@ -45,7 +43,7 @@ final class MetricsBuilder {
     return this;
   }
 
-  /** Adds a counter. The Prometheus client appends {@code _total} to the name. */
+  /** The Prometheus client appends {@code _total} to the name. */
   MetricsBuilder counter(String name, String help, Stream<Point> points) {
     CounterSnapshot.Builder counter = CounterSnapshot.builder().name(name).help(help);
     points.forEach(

@@ -34,14 +34,10 @@ public final class MetricsServer implements AutoCloseable {
   private final StatusPage page;
 
   /**
-   * Starts the HTTP server.
-   *
    * @param listen the address to bind; port 0 selects a free port
    * @param page handles all non-Prometheus requests, and is closed with this server
-   * @param status supplies the node's status
    * @param counts supplies the Raft log's event counters, by name
    * @param files supplies the Raft log's disk usage
-   * @param extraCollectors additional collectors
    * @throws IOException if the port is in use, or the address is not local or cannot be resolved
    */
   public MetricsServer(
@@ -89,7 +85,6 @@ public final class MetricsServer implements AutoCloseable {
     return threads;
   }
 
-  /** Returns the port that the server is bound to. */
   public int port() {
     return server.getPort();
   }

@@ -9,16 +9,13 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * Exports the metrics that apply to only one of Pound, xt_recent and nftables. Each metric name
- * gets the prefix {@code ssyncd_}.
+ * Exports the metrics that apply to only one record kind. Each metric name gets the prefix {@code
+ * ssyncd_}.
  */
 final class RecordKindSpecificMetrics {
   private RecordKindSpecificMetrics() {}
 
-  /**
-   * Adds the metrics that are specific to Pound, xt_recent or nftables to a Prometheus scrape. The
-   * metrics are sorted by name.
-   */
+  /** The metrics are sorted by name. */
   static void addToScrape(
       List<NodeStatus.FeedStatus> farmAndTableStatuses, MetricsBuilder builder) {
     SortedMap<String, Figure> byName = new TreeMap<>();

@@ -12,11 +12,6 @@ final class CachedJsonDocument {
   private @Nullable HttpResponseBody cached;
   private long cachedAtNanos;
 
-  /**
-   * Creates an empty cache, which the first request fills.
-   *
-   * @param maxAge how long a cached response stays valid
-   */
   CachedJsonDocument(Supplier<ObjectNode> source, Duration maxAge) {
     this.source = source;
     this.maxAgeNanos = maxAge.toNanos();

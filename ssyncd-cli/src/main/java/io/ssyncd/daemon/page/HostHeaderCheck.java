@@ -24,10 +24,7 @@ final class HostHeaderCheck {
     this.configured = configured;
   }
 
-  /**
-   * Returns whether the value of the HTTP {@code Host} header is acceptable. A missing header is
-   * rejected.
-   */
+  /** A missing header is rejected. */
   boolean isHostHeaderAllowed(@Nullable String header) {
     if (header == null) {
       return false;

@@ -69,14 +69,13 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
             "day.json", new CachedJsonDocument(day::toJson, CACHE_TTL));
   }
 
-  /** Starts the periodic sampling of values for the charts. */
   public void startRecordingChartSamples() {
     ScheduledFuture<?> unused =
         sampler.scheduleAtFixedRate(
             this::recordChartSample, 0, HOUR_STEP.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  /** Records one sample for the charts. A failure is logged and leaves a gap. */
+  /** A failure is logged and leaves a gap. */
   void recordChartSample() {
     try {
       Map<List<String>, Long> now = sampleSource.get();

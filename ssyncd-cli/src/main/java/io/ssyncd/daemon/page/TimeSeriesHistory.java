@@ -32,8 +32,6 @@ final class TimeSeriesHistory {
   private long omittedSeries;
 
   /**
-   * Creates an empty history.
-   *
    * @param step the time interval that each sample covers
    */
   TimeSeriesHistory(Duration step) {

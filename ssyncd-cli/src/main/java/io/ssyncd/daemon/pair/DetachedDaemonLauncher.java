@@ -43,10 +43,6 @@ public final class DetachedDaemonLauncher {
   private final PrintStream err;
 
   /**
-   * Creates a launcher that starts the daemon in the background.
-   *
-   * @param socket the daemon's control socket
-   * @param logFile the daemon's log file
    * @param master true if the daemon starts as the master of a pair; the launcher then waits until
    *     the daemon is the leader
    * @param err receives messages for the operator

@@ -155,7 +155,6 @@ final class PairModeBackupStartup {
     }
   }
 
-  /** Returns a message that explains why the backup is still waiting for the master. */
   String waitingForMasterMessage() {
     return "Waiting for the master at " + master.text() + ": " + lastJoinFailure;
   }

@@ -161,13 +161,11 @@ public final class PairModeOptions {
     }
   }
 
-  /** Returns an exception that picocli reports as a usage error. */
   public ParameterException usageError(String message) {
     return new ParameterException(
         Objects.requireNonNull(spec, "set by picocli").commandLine(), message);
   }
 
-  /** Returns whether {@code -M} was given. */
   public boolean isMaster() {
     return master;
   }
@@ -196,7 +194,6 @@ public final class PairModeOptions {
     return dataDir;
   }
 
-  /** Returns the path of the control socket. */
   public Path controlSocketPath() {
     return socket;
   }

@@ -61,7 +61,6 @@ record SavedPairModeOptions(
     members = Collections.unmodifiableSortedMap(new TreeMap<>(members));
   }
 
-  /** Returns a copy with the given members. */
   SavedPairModeOptions withMembers(SortedMap<String, MemberAddress> newMembers) {
     return new SavedPairModeOptions(
         master, bind, keyFile, insecure, poundConfig, poundSockets, newMembers);

@@ -46,18 +46,15 @@ class ConfigKeyRecorder {
     }
   }
 
-  /** Records an optional key with its type and default value. */
   final void recordOptionalKey(String path, String type, String defaultValue) {
     recordKey(path, KeySpec.optionalKey(type, defaultValue));
   }
 
-  /** Records that a key is mandatory. */
   final void recordRequiredKey(String path) {
     KeySpec before = keys.get(path);
     recordKey(path, KeySpec.requiredKey(before == null ? "" : before.type()));
   }
 
-  /** Records that the path is a section rather than a single value. */
   final void recordSection(String path) {
     sections.add(path);
   }
@@ -66,7 +63,6 @@ class ConfigKeyRecorder {
     keys.put(path, spec);
   }
 
-  /** Returns all recorded keys except sections. */
   Map<String, KeySpec> recordedKeysExceptSections() {
     Map<String, KeySpec> found = new LinkedHashMap<>(keys);
     sections.forEach(found::remove);

@@ -94,7 +94,6 @@ final class ConfigSection implements KindSettings {
         "", object, unresolved, object.origin(), problems, keyRecorder, values);
   }
 
-  /** Returns whether the configuration file contains this section. */
   @Override
   public boolean present() {
     return object != null;
@@ -196,7 +195,6 @@ final class ConfigSection implements KindSettings {
         key, number, fallback, number >= min && number <= max, min + " and " + max);
   }
 
-  /** Reads a size such as {@code 64 MiB} and returns the number of bytes. */
   long readSizeInBytes(String key, long fallback, long min, long max) {
     keyRecorder.recordOptionalKey(
         fullKeyPath(key),

@@ -30,8 +30,6 @@ final class FilesSection {
   private final List<Warning> warnings;
 
   /**
-   * Creates a reader for the configuration section {@code files}.
-   *
    * @param log the settings from the section {@code cluster}; null if this member is missing from
    *     the member list, an error that has already been recorded
    * @param warnings receives warnings about valid but risky settings

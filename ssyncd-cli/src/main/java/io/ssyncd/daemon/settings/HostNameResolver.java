@@ -88,12 +88,10 @@ public final class HostNameResolver {
     }
   }
 
-  /** Blocks until the lookup completes or times out. */
   public LookupResult awaitResultOrTimeout() {
     return result.join();
   }
 
-  /** Blocks until the lookup completes, however long the resolver takes. */
   LookupResult awaitWithoutTimeout() {
     return LookupResult.ofCompletedLookup(resolvedAddress.join());
   }

@@ -45,8 +45,8 @@ record RecordKindSection(
   }
 
   /**
-   * Returns a warning if an xt_recent or nftables section exists but omits the key {@code enabled}.
-   * An explicit {@code false} is deliberate and causes no warning.
+   * Returns a warning if the section of a record kind other than {@code http} exists but omits the
+   * key {@code enabled}. An explicit {@code false} is deliberate and causes no warning.
    */
   static Optional<Warning> warningIfImplicitlyDisabled(Kind kind, ConfigSection section) {
     if (kind.isProxy() || !section.present() || section.has("enabled")) {

@@ -56,9 +56,6 @@ final class ReplicatedPathValidator {
    */
   private final Map<String, Path> reservedPaths = new LinkedHashMap<>();
 
-  /**
-   * @param dataDirectory the daemon's data directory, which holds the Raft log
-   */
   ReplicatedPathValidator(Path dataDirectory) {
     this.dataDirectory = dataDirectory;
   }
@@ -79,10 +76,6 @@ final class ReplicatedPathValidator {
     return this;
   }
 
-  /**
-   * Forbids every replicated directory from containing the cluster's TLS certificate, key or CA
-   * file.
-   */
   ReplicatedPathValidator forbidReplicatingTlsFiles(LogConfig log) {
     log.tls().ifPresent(tls -> forbidReplicatingFile("cluster.tls.certificate", tls.certificate()));
     log.tls().ifPresent(tls -> forbidReplicatingFile("cluster.tls.key", tls.key()));

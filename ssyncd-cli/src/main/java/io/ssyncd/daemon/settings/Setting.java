@@ -7,12 +7,9 @@ package io.ssyncd.daemon.settings;
  *     operator-chosen names
  * @param type a description of the accepted values
  * @param defaultValue the default; empty if the key has no default or is required
- * @param required whether the key must be set
- * @param helpText the help text
  */
 public record Setting(
     String path, String type, String defaultValue, boolean required, String helpText) {
-  /** Returns the key's type and default as one line of text. */
   public String describeTypeAndDefault() {
     String rest =
         required ? "; required" : defaultValue.isEmpty() ? "" : "; default " + defaultValue;
@@ -25,7 +22,6 @@ public record Setting(
     return dot < 0 ? "" : path.substring(0, dot);
   }
 
-  /** Returns whether {@code reload} applies a change to this key without a restart. */
   public boolean isReloadable() {
     return ReloadableKeys.isReloadable(path);
   }

@@ -106,9 +106,9 @@ public record Settings(
   }
 
   /**
-   * Returns the configured factory for one kind of record (Pound, xt_recent or nftables), selected
-   * by the factory's class. The factory gives access to those records in Pound or the kernel. The
-   * legacy compatibility code reads the Pound and xt_recent settings from it.
+   * Returns the configured factory for one kind of record, selected by the factory's class. The
+   * factory gives access to those records in the proxy or the kernel. The legacy compatibility code
+   * reads the Pound and xt_recent settings from it.
    */
   public <T extends EndpointFactory> T kind(Class<T> type) {
     return kinds.stream().filter(type::isInstance).map(type::cast).findFirst().orElseThrow();

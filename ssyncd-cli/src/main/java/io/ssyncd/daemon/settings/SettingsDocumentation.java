@@ -21,9 +21,8 @@ import java.util.stream.Collectors;
 public final class SettingsDocumentation {
   /**
    * A sample configuration that is parsed to discover all keys. It contains each section once,
-   * except {@code http}, {@code recent} and {@code nft}, which are in separate resource files.
-   * Upper-case words are placeholders for names that the operator chooses. The paths need not
-   * exist.
+   * except those of the record kinds, which are in separate resource files. Upper-case words are
+   * placeholders for names that the operator chooses. The paths need not exist.
    */
   private static final String SAMPLE_CONFIG =
       """

@@ -39,7 +39,6 @@ public final class SettingsFile {
   /** Describes the effect of leaving {@code follower.cpu-percent} unset. */
   static final String DEFAULT_CPU_LIMIT = "10, and no limit for HAProxy";
 
-  /** Maximum size of the configuration file, in bytes. */
   public static final int MAX_BYTES = 1024 * 1024;
 
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,62}");
@@ -48,14 +47,13 @@ public final class SettingsFile {
   private final List<Warning> warnings = new ArrayList<>();
   private final SortedMap<String, String> values = new TreeMap<>();
 
-  /** Path of the configuration file. No replicated directory may contain this file. */
+  /** No replicated directory may contain this file. */
   private final Path file;
 
   private SettingsFile(Path file) {
     this.file = file;
   }
 
-  /** Returns whether the text is a valid cluster name or member name. */
   public static boolean isValidClusterOrMemberName(String text) {
     return NAME.matcher(text).matches();
   }

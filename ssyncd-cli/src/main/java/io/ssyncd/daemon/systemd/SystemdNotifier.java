@@ -51,12 +51,10 @@ public final class SystemdNotifier implements AutoCloseable {
    * @param text a one-line status text
    */
   public record DaemonStatusReport(boolean ready, boolean alive, String text) {
-    /** Reports a daemon that makes progress but is not ready yet. */
     public static DaemonStatusReport starting(String text) {
       return new DaemonStatusReport(/* ready= */ false, /* alive= */ true, text);
     }
 
-    /** Reports a daemon that is ready and makes progress. */
     public static DaemonStatusReport running(String text) {
       return new DaemonStatusReport(/* ready= */ true, /* alive= */ true, text);
     }
@@ -99,8 +97,6 @@ public final class SystemdNotifier implements AutoCloseable {
   /**
    * Starts sending notifications if {@code NOTIFY_SOCKET} is set. Otherwise the returned instance
    * does nothing.
-   *
-   * @param environment the environment variables of this process
    */
   public static SystemdNotifier start(Map<String, String> environment) {
     String address = environment.get("NOTIFY_SOCKET");

@@ -24,8 +24,6 @@ public final class SystemdStatusSupplier implements Supplier<SystemdNotifier.Dae
   private final Supplier<Duration> uptime;
 
   /**
-   * Creates a supplier of status reports for systemd.
-   *
    * @param stalled supplies the time for which a thread of this member has been stuck
    * @param uptime supplies the time since the member started
    */
@@ -36,7 +34,7 @@ public final class SystemdStatusSupplier implements Supplier<SystemdNotifier.Dae
     this.uptime = uptime;
   }
 
-  /** Creates a supplier for a member that has just started. Uptime is measured from this call. */
+  /** Uptime is measured from this call. */
   public static SystemdStatusSupplier of(SyncNode node) {
     long startedNanos = System.nanoTime();
     return new SystemdStatusSupplier(
