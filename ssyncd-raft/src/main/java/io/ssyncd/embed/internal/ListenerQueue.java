@@ -16,8 +16,6 @@ import org.slf4j.LoggerFactory;
  * Delivers changes to one listener, in order and one at a time. If the listener falls too far
  * behind, further changes of each key are merged into one. The backlog is thus bounded by the size
  * of the map, and the listener still reaches the current state. Thread-safe; never blocks.
- *
- * @param <V> the type of the values
  */
 public final class ListenerQueue<V> {
   public static final int MAX_ORDERED_BYTES = 16 * 1024 * 1024;

@@ -63,7 +63,6 @@ sealed interface DiffRequest {
    */
   record EndComparison(UUID comparisonId) implements DiffRequest {}
 
-  /** Returns this request in wire format. */
   default byte[] encode() {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (DataOutputStream to = new DataOutputStream(bytes)) {

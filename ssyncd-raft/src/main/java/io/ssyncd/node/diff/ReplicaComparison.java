@@ -125,10 +125,6 @@ final class ReplicaComparison {
     }
   }
 
-  /**
-   * Tells both members to discard the copies of the replicated state that they made for this
-   * comparison.
-   */
   void endComparisonOnBothMembers() throws InterruptedException {
     for (String member : List.of(first, second)) {
       try {

@@ -63,15 +63,10 @@ public final class ClusterServiceRegistry {
     }
   }
 
-  /** Returns the services, keyed by service code. */
   public SortedMap<Integer, ClusterService> servicesByCode() {
     return Collections.unmodifiableSortedMap(services);
   }
 
-  /**
-   * Returns the status message that each service publishes to the other members, keyed by service
-   * code.
-   */
   public SortedMap<Integer, Bytes> statusMessagesByServiceCode() {
     return statusMessages;
   }

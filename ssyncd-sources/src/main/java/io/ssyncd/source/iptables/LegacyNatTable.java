@@ -59,13 +59,10 @@ final class LegacyNatTable {
    * class that implements it.
    */
   public interface LibC {
-    /** See {@code man 2 socket}. */
     int socket(int domain, int type, int protocol);
 
-    /** See {@code man 2 getsockopt}. */
     int getsockopt(int fd, int level, int name, byte[] value, int[] length);
 
-    /** See {@code man 2 close}. */
     int close(int fd);
   }
 

@@ -25,7 +25,6 @@ public final class DumpEnd {
 
   /** The way in which the end of the dump was detected. */
   public enum How {
-    /** The dump has not ended yet. */
     NOT_YET,
     /** The dump counts as ended because no frame arrived for {@link DumpEnd#QUIET}. */
     QUIET,

@@ -60,12 +60,10 @@ final class ImportedKeyTracker {
     return lastConnectionByKey.containsKey(key);
   }
 
-  /** Returns the number of tracked keys in one Pound service or xt_recent table. */
   int count(ImportedRecordGroup group) {
     return countByGroup.getOrDefault(group, 0);
   }
 
-  /** Returns the number of tracked keys in each farm and table. */
   SortedMap<Scope, Integer> keyCountsPerFarmOrTable() {
     return new TreeMap<>(countByScope);
   }

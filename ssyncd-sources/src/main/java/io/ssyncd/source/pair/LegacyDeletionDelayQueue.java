@@ -85,12 +85,10 @@ final class LegacyDeletionDelayQueue {
     boolean unused = remove(key);
   }
 
-  /** Returns the number of pending deletions in one Pound service or xt_recent table. */
   int countInServiceOrTable(ImportedRecordGroup group) {
     return countByGroup.getOrDefault(group, 0);
   }
 
-  /** Returns the number of pending deletions. */
   int size() {
     return pending.size();
   }

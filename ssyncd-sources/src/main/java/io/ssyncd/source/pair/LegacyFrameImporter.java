@@ -47,8 +47,6 @@ final class LegacyFrameImporter {
   private long clears;
 
   /**
-   * Creates an importer that submits the legacy master's records to the ingest queue.
-   *
    * @param intakeClosed returns true once the ingest queue is permanently closed, which ends the
    *     import
    */
@@ -69,7 +67,6 @@ final class LegacyFrameImporter {
     entries.onConnected(connection);
   }
 
-  /** Returns the number of connections to the legacy master so far. */
   int connectionCount() {
     return connection;
   }

@@ -68,7 +68,6 @@ final class LegacyJiffiesConverter {
    */
   private JiffiesZeroTimeEstimate liveEstimate = new JiffiesZeroTimeEstimate();
 
-  /** Whether a live update has arrived on the current connection. */
   private boolean liveUpdateOnConnection;
 
   private long firstLiveMs = -1;
@@ -118,7 +117,6 @@ final class LegacyJiffiesConverter {
    * larger result is used, because one clock may have been paused or set.
    *
    * @param nowMs the current wall-clock time
-   * @param monotonicMs the current monotonic time
    */
   @Nullable String rejectionReason(long jiffies, long nowMs, long monotonicMs) {
     if (jiffies > INITIAL_JIFFIES + LONGEST_UPTIME_S * rate) {

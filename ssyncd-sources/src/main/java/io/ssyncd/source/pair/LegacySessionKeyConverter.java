@@ -38,7 +38,6 @@ final class LegacySessionKeyConverter {
     return storedByPosition ? fromMaster : labelled;
   }
 
-  /** Returns a session from the legacy master in the form in which the cluster stores it. */
   HttpSession toReplicatedSession(HttpSession fromMaster) {
     return !toReplicatedKey(fromMaster.key()).equals(fromMaster.key())
             && localRecords.kept(fromMaster).orElse(fromMaster) instanceof HttpSession labelled

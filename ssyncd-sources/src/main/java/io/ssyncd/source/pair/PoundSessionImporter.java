@@ -23,7 +23,6 @@ final class PoundSessionImporter {
   final ImportCounters counters = new ImportCounters();
   private long lagMs = Long.MAX_VALUE;
 
-  /** The last access time of each session, as reported by the legacy master. */
   private final Map<HttpKey, Long> masterLastAccessMs = new HashMap<>();
 
   PoundSessionImporter(

@@ -63,11 +63,6 @@ final class XtRecentEntryImporter {
     this.jiffies = jiffies;
   }
 
-  /**
-   * Records a new connection to the legacy master.
-   *
-   * @param connectionNumber the connection's sequence number
-   */
   void onConnected(int connectionNumber) {
     connection = connectionNumber;
     jiffies.onConnected();
@@ -139,7 +134,6 @@ final class XtRecentEntryImporter {
     return row == null ? null : toWallClockEntryIfChanged(key, row);
   }
 
-  /** Returns the keys of the dump entries that have not been converted yet. */
   List<RecentKey> keysAwaitingTimestampConversion() {
     List<RecentKey> waiting = new ArrayList<>();
     rawEntries.forEach(
@@ -236,10 +230,6 @@ final class XtRecentEntryImporter {
         && Math.abs(one.lastSeenMs() - other.lastSeenMs()) <= TOLERANCE_MS;
   }
 
-  /**
-   * Returns whether this importer still stores the raw jiffies timestamps that the legacy master
-   * sent for the xt_recent entry.
-   */
   boolean hasJiffiesTimestampsFor(RecentKey key) {
     return rawEntries.containsKey(key);
   }
