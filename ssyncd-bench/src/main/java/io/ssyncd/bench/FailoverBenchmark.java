@@ -49,7 +49,7 @@ final class FailoverBenchmark {
     this.directory = directory;
   }
 
-  /** Runs the benchmark for each number of sessions. Returns true if no client changed backends. */
+  /** Returns true if no client changed backends. */
   boolean run(int[] sessionCounts, int rounds, ObjectNode out)
       throws IOException, InterruptedException {
     out.put("pound", HttpServingPound.usesRealPound() ? "real" : "stand-in");

@@ -103,12 +103,10 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
     return network.namespaces().get(BALANCERS);
   }
 
-  /** Returns the session cookie value of the client with this number. */
   static String sessionCookie(int client) {
     return "client%07d".formatted(client);
   }
 
-  /** Returns the backend to which the client's session is assigned. */
   static Farm.SimulatedBackend assignedBackend(Farm.SimulatedService service, int client) {
     return service.backends().get(client % BACKENDS);
   }
@@ -120,7 +118,6 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
     return this;
   }
 
-  /** Returns the balancers that are not serving clients. */
   List<TestClusterMember> standbys() {
     return cluster.members().stream().filter(member -> !isServing(member)).toList();
   }
@@ -304,7 +301,6 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
         .orElse(MissingNode.getInstance());
   }
 
-  /** Starts clients that send continuous requests to the VIP. */
   SimulatedClientTraffic startClients(Duration timeout) throws IOException, InterruptedException {
     InetSocketAddress vip = new InetSocketAddress(KeepalivedExample.VIP, HTTP);
     return new SimulatedClientTraffic(clientNamespace(), vip, service(), sessions, timeout);

@@ -72,7 +72,6 @@ final class FailoverTestClients {
     }
   }
 
-  /** Returns the source IP addresses of the clients. */
   static List<String> clientSourceAddresses() {
     return IntStream.range(0, CLIENTS_PER_SERVICE)
         .mapToObj(i -> sessionKeyForClient(SimulatorSessionType.IP, i))
@@ -92,7 +91,6 @@ final class FailoverTestClients {
     return CLIENTS_PER_SERVICE * testCase.before().listeners().get(0).services().size();
   }
 
-  /** Returns the number of clients that send requests to the test case's Pound farm. */
   long clientCount(FarmConfigChangeTestCase testCase) {
     return reached.keySet().stream().filter(client -> client.change().equals(testCase)).count();
   }

@@ -52,7 +52,6 @@ final class HttpServingPound implements AutoCloseable {
   private final @Nullable HttpServer http;
   private final ExecutorService httpExecutor = Executors.newSingleThreadExecutor();
 
-  /** Returns whether the environment selects the real Pound binary instead of the simulator. */
   static boolean usesRealPound() {
     String binary = System.getenv(PoundProcess.REAL_POUND);
     return binary != null && !binary.isBlank();

@@ -171,9 +171,6 @@ final class LargeDatasetBenchmark {
     rounds.add("firstCopyElections", (double) (highestRaftTerm() - term));
   }
 
-  /**
-   * Overwrites some files in the leader's writable dataset and returns the dataset's new checksum.
-   */
   private String overwriteFilesAndComputeChecksum(TestClusterMember leader) {
     writeFiles(leader, "d0", CHANGED_FILES);
     return computeDirectoryChecksum(leader, "live");

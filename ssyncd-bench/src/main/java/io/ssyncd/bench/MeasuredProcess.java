@@ -18,7 +18,6 @@ final class MeasuredProcess implements AutoCloseable {
   private final Path log;
   private final Thread onShutdown;
 
-  /** Starts the process and appends its output to the log file. */
   MeasuredProcess(List<String> command, Path log) throws IOException {
     this.log = log;
     process =

@@ -55,7 +55,6 @@ public class ParserBenchmark {
   private final List<byte[]> chunks = new ArrayList<>();
   private final ChecksumRowHandler sum = new ChecksumRowHandler();
 
-  /** Generates the text of an xt_recent table in the kernel's format. */
   @Setup
   public void generateXtRecentTableText() {
     StringBuilder piece = new StringBuilder();
@@ -84,7 +83,6 @@ public class ParserBenchmark {
     return row.append('\n').toString();
   }
 
-  /** Parses one complete table. */
   @Benchmark
   @OperationsPerInvocation(ROWS)
   public long parse() {

@@ -46,12 +46,6 @@ final class PoundDrillReport {
     this.clients = clients;
   }
 
-  /**
-   * Adds the result of one step of the drill, such as a Pound restart or a failover, to the report.
-   *
-   * @param testCases the test cases whose clients sent requests after the step
-   * @param reassignedClients the clients that reached a different backend than before the step
-   */
   void addStep(
       String stepName,
       List<FarmConfigChangeTestCase> testCases,
@@ -59,7 +53,7 @@ final class PoundDrillReport {
     steps.add(new StepResult(stepName, testCases, reassignedClients));
   }
 
-  /** Prints the report. Returns true if no client wrongly changed backends. */
+  /** Returns true if no client wrongly changed backends. */
   boolean printReportAndCheckPassed(PrintStream out) {
     out.println(
         """

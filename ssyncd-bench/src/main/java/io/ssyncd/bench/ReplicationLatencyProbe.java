@@ -57,10 +57,6 @@ final class ReplicationLatencyProbe {
     return measure(keyPrefix, sessionsPerSecond, seconds, () -> false);
   }
 
-  /**
-   * Creates sessions at the given rate until {@code shouldStop} returns true or {@code seconds}
-   * have passed, and returns their latencies.
-   */
   Latencies measure(
       String keyPrefix, int sessionsPerSecond, int seconds, BooleanSupplier shouldStop)
       throws IOException {

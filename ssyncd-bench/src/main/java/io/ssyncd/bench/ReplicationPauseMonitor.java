@@ -61,7 +61,6 @@ final class ReplicationPauseMonitor implements AutoCloseable {
             + SessionKeyGenerator.withPaddedPrefix(name).prefix());
   }
 
-  /** Discards the gaps measured so far. */
   void reset() {
     trackers.forEach(tracker -> tracker.longest.set(0));
   }

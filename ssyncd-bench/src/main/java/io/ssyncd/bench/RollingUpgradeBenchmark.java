@@ -26,7 +26,7 @@ final class RollingUpgradeBenchmark {
     this.from = from;
   }
 
-  /** Runs the upgrade. Returns true if no request failed and no client changed backends. */
+  /** Returns true if no request failed and no client changed backends. */
   boolean run(int sessions, ObjectNode out) throws IOException, InterruptedException {
     UnpackedDistribution to = UnpackedDistribution.currentBuild();
     try (FailoverBenchmarkCluster balancers =

@@ -128,7 +128,6 @@ final class SessionScalingBenchmark {
         out, "processorUsASession", (totalCpuNanos(cluster) - before) / 1e3 / timed);
   }
 
-  /** Returns the CPU time used by all daemons together. */
   private static long totalCpuNanos(DaemonCluster cluster) {
     return cluster.members().stream()
         .mapToLong(member -> cpuNanos(member.daemonProcess().pid()))

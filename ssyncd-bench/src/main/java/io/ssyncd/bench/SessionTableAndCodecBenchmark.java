@@ -99,10 +99,6 @@ public class SessionTableAndCodecBenchmark {
   private long epoch;
   private long sequence;
 
-  /**
-   * Fills the replicated state, and prepares the encoded batches and the snapshot that the
-   * benchmarks use.
-   */
   @Setup
   public void setUpReplicatedStateAndInputs() throws IOException {
     for (int i = 0; i < RECORDS; i++) {
@@ -164,7 +160,6 @@ public class SessionTableAndCodecBenchmark {
     return outcome;
   }
 
-  /** Measures encoding a batch of mutations into a log entry. */
   @Benchmark
   @OperationsPerInvocation(BATCH)
   public byte[] encodeLogEntry() {
@@ -173,7 +168,6 @@ public class SessionTableAndCodecBenchmark {
     return builder.encode("lb1", epoch, 1);
   }
 
-  /** Measures decoding a log entry into mutations. */
   @Benchmark
   @OperationsPerInvocation(BATCH)
   public Entry decodeLogEntry() throws MalformedEntryException {
@@ -202,7 +196,6 @@ public class SessionTableAndCodecBenchmark {
     return applyLogEntryOrThrow(entry);
   }
 
-  /** Measures obtaining the checksum of the replicated state, which {@code status} reports. */
   @Benchmark
   public String computeDigest() {
     return table.digest();
@@ -221,7 +214,6 @@ public class SessionTableAndCodecBenchmark {
     return newest;
   }
 
-  /** Measures writing a snapshot of the replicated state to memory. */
   @Benchmark
   public ByteArrayOutputStream writeSnapshot() throws IOException {
     ByteArrayOutputStream to = new ByteArrayOutputStream(16 << 20);
@@ -229,7 +221,6 @@ public class SessionTableAndCodecBenchmark {
     return to;
   }
 
-  /** Measures reading and validating a snapshot from memory. */
   @Benchmark
   public SessionTable readSnapshot() throws IOException {
     SessionTable read = new SessionTable();

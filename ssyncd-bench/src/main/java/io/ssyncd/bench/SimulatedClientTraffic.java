@@ -40,7 +40,6 @@ final class SimulatedClientTraffic implements AutoCloseable {
   /**
    * A successful HTTP response.
    *
-   * @param completedAt the time at which the response was complete
    * @param fromExpectedBackend whether the response came from the backend of the client's session
    */
   record Response(Instant completedAt, boolean fromExpectedBackend) {}
@@ -103,14 +102,12 @@ final class SimulatedClientTraffic implements AutoCloseable {
     }
   }
 
-  /** Returns the number of successful responses received after the given time. */
   long countResponsesSince(Instant time) {
     return receivedResponses.stream()
         .filter(response -> response.completedAt().isAfter(time))
         .count();
   }
 
-  /** Returns the time and the reason of each failed request. */
   List<String> failedRequestDescriptions() {
     return List.copyOf(failures);
   }

@@ -91,7 +91,6 @@ final class XtRecentPollingCpuBenchmark {
     }
   }
 
-  /** Returns the number of xt_recent table reads so far, from the daemon's metrics endpoint. */
   private static double fetchXtRecentPollCount() throws IOException, InterruptedException {
     HttpRequest request =
         HttpRequest.newBuilder(URI.create("http://" + METRICS + "/metrics")).build();

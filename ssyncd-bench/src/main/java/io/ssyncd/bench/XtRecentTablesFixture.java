@@ -27,7 +27,6 @@ final class XtRecentTablesFixture implements AutoCloseable {
     this.names = names;
   }
 
-  /** Creates the given number of empty xt_recent tables. */
   static XtRecentTablesFixture create(int tableCount) throws IOException, InterruptedException {
     NetworkNamespace namespace = NetworkNamespace.create();
     List<String> names = IntStream.range(0, tableCount).mapToObj("T%03d"::formatted).toList();
@@ -37,7 +36,6 @@ final class XtRecentTablesFixture implements AutoCloseable {
     return new XtRecentTablesFixture(namespace, names);
   }
 
-  /** Returns the /proc directory that contains the xt_recent tables. */
   Path directory() {
     return namespace.recentTablesDirectory();
   }
@@ -46,14 +44,12 @@ final class XtRecentTablesFixture implements AutoCloseable {
     return names;
   }
 
-  /** Deletes all entries from all tables. */
   void clear() throws IOException {
     for (String name : names) {
       Files.writeString(directory().resolve(name), "/\n", StandardOpenOption.WRITE);
     }
   }
 
-  /** Fills every table with entries, and adds the given number of timestamps to each entry. */
   void fillAllTablesWithEntries(int timestampsPerEntry) throws IOException {
     for (String name : names) {
       try (FileChannel table =

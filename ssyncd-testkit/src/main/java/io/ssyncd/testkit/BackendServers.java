@@ -28,7 +28,6 @@ public final class BackendServers implements Closeable {
             return thread;
           });
 
-  /** Starts the HTTP server for one backend. */
   public void start(Farm.SimulatedBackend backend) throws IOException {
     byte[] body =
         FarmConfigChangeTestCase.backendAddressAndPort(backend).getBytes(StandardCharsets.US_ASCII);

@@ -78,12 +78,10 @@ public final class BalancerNetwork implements AutoCloseable {
     }
   }
 
-  /** Returns the network namespaces of the balancers. */
   public List<NetworkNamespace> namespaces() {
     return List.copyOf(namespaces);
   }
 
-  /** Returns one test cluster host for each balancer's namespace. */
   public List<Host> hosts() {
     List<Host> hosts = new ArrayList<>();
     for (NetworkNamespace namespace : namespaces) {
@@ -93,7 +91,6 @@ public final class BalancerNetwork implements AutoCloseable {
     return hosts;
   }
 
-  /** Returns the network namespace in which the member runs. */
   public NetworkNamespace namespaceOf(TestClusterMember member) {
     return namespaces.get(
         hosts().stream().map(Host::address).toList().indexOf(member.host().address()));
@@ -106,13 +103,11 @@ public final class BalancerNetwork implements AutoCloseable {
     bridge.run("ip", "link", "set", port, connected ? "up" : "down");
   }
 
-  /** Disconnects the member from the network by setting its bridge port down. */
   public void disconnectFromNetwork(TestClusterMember member)
       throws IOException, InterruptedException {
     setLinkUp(namespaceOf(member), false);
   }
 
-  /** Reconnects an isolated member by setting its bridge port up. */
   public void reconnectToNetwork(TestClusterMember member)
       throws IOException, InterruptedException {
     setLinkUp(namespaceOf(member), true);
@@ -124,7 +119,6 @@ public final class BalancerNetwork implements AutoCloseable {
     addOrDeleteDropRule("-A", sender, receiver);
   }
 
-  /** Undoes {@link #dropPackets}. */
   public void stopDroppingPackets(TestClusterMember sender, TestClusterMember receiver)
       throws IOException, InterruptedException {
     addOrDeleteDropRule("-D", sender, receiver);

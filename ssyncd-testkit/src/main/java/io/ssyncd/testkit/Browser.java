@@ -101,7 +101,6 @@ public final class Browser implements AutoCloseable {
         .or(() -> ExternalCommand.findExecutable("chromium"));
   }
 
-  /** Sets the viewport size in pixels and the preferred colour scheme. */
   public void setViewport(int width, int height, boolean darkMode) {
     JsonNode unused =
         callDevToolsMethod(
@@ -119,13 +118,11 @@ public final class Browser implements AutoCloseable {
     unused = callDevToolsMethod("Emulation.setEmulatedMedia", media);
   }
 
-  /** Navigates to the page and waits until the JavaScript condition is true. */
   public void openPageAndAwaitCondition(URI page, String readyConditionScript) {
     JsonNode unused = callDevToolsMethod("Page.navigate", jsonObject("url", page.toString()));
     awaitJavaScriptCondition(readyConditionScript);
   }
 
-  /** Waits until the JavaScript condition is true on the current page. */
   public void awaitJavaScriptCondition(String conditionScript) {
     Awaitility.await(conditionScript)
         .pollInSameThread()
@@ -133,7 +130,6 @@ public final class Browser implements AutoCloseable {
         .until(() -> evaluate(conditionScript).asBoolean());
   }
 
-  /** Evaluates a JavaScript expression on the current page and returns its value. */
   public JsonNode evaluate(String expression) {
     return callDevToolsMethod(
             "Runtime.evaluate", jsonObject("expression", expression).put("returnByValue", true))

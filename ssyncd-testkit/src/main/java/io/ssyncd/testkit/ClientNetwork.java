@@ -16,7 +16,6 @@ import java.util.List;
  * Requires root; see {@link NetworkNamespace#isRunningAsRoot}.
  */
 public final class ClientNetwork implements AutoCloseable {
-  /** Maximum number of clients in the test network. */
   public static final int MAX_CLIENTS = 250;
 
   private static final String CLIENTS = "10.214.1.";
@@ -32,7 +31,6 @@ public final class ClientNetwork implements AutoCloseable {
     this.sender = sender;
   }
 
-  /** Creates a network with one balancer and the given number of clients. */
   public static ClientNetwork createWithClients(int clientCount)
       throws IOException, InterruptedException {
     NetworkNamespace balancer = NetworkNamespace.create();
@@ -90,12 +88,11 @@ public final class ClientNetwork implements AutoCloseable {
     }
   }
 
-  /** Returns the balancer's network namespace, in which tests create their kernel tables. */
   public NetworkNamespace balancerNamespace() {
     return balancer;
   }
 
-  /** Returns the IP address of a client. Numbering starts at 1. */
+  /** Numbering starts at 1. */
   public static String clientAddress(int number) {
     return CLIENTS + number;
   }
@@ -112,11 +109,7 @@ public final class ClientNetwork implements AutoCloseable {
     }
   }
 
-  /**
-   * Writes a script that runs conntrack in the balancer's namespace, and returns its path.
-   *
-   * @param directory the directory in which the script is created
-   */
+  /** Writes a script that runs conntrack in the balancer's namespace, and returns its path. */
   public Path writeConntrackWrapperScript(Path directory) throws IOException {
     Path script = directory.resolve("conntrack-of-" + balancer.name());
     Files.writeString(

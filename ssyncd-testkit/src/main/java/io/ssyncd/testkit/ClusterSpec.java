@@ -47,7 +47,6 @@ public final class ClusterSpec {
     return new ClusterSpec(directory);
   }
 
-  /** Sets the names of the members. */
   public ClusterSpec setMemberNames(String... members) {
     names = List.of(members);
     return this;
@@ -89,7 +88,6 @@ public final class ClusterSpec {
     }
   }
 
-  /** Adds the given Pound farm to every member's configuration. */
   public ClusterSpec addFarm(Farm farm) {
     farms.put(farm.name(), farm);
     return this;
@@ -127,7 +125,6 @@ public final class ClusterSpec {
     return this;
   }
 
-  /** Makes each session write to a simulated Pound as slow as in the real Pound. */
   public ClusterSpec simulateRealPoundWriteLatency() {
     slowPounds = true;
     return this;
@@ -151,19 +148,16 @@ public final class ClusterSpec {
     return this;
   }
 
-  /** Appends a setting to one member's configuration file. */
   public ClusterSpec addMemberConfigLine(String member, String line) {
     linesOf.computeIfAbsent(member, unused -> new ArrayList<>()).add("ssyncd." + line);
     return this;
   }
 
-  /** Sets an environment variable, such as {@code SSYNCD_JAVA_OPTS}, for all daemons. */
   public ClusterSpec setEnvironmentVariable(String name, String value) {
     environment.put(name, value);
     return this;
   }
 
-  /** Sets an environment variable for one member's daemon. */
   public ClusterSpec setMemberEnvironmentVariable(String member, String name, String value) {
     environmentOf.computeIfAbsent(member, unused -> new HashMap<>()).put(name, value);
     return this;

@@ -40,7 +40,6 @@ public final class CommittedSessionKeyCollector implements AutoCloseable {
     }
   }
 
-  /** Returns the number of committed session keys collected so far. */
   public int sessionKeyCount() {
     return firstSeen.size();
   }
@@ -50,7 +49,6 @@ public final class CommittedSessionKeyCollector implements AutoCloseable {
     return Set.copyOf(firstSeen.keySet());
   }
 
-  /** Returns the number of committed session keys that start with the prefix. */
   public long countKeysWithPrefix(String prefix) {
     return firstSeen.keySet().stream().filter(key -> key.startsWith(prefix)).count();
   }

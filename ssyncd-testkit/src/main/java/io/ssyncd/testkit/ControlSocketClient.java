@@ -36,7 +36,6 @@ public final class ControlSocketClient {
   /**
    * A response from the control socket.
    *
-   * @param exitCode the exit code chosen by the daemon
    * @param items the list items that the daemon streamed before its result
    * @param result the command's result; an empty object after an error
    * @param error the error message, or null on success

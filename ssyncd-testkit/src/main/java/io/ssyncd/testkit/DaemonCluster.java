@@ -34,7 +34,6 @@ public final class DaemonCluster implements AutoCloseable {
   public static final Duration TIMEOUT =
       Duration.ofSeconds(Long.getLong("ssyncd.patience.seconds", 90));
 
-  /** Prefix of each member's heading in the diagnostic output. */
   public static final String MEMBER_HEADING_PREFIX = "\n=== ";
 
   private static final Logger log = LoggerFactory.getLogger(DaemonCluster.class);
@@ -314,7 +313,6 @@ public final class DaemonCluster implements AutoCloseable {
     }
   }
 
-  /** Returns every member's status and the end of its log, for failure messages. */
   public String describeMemberStatusesAndLogTails() {
     return members.stream()
         .map(TestClusterMember::describeStatusAndLogTail)

@@ -19,7 +19,6 @@ import java.util.concurrent.TimeUnit;
  * <p>Not thread-safe.
  */
 public final class DaemonProcess implements AutoCloseable {
-  /** How long to wait for the daemon to exit. */
   public static final Duration EXIT_TIMEOUT = Duration.ofSeconds(30);
 
   private final Process process;
@@ -37,7 +36,6 @@ public final class DaemonProcess implements AutoCloseable {
    * Starts a daemon without waiting for it to become ready.
    *
    * @param commandPrefix a command prefix, such as {@code ip netns exec NAME}
-   * @param config the configuration file
    * @param environment variables added to this process's environment
    * @param log the file to which the output is appended
    */
@@ -46,7 +44,6 @@ public final class DaemonProcess implements AutoCloseable {
     return start(UnpackedDistribution.currentBuild(), commandPrefix, config, environment, log);
   }
 
-  /** Starts a daemon from the given distribution, such as an older release. */
   public static DaemonProcess start(
       UnpackedDistribution distribution,
       List<String> commandPrefix,
@@ -95,7 +92,6 @@ public final class DaemonProcess implements AutoCloseable {
     sendSignal("STOP");
   }
 
-  /** Resumes the process with SIGCONT. */
   public void resume() {
     sendSignal("CONT");
   }

@@ -23,7 +23,6 @@ public final class ExternalCommand {
   /**
    * The exit code and output of a finished program.
    *
-   * @param exitCode the exit code
    * @param stdout standard output, decoded as ISO-8859-1 because session keys are arbitrary bytes
    * @param stderr standard error, decoded in the same way
    */
@@ -49,7 +48,6 @@ public final class ExternalCommand {
         .findFirst();
   }
 
-  /** Runs a program in the current directory. */
   public static ExitCodeAndOutput run(List<String> command) {
     return run(Path.of("."), command);
   }
@@ -63,7 +61,6 @@ public final class ExternalCommand {
     return run(directory, command, DEFAULT_TIMEOUT);
   }
 
-  /** Runs a program in the given directory, and fails if it exceeds the given timeout. */
   public static ExitCodeAndOutput run(Path directory, List<String> command, Duration limit) {
     try {
       Process process = new ProcessBuilder(command).directory(directory.toFile()).start();

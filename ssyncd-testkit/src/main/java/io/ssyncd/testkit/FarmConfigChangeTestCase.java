@@ -35,12 +35,10 @@ public record FarmConfigChangeTestCase(
     LEADER,
     ALL;
 
-    /** Returns whether the leader's Pound is restarted. */
     public boolean includesLeader() {
       return this == LEADER || this == ALL;
     }
 
-    /** Returns whether the standbys' Pounds are restarted. */
     public boolean includesStandbys() {
       return this == STANDBYS || this == ALL;
     }

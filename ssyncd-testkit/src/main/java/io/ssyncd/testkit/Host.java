@@ -55,7 +55,6 @@ public record Host(String address, List<String> commandPrefix) {
     }
   }
 
-  /** Returns the command line that runs the given command on this host. */
   public List<String> buildCommandLineToRunOnHost(String... programAndArguments) {
     List<String> command = new ArrayList<>(commandPrefix);
     command.addAll(List.of(programAndArguments));

@@ -26,7 +26,6 @@ public final class InMemoryReplicatedState implements Intake {
   private boolean full;
   private volatile boolean labelsEnabled;
 
-  /** Creates an instance whose replicated state is empty. */
   public InMemoryReplicatedState() {
     table.apply(1, EntryCodec.encode(new Entry.Open(MEMBER, new UUID(0, 1))));
   }
@@ -112,7 +111,7 @@ public final class InMemoryReplicatedState implements Intake {
     return List.copyOf(offered);
   }
 
-  /** Clears the list of offered mutations. The replicated state is not changed. */
+  /** The replicated state is not changed. */
   public synchronized void clearAcceptedMutations() {
     offered.clear();
   }

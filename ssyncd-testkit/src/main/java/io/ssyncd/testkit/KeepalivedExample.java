@@ -99,7 +99,6 @@ public final class KeepalivedExample {
     return directory.resolve("keepalived.fifo");
   }
 
-  /** Returns the text of the member's keepalived.conf, with the given VRRP priority. */
   public String buildConfigText(TestClusterMember member, int vrrpPriority) {
     Path directory = member.directory();
     String text = replaceRequiredText(example, "router_id lb1", "router_id " + member.name());

@@ -121,7 +121,6 @@ public final class L4Farm implements AutoCloseable {
     host.run(command.toArray(String[]::new));
   }
 
-  /** Loads an nftables rule file in the balancer's namespace. */
   public static void loadNftRules(NetworkNamespace balancer, Path rules)
       throws IOException, InterruptedException {
     balancer.run("nft", "-f", rules.toAbsolutePath().toString());
@@ -134,7 +133,6 @@ public final class L4Farm implements AutoCloseable {
     clients.run("ip", "neigh", "flush", "all");
   }
 
-  /** Removes the VIP from the balancer. */
   public void releaseVip(NetworkNamespace balancer) throws IOException, InterruptedException {
     addOrDeleteIpAddress(balancer, "del", VIP4 + "/32", "front");
     addOrDeleteIpAddress(balancer, "del", VIP6 + "/128", "front");
@@ -176,7 +174,6 @@ public final class L4Farm implements AutoCloseable {
     return backends;
   }
 
-  /** Returns the number of clients whose backend differs between the two maps. */
   public static long countClientsWithChangedBackend(
       Map<String, String> before, Map<String, String> after) {
     return before.entrySet().stream()

@@ -43,7 +43,6 @@ public final class LegacyBackupSimulator implements AutoCloseable {
     stalled = true;
   }
 
-  /** Returns whether the master has closed the connection. */
   public boolean isDisconnected() {
     return disconnected;
   }

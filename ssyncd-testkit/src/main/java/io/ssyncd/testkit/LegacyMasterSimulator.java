@@ -62,7 +62,6 @@ public final class LegacyMasterSimulator implements AutoCloseable {
     }
   }
 
-  /** Returns the listening address as {@code address:port}. */
   public String hostAndPort() {
     return address.getHostAddress() + ":" + port;
   }
@@ -78,7 +77,6 @@ public final class LegacyMasterSimulator implements AutoCloseable {
     return this;
   }
 
-  /** Sends the given number of leading bytes of every dump one byte at a time. */
   public synchronized LegacyMasterSimulator sendStartOfDumpByteByByte(int leadingByteCount) {
     singleBytes = leadingByteCount;
     return this;
@@ -169,12 +167,10 @@ public final class LegacyMasterSimulator implements AutoCloseable {
     return this;
   }
 
-  /** Returns the number of stored xt_recent entries. */
   public synchronized int recentEntryCount() {
     return entries.size();
   }
 
-  /** Sends arbitrary bytes to all connected backups. */
   public synchronized void broadcast(byte[] bytes) {
     backups.removeIf(
         backup -> {
@@ -317,7 +313,6 @@ public final class LegacyMasterSimulator implements AutoCloseable {
     goOffline();
   }
 
-  /** Builds the bytes of one legacy protocol frame. */
   private static final class FrameBuilder {
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
 

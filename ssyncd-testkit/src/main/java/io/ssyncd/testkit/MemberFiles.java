@@ -8,11 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/**
- * The paths of a test cluster member's files.
- *
- * @param directory the directory that contains all of the files
- */
+/** The paths of a test cluster member's files. */
 record MemberFiles(Path directory) {
   Path configFile() {
     return directory.resolve("ssyncd.conf");
@@ -34,7 +30,6 @@ record MemberFiles(Path directory) {
     return directory.resolve("ready");
   }
 
-  /** Returns the file that stores the offset of the member's simulated wall clock. */
   Path clockOffsetFile() {
     return directory.resolve("clock");
   }

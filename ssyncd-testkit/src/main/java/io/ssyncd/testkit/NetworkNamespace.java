@@ -105,7 +105,6 @@ public final class NetworkNamespace implements AutoCloseable {
     return enter;
   }
 
-  /** Returns the /proc directory with this namespace's xt_recent tables. */
   public Path recentTablesDirectory() {
     return Path.of("/proc", Long.toString(namespaceHolderPid()), "net", "xt_recent");
   }
@@ -214,13 +213,10 @@ public final class NetworkNamespace implements AutoCloseable {
     /** The {@code CLONE_NEWNET} flag, which selects a network namespace in {@code setns(2)}. */
     int NETWORK = 0x40000000;
 
-    /** Calls {@code open(2)}. */
     int open(String path, int flags);
 
-    /** Calls {@code setns(2)}. */
     int setns(int fd, int type);
 
-    /** Calls {@code close(2)}. */
     int close(int fd);
   }
 

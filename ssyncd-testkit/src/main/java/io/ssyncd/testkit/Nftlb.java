@@ -22,7 +22,6 @@ public final class Nftlb implements AutoCloseable {
     this.process = process;
   }
 
-  /** Returns whether this host has nftlb. */
   public static boolean isInstalled() {
     return Files.isExecutable(PROGRAM);
   }

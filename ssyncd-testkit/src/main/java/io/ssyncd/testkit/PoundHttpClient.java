@@ -58,7 +58,6 @@ public final class PoundHttpClient {
   /**
    * Sends one HTTP request to Pound and returns the response's headers and body.
    *
-   * @param listenerAddress the address of Pound's listener
    * @param path the service's URL path
    * @param key the session key: an address of this host for {@link SimulatorSessionType#IP};
    *     otherwise bytes without spaces or line breaks

@@ -34,16 +34,13 @@ public interface PoundProcess extends AutoCloseable {
   /** Returns the farm that Pound serves. Its ports may differ from those requested at startup. */
   Farm farm();
 
-  /** Returns the path of the pound.cfg. */
   Path configFile();
 
-  /** Returns the path of Pound's session socket. */
   Path sessionSocket();
 
   /** Returns the pid of the process that owns the session socket. */
   long pid();
 
-  /** Returns whether the process identified by {@link #pid} is still running. */
   boolean isAlive();
 
   /**
@@ -85,14 +82,12 @@ public interface PoundProcess extends AutoCloseable {
    */
   List<SimulatedSession> sessions() throws IOException;
 
-  /** Returns Pound's log output, for failure messages. */
   String readLog();
 
   /** Kills Pound. */
   @Override
   void close();
 
-  /** Encodes text as a session key in ISO-8859-1. */
   static byte[] encodeSessionKeyAsLatin1(String text) {
     return text.getBytes(StandardCharsets.ISO_8859_1);
   }

@@ -32,7 +32,6 @@ public final class PoundSessionSocketClient implements Closeable {
     this.selector = selector;
   }
 
-  /** Connects to Pound's session socket at the given path. */
   public static PoundSessionSocketClient connect(Path socket) throws IOException {
     SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(socket));
     channel.configureBlocking(false);
@@ -91,7 +90,6 @@ public final class PoundSessionSocketClient implements Closeable {
     return java.util.Arrays.copyOf(all, count);
   }
 
-  /** Reads until no data has arrived for the given duration, and returns the bytes. */
   public byte[] readUntilQuiet(Duration idleTime) throws IOException {
     while (!closedByPeer && tryReceiveIntoBuffer(idleTime.toMillis())) {
       // The loop condition reads and buffers the data.
@@ -137,7 +135,6 @@ public final class PoundSessionSocketClient implements Closeable {
     }
   }
 
-  /** Requests a dump of the farm's sessions and returns the frames. */
   public List<PoundSyncFrame> requestDump(String farm, Duration idleTime) throws IOException {
     return requestDump(farm, 0, Duration.ZERO, idleTime);
   }
@@ -151,7 +148,6 @@ public final class PoundSessionSocketClient implements Closeable {
     return readFrames(expectedFrameCount, timeout, idleTime);
   }
 
-  /** Returns whether Pound has closed the connection. */
   public boolean isClosedByPeer() {
     return closedByPeer;
   }

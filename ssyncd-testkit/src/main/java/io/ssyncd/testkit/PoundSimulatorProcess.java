@@ -188,7 +188,6 @@ public final class PoundSimulatorProcess implements PoundProcess {
     return Integer.parseInt(runCommand("expire"));
   }
 
-  /** Freezes the simulator's clock at the given time. */
   public void freezeClockAt(long unixSeconds) throws IOException {
     runCommand("clock " + unixSeconds);
   }

@@ -172,7 +172,6 @@ public record PoundSyncFrame(
     return value;
   }
 
-  /** Concatenates the byte arrays. */
   public static byte[] concat(byte[]... pieces) {
     ByteArrayOutputStream all = new ByteArrayOutputStream();
     for (byte[] piece : pieces) {

@@ -21,8 +21,6 @@ final class PoundctlRunner {
   private final Farm farm;
 
   /**
-   * Creates a runner for one Pound instance.
-   *
    * @param socket the path in the {@code Control} directive of pound.cfg
    */
   PoundctlRunner(Path binary, Path socket, Farm farm) {

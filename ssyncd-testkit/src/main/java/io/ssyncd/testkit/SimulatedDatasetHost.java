@@ -17,7 +17,6 @@ import java.util.stream.Stream;
  * #unavailableReason}.
  */
 public final class SimulatedDatasetHost implements AutoCloseable {
-  /** Name of the ZFS pool on every simulated host. */
   public static final String POOL = "tank";
 
   private static final long BYTES = 512L << 20;

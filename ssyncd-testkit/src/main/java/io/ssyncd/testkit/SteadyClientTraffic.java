@@ -50,7 +50,6 @@ public final class SteadyClientTraffic {
     return member.name() + "-" + rounds.getOrDefault(member.name(), 0) + "-";
   }
 
-  /** Stops the traffic at all members. */
   public void stop() {
     cluster.members().forEach(this::stopTrafficTo);
   }

@@ -20,8 +20,6 @@ public final class SystemdSocket implements AutoCloseable {
   private final UnixDatagramChannel channel;
 
   /**
-   * Binds the notification socket.
-   *
    * @param address a path, or {@code @} followed by an abstract socket name, as in {@code
    *     NOTIFY_SOCKET}
    */

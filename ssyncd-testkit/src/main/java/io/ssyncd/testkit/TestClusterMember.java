@@ -45,37 +45,30 @@ public final class TestClusterMember implements AutoCloseable {
     this.clock = clock;
   }
 
-  /** Returns the member's name as it appears in the configuration. */
   public String name() {
     return name;
   }
 
-  /** Returns the host on which the member runs. */
   public Host host() {
     return host;
   }
 
-  /** Returns the directory that contains all of the member's files. */
   public Path directory() {
     return files.directory();
   }
 
-  /** Returns the path of the member's ssyncd.conf. */
   public Path configFile() {
     return files.configFile();
   }
 
-  /** Returns the directory that holds the member's Raft log. */
   public Path dataDirectory() {
     return files.dataDirectory();
   }
 
-  /** Returns the path of the daemon's control socket. */
   public Path controlSocket() {
     return files.controlSocket();
   }
 
-  /** Returns the path of the track file that the daemon writes for keepalived. */
   public Path keepalivedTrackFile() {
     return files.keepalivedTrackFile();
   }
@@ -85,7 +78,6 @@ public final class TestClusterMember implements AutoCloseable {
     return files.poundDirectory().resolve("ssync_" + farm + ".socket");
   }
 
-  /** Returns the path of this member's copy of the farm's pound.cfg. */
   public Path poundConfig(String farm) {
     return files.poundConfig(farm);
   }
@@ -168,13 +160,11 @@ public final class TestClusterMember implements AutoCloseable {
     suspended = true;
   }
 
-  /** Resumes the daemon with SIGCONT. */
   public void resume() {
     daemonProcess().resume();
     suspended = false;
   }
 
-  /** Returns whether the daemon is running and not suspended. */
   public boolean isAliveAndNotSuspended() {
     return isAlive() && !suspended;
   }
@@ -184,7 +174,6 @@ public final class TestClusterMember implements AutoCloseable {
     return daemonProcess().terminateAndAwaitExitCode();
   }
 
-  /** Runs {@code ssyncdctl} with the given arguments on the member's host. */
   public ExternalCommand.ExitCodeAndOutput runCtl(String... args) {
     List<String> command = new ArrayList<>(host.commandPrefix());
     command.add(installedDistribution().ssyncdctlPath().toString());
@@ -216,7 +205,6 @@ public final class TestClusterMember implements AutoCloseable {
     }
   }
 
-  /** Returns the member's Raft address as {@code host:port}. */
   public String raftHostAndPort() {
     return host.address() + ":" + Host.PORT;
   }
@@ -235,7 +223,6 @@ public final class TestClusterMember implements AutoCloseable {
     }
   }
 
-  /** Returns whether the member's status contains a warning with the given code. */
   public boolean hasWarning(String code) {
     return status()
         .filter(
@@ -263,7 +250,6 @@ public final class TestClusterMember implements AutoCloseable {
     return daemonProcess().readLog();
   }
 
-  /** Returns the member's status and the end of its log, for failure messages. */
   public String describeStatusAndLogTail() {
     String state =
         isAlive()

@@ -12,7 +12,6 @@ public record UnpackedDistribution(Path home) {
   /** System property with the distribution's directory. The Maven build sets it. */
   public static final String PROPERTY = "ssyncd.distribution";
 
-  /** Returns the distribution that the current build produced. */
   public static UnpackedDistribution currentBuild() {
     String home = System.getProperty(PROPERTY);
     if (home == null) {
@@ -31,12 +30,10 @@ public record UnpackedDistribution(Path home) {
     return found;
   }
 
-  /** Returns the path of the daemon's start script. */
   public Path ssyncdPath() {
     return home.resolve("bin/ssyncd");
   }
 
-  /** Returns the path of the command-line tool. */
   public Path ssyncdctlPath() {
     return home.resolve("bin/ssyncdctl");
   }

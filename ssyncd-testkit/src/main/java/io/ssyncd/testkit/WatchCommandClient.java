@@ -34,7 +34,6 @@ public final class WatchCommandClient implements AutoCloseable {
     /**
      * Called on the reader thread for each added or updated session.
      *
-     * @param key the session's key
      * @param receivedAtNanos the {@link System#nanoTime} at which this process read the event
      */
     void onPut(String key, long receivedAtNanos);

@@ -29,7 +29,6 @@ public final class AdjustableClock implements LongSupplier {
     }
   }
 
-  /** Makes the clock follow the system time again. */
   public synchronized void resetToSystemTime() {
     fixed = Long.MIN_VALUE;
     offset = 0;

@@ -27,7 +27,6 @@ public record Farm(
     globalServices = List.copyOf(globalServices);
   }
 
-  /** Creates a farm without global services. */
   public Farm(String name, List<SimulatedListener> listeners) {
     this(name, listeners, List.of());
   }
@@ -82,7 +81,6 @@ public record Farm(
       this(name, type, id, ttlSeconds, backends, emergency, "");
     }
 
-    /** Creates a service without an Emergency backend. */
     public SimulatedService(
         String name,
         SimulatorSessionType type,
@@ -129,12 +127,10 @@ public record Farm(
     /** Priority of a backend that has no {@code Priority} directive. */
     public static final int DEFAULT_PRIORITY = 5;
 
-    /** Returns an enabled backend with the default priority. */
     public static SimulatedBackend of(String address, int port) {
       return new SimulatedBackend(address, port, DEFAULT_PRIORITY, false);
     }
 
-    /** Returns whether this entry is a {@code Redirect} instead of a real backend. */
     public boolean isRedirect() {
       return address.equals(REDIRECT);
     }

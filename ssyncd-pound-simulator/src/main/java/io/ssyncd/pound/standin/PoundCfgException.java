@@ -4,12 +4,10 @@ package io.ssyncd.pound.standin;
 public final class PoundCfgException extends Exception {
   private static final long serialVersionUID = 1L;
 
-  /** Creates an exception whose message states the error and its location. */
   public PoundCfgException(String message) {
     super(message);
   }
 
-  /** Creates an exception with a cause. The message states the error and its location. */
   public PoundCfgException(String message, Throwable cause) {
     super(message, cause);
   }

@@ -52,17 +52,14 @@ public final class PoundSimulator implements Closeable {
     public static final SimulatorOptions DEFAULT =
         new SimulatorOptions(Duration.ofSeconds(60), () -> System.currentTimeMillis() / 1000, 1);
 
-    /** Creates options that do not imitate Pound's slow session writes. */
     public SimulatorOptions(Duration sweepInterval, LongSupplier clock, long seed) {
       this(sweepInterval, clock, seed, false);
     }
 
-    /** Returns a copy with a different interval for deleting expired sessions. */
     public SimulatorOptions withSweepInterval(Duration interval) {
       return new SimulatorOptions(interval, clock, seed, simulateWriteCost);
     }
 
-    /** Returns a copy with a different clock. */
     public SimulatorOptions withClock(LongSupplier unixSeconds) {
       return new SimulatorOptions(sweepInterval, unixSeconds, seed, simulateWriteCost);
     }
@@ -170,7 +167,6 @@ public final class PoundSimulator implements Closeable {
     return socket;
   }
 
-  /** Returns the farm configuration with which the simulator was started. */
   public Farm farm() {
     return farm;
   }
@@ -184,7 +180,7 @@ public final class PoundSimulator implements Closeable {
     return requireService(listener, service).routeClientRequestToBackend(key);
   }
 
-  /** Refreshes an existing session. Returns false if the key has no session. */
+  /** Returns false if the key has no session. */
   public boolean refreshSession(int listener, int service, byte[] key) {
     return requireService(listener, service).refreshSession(key);
   }
@@ -219,7 +215,6 @@ public final class PoundSimulator implements Closeable {
         .markBackendDeadAndDeleteSessions(backend);
   }
 
-  /** Marks a dead backend as alive again. */
   public void reviveBackend(int listener, int service, int backend) {
     requireServiceWithBackend(listener, service, backend).reviveBackend(backend);
   }
@@ -307,7 +302,6 @@ public final class PoundSimulator implements Closeable {
     worker.start();
   }
 
-  /** Closes every connection and the socket. */
   @Override
   public synchronized void close() {
     worker.close();

@@ -44,8 +44,6 @@ final class SimulatedPoundReceiveBuffer {
   private final byte[] simulatedPoundBuffer;
 
   /**
-   * Creates an empty buffer.
-   *
    * @param simulateWriteCost whether to imitate the CPU cost of Pound, which moves its entire
    *     receive buffer after each request
    */

@@ -72,7 +72,6 @@ final class SimulatedPoundWorker implements Closeable {
     return worker;
   }
 
-  /** Starts accepting connections and reading requests. */
   void start() {
     server.start();
   }

@@ -119,7 +119,7 @@ final class SimulatedSessionTable {
     }
   }
 
-  /** Refreshes an existing session. Returns false if the key has no session. */
+  /** Returns false if the key has no session. */
   synchronized boolean refreshSession(byte[] key) {
     return updateLastAccess(truncateKey(key)) != null;
   }
@@ -252,7 +252,6 @@ final class SimulatedSessionTable {
     return text.length <= MAX_REQUEST_KEY_BYTES ? text : Arrays.copyOf(text, MAX_REQUEST_KEY_BYTES);
   }
 
-  /** Returns the bytes before the first NUL. */
   static byte[] truncateAtFirstNul(byte[] bytes) {
     for (int i = 0; i < bytes.length; i++) {
       if (bytes[i] == 0) {

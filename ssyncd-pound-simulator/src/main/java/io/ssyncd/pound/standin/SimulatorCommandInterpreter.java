@@ -50,8 +50,6 @@ public final class SimulatorCommandInterpreter {
   private CompletableFuture<Long> rate = CompletableFuture.completedFuture(0L);
 
   /**
-   * Creates a command interpreter for a simulator.
-   *
    * @param clock the clock with which the simulator was started
    */
   public SimulatorCommandInterpreter(PoundSimulator pound, AdjustableClock clock) {

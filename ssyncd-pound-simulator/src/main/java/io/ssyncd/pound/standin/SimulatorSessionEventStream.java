@@ -83,7 +83,6 @@ final class SimulatorSessionEventStream implements SimulatorEventSender {
     return listening;
   }
 
-  /** Returns whether a failed send has disabled session events permanently. */
   boolean areEventsDisabledBySendFailure() {
     return disabledBySendFailure;
   }
@@ -101,7 +100,6 @@ final class SimulatorSessionEventStream implements SimulatorEventSender {
     return sent.sum();
   }
 
-  /** Returns whether a send is currently waiting for the client to read. */
   boolean isSendBlocked() {
     return blocked;
   }

@@ -104,7 +104,6 @@ final class SimulatorSessionSocketServer implements Closeable {
     }
   }
 
-  /** Stops reading from the socket after the given number of further session writes. */
   void stallAfterSessionWrites(long additionalWrites) {
     stallAt = handler.storedSessionCount() + additionalWrites;
   }

@@ -17,10 +17,6 @@ public enum SimulatorSessionType {
   BASIC,
   HEADER;
 
-  /**
-   * Returns whether a pound.cfg {@code Session} block of this type requires an {@code ID}
-   * directive.
-   */
   public boolean requiresIdDirective() {
     return this == COOKIE || this == URL || this == HEADER;
   }

@@ -48,7 +48,6 @@ public final class PeersDrill implements AutoCloseable {
     this.recipe = Recipe.readFrom(UnpackedDistribution.currentBuild());
   }
 
-  /** Runs the drill, and exits the JVM with its exit code. */
   public static void main(String[] args) throws IOException {
     long seed = ThreadLocalRandom.current().nextInt(1_000_000);
     boolean busyHost = false;

@@ -33,7 +33,6 @@ final class BulkSessionGenerator {
   private final int perSecond;
   private final Duration limit;
 
-  /** The numbers of requests that were served and that failed. */
   record RequestCounts(long served, long failed) {}
 
   private BulkSessionGenerator(int count, int perSecond, Duration limit) {

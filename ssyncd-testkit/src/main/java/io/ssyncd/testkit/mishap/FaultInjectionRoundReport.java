@@ -47,7 +47,6 @@ final class FaultInjectionRoundReport {
     evidence.add("At " + currentTimeOfDay() + ": " + message);
   }
 
-  /** Marks this test round as failed, and requests a new cluster for the next round. */
   void failAndRequestNewCluster(String message) {
     recordFailure(message);
     needsRebuild = true;

@@ -170,7 +170,6 @@ final class HandoverUnderTrafficCheck {
     }
   }
 
-  /** Returns a report with the totals of all rounds. */
   String summary(int farmCount) {
     return """
     %s, %d rounds:

@@ -12,7 +12,6 @@ import java.util.Optional;
 
 /** Builds and parses the minimal HTTP messages that the test's clients and servers exchange. */
 final class HttpMessages {
-  /** The name of the session cookie. */
   static final String COOKIE = "sid";
 
   private static final int BUFFER_CHARS = 512;
@@ -61,7 +60,6 @@ final class HttpMessages {
     return readLine(in);
   }
 
-  /** Reads the start line and the headers. */
   static List<String> readStartLineAndHeaders(BufferedReader in) throws IOException {
     List<String> head = new ArrayList<>(List.of(readLine(in)));
     for (String line = readLine(in); !line.isEmpty(); line = readLine(in)) {

@@ -22,7 +22,6 @@ final class HttpResponder implements Closeable {
   private static final int BACKLOG = 512;
   private static final int IDLE_MILLIS = 30_000;
 
-  /** Chooses the body of a response. */
   interface ResponseBodyProvider {
     /**
      * Returns the body, or empty for status 503.

@@ -236,7 +236,6 @@ final class MishapCheck {
     longestRecovery = Collections.max(List.of(longestRecovery, time.orElse(Duration.ZERO)));
   }
 
-  /** Returns a report with the totals of all rounds. */
   String summary(int farmCount) {
     return ("The leader was killed in %d rounds, with a longest interruption of %s. The longest"
             + " recovery took %s. Over whole rounds, including the mishaps themselves, %d"

@@ -37,7 +37,6 @@ public final class MishapDrill {
 
   private MishapDrill() {}
 
-  /** Runs the fault injection test and exits the JVM with the test's exit code. */
   public static void main(String[] args) throws InterruptedException {
     int exit;
     try {

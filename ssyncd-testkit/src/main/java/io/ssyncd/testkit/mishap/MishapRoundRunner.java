@@ -95,7 +95,6 @@ final class MishapRoundRunner implements AutoCloseable {
     return testbed;
   }
 
-  /** Prints the failed rounds and the total. Returns whether all rounds passed. */
   boolean printSummaryAndCheckAllPassed() {
     failures.forEach(failure -> System.out.println("FAILED " + failure));
     System.out.printf("%d of %d rounds passed.%n", count - failures.size(), count);

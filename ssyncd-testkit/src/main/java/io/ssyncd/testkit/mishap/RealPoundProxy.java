@@ -15,7 +15,6 @@ final class RealPoundProxy implements Proxy {
   private final NetworkNamespace namespace;
   private final RealPound pound;
 
-  /** Starts Pound in the given network namespace. */
   RealPoundProxy(NetworkNamespace namespace, Path directory, Farm farm)
       throws IOException, InterruptedException {
     this.namespace = namespace;

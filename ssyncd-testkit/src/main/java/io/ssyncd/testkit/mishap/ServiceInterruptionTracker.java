@@ -18,7 +18,6 @@ final class ServiceInterruptionTracker {
     this.farms = farms;
   }
 
-  /** Starts a new measurement. */
   synchronized void reset() {
     for (FarmKind kind : farms) {
       lastServed.put(kind, System.nanoTime());

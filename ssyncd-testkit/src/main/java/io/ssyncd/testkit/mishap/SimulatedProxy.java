@@ -109,7 +109,7 @@ final class SimulatedProxy implements Proxy {
 
     /**
      * Runs the simulator and its HTTP listener. The arguments are the path of pound.cfg and the
-     * name of an {@link DrillOptions.SessionWriteCpuCost} constant.
+     * name of a {@link DrillOptions.SessionWriteCpuCost} constant.
      */
     public static void main(String[] args) throws IOException, PoundCfgException {
       Path config = Path.of(args[0]);

@@ -64,7 +64,6 @@ record StatusCommandResult(
     return texts;
   }
 
-  /** Formats the member's state on one line, followed by one line for each warning. */
   String describeStateAndWarnings() {
     if (error != null) {
       return balancer + ": no status (" + error + ")";

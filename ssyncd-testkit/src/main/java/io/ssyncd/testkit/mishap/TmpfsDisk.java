@@ -57,7 +57,6 @@ final class TmpfsDisk implements AutoCloseable {
     Files.deleteIfExists(fillerFile());
   }
 
-  /** Deletes all files. */
   void deleteAllFiles() {
     ExternalCommand.run(List.of("find", path.toString(), "-mindepth", "1", "-delete"))
         .assertSuccess();

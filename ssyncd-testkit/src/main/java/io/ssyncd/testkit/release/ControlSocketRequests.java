@@ -59,7 +59,6 @@ public final class ControlSocketRequests {
         .path("versions");
   }
 
-  /** Returns the status of the testbed's dataset, including the list of its snapshots. */
   public static JsonNode fetchDatasetStatus(TestClusterMember member) {
     return send(member, newRequest("data-status").put("set", ReleaseTestbed.DATASET))
         .result()

@@ -25,8 +25,8 @@ final class DatasetWorkload implements Workload {
   }
 
   /**
-   * Returns the expected {@link DirectoryTreeLister} of each dataset snapshot, by snapshot name,
-   * oldest first.
+   * Returns the expected {@linkplain DirectoryTreeLister file listing} of each dataset snapshot, by
+   * snapshot name, oldest first.
    */
   Map<String, SortedMap<String, String>> expectedTreesBySnapshot() {
     return Collections.unmodifiableMap(generations);

@@ -27,7 +27,6 @@ public final class EarlierReleases {
     return List.of("1.1.0");
   }
 
-  /** Returns the most recent release. */
   public static String latest() {
     List<String> releases = allVersions();
     return releases.get(releases.size() - 1);

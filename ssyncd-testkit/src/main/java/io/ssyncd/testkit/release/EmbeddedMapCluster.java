@@ -62,7 +62,6 @@ public final class EmbeddedMapCluster implements AutoCloseable {
     return List.copyOf(members);
   }
 
-  /** Returns a member's map with text keys and values. */
   public static ReplicatedMap<String, String> textMap(ClusterMember member, String name) {
     return member.map(name, Codec.UTF8, Codec.UTF8);
   }

@@ -24,8 +24,8 @@ final class FileSetWorkload implements Workload {
   }
 
   /**
-   * Returns the expected {@link DirectoryTreeLister} of each published version of the file set, by
-   * version number.
+   * Returns the expected {@linkplain DirectoryTreeLister file listing} of each published version of
+   * the file set, by version number.
    */
   SortedMap<Long, SortedMap<String, String>> expectedTreesByVersion() {
     return Collections.unmodifiableSortedMap(versions);
@@ -39,7 +39,7 @@ final class FileSetWorkload implements Workload {
     publish(leader, newRequest("files-write").put("note", "round " + round), tree);
   }
 
-  /** Rolls the file set back to its first version. The rollback is published as a new version. */
+  /** The rollback is published as a new version. */
   void rollBackFileSetToFirstVersion(TestClusterMember leader) {
     long first = versions.firstKey();
     publish(

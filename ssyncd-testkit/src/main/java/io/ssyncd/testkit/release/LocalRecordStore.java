@@ -21,7 +21,6 @@ public interface LocalRecordStore {
    */
   Set<String> addTestRecords(TestClusterMember member, int round);
 
-  /** Returns all records in the member's Pound or kernel, as one string each. */
   Set<String> readRecordsFromPoundOrKernel(TestClusterMember member);
 
   /**

@@ -274,7 +274,6 @@ public final class ReleaseTestbed implements AutoCloseable {
     cluster().awaitThat(member.name() + " collects", () -> cluster().awaitLeader() == member);
   }
 
-  /** Returns the directory in which the member keeps the replicated file set. */
   public Path fileSetDirectory(TestClusterMember member) {
     return member.directory().resolve(FILE_SET);
   }
@@ -316,7 +315,6 @@ public final class ReleaseTestbed implements AutoCloseable {
         .assertSuccess();
   }
 
-  /** Waits until the member reports that it serves the writable copy of the replicated dataset. */
   public void awaitDatasetWritable(TestClusterMember member) {
     cluster()
         .awaitThat(
@@ -347,8 +345,8 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   /**
-   * Returns the {@link DirectoryTreeLister} of each named dataset snapshot that exists on the
-   * member's disk.
+   * Returns the {@linkplain DirectoryTreeLister file listing} of each named dataset snapshot that
+   * exists on the member's disk.
    */
   public SortedMap<String, SortedMap<String, String>> listFilesOfDatasetSnapshots(
       TestClusterMember member, Set<String> snapshotNames) {
