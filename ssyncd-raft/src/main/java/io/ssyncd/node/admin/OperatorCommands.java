@@ -3,7 +3,6 @@ package io.ssyncd.node.admin;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.NodeConfig;
-import io.ssyncd.node.SyncNode;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.util.SortedMap;
@@ -33,7 +32,7 @@ public final class OperatorCommands {
   }
 
   /**
-   * Validates an operator's command and commits it to the Raft log; see {@link SyncNode#execute}.
+   * Validates an operator's command and commits it to the Raft log; see {@code SyncNode.execute}.
    */
   public CompletableFuture<Void> execute(Entry.Operation operation) {
     return farms.requireKnownFarm(operation).thenCompose(checked -> commands.execute(operation));
@@ -41,7 +40,7 @@ public final class OperatorCommands {
 
   /**
    * Deletes records from the replicated state, and returns the number removed from each local
-   * kernel table; see {@link SyncNode#clear}.
+   * kernel table; see {@code SyncNode.clear}.
    */
   public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
     if (!config.witness() && !clears.canDetectReplayedClearCommands()) {

@@ -1,7 +1,6 @@
 package io.ssyncd.node.lifecycle;
 
 import io.ssyncd.node.NodeConfig;
-import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.base.MaintenanceModeFlag;
 import io.ssyncd.node.leader.HandoverPreparation;
 import io.ssyncd.node.leader.LeadershipTransferCoordinator;
@@ -19,10 +18,10 @@ import org.slf4j.LoggerFactory;
  */
 public final class HandoverAndMaintenanceCommands {
   /**
-   * Uses {@link SyncNode}'s logger, so that operators can configure these log messages under a
+   * Uses {@code SyncNode}'s logger, so that operators can configure these log messages under a
    * public class name.
    */
-  private static final Logger log = LoggerFactory.getLogger(SyncNode.class);
+  private static final Logger log = LoggerFactory.getLogger("io.ssyncd.node.SyncNode");
 
   private final NodeConfig config;
   private final LeadershipTransferDelayer transferDelay;
@@ -48,7 +47,7 @@ public final class HandoverAndMaintenanceCommands {
 
   /**
    * Transfers leadership to the named member, or to the best successor if the name is null; see
-   * {@link SyncNode#transfer}. First waits briefly for any sessions that were created without a
+   * {@code SyncNode.transfer}. First waits briefly for any sessions that were created without a
    * quorum to be committed; see {@link LeadershipTransferDelayer} and {@link HandoverPreparation}.
    */
   public CompletableFuture<Void> transferTo(@Nullable String member) {
@@ -61,7 +60,7 @@ public final class HandoverAndMaintenanceCommands {
   }
 
   /**
-   * Turns maintenance mode on or off; see {@link SyncNode#takeOutOfService}. Blocks while the
+   * Turns maintenance mode on or off; see {@code SyncNode.takeOutOfService}. Blocks while the
    * leader prepares its handover, and while the setting is written to disk.
    */
   public void setMaintenanceMode(boolean enabled) throws IOException {

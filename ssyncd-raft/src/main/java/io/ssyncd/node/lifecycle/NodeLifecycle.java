@@ -5,7 +5,6 @@ import io.ssyncd.log.LogListener;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.NodeConfig;
-import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.base.DataDirectory;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -21,10 +20,10 @@ import org.slf4j.LoggerFactory;
  */
 public final class NodeLifecycle {
   /**
-   * Uses {@link SyncNode}'s logger, so that operators can configure these log messages under a
+   * Uses {@code SyncNode}'s logger, so that operators can configure these log messages under a
    * public class name.
    */
-  private static final Logger log = LoggerFactory.getLogger(SyncNode.class);
+  private static final Logger log = LoggerFactory.getLogger("io.ssyncd.node.SyncNode");
 
   /** Creates the node's components once its data directory is open. */
   @FunctionalInterface
@@ -86,14 +85,14 @@ public final class NodeLifecycle {
 
   /**
    * Returns a future that completes with the reason when a fatal error halts this member; see
-   * {@link SyncNode#halted}.
+   * {@code SyncNode.halted}.
    */
   public CompletableFuture<String> whenHalted() {
     return haltReason.copy();
   }
 
   /**
-   * Commits pending changes, hands over the VIP and stops the node; see {@link SyncNode#close}.
+   * Commits pending changes, hands over the VIP and stops the node; see {@code SyncNode.close}.
    * Only the first call has an effect.
    */
   public void close() {

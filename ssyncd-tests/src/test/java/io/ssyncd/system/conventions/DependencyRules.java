@@ -17,17 +17,22 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.Source;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import io.ssyncd.daemon.control.ControlDispatcher;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /**
  * ArchUnit rules for the allowed dependencies between packages. {@link ArchitectureRulesTest} runs
@@ -293,8 +298,9 @@ final class DependencyRules {
           .resideInAnyPackage(JNR);
 
   /**
-   * The {@link SyncNode} facade is exempt from the cycle check because it wires all node packages
-   * together.
+   * The {@link SyncNode} facade is exempt from the cycle check, because the public API fixes it in
+   * the same package as the types that its components use. {@link #componentsDoNotKnowTheirFacade}
+   * forbids the way back.
    */
   @ArchTest
   static final ArchRule packagesFormNoCycles =
@@ -303,6 +309,31 @@ final class DependencyRules {
           .should()
           .beFreeOfCycles()
           .ignoreDependency(belongToAnyOf(SyncNode.class), alwaysTrue());
+
+  /** Also reads the sources, because an import for a Javadoc link leaves no trace in a class. */
+  @ArchTest
+  static void componentsDoNotKnowTheirFacade(JavaClasses classes) throws IOException {
+    checkSubpackagesDoNotKnow(SyncNode.class, "ssyncd-raft", classes);
+    checkSubpackagesDoNotKnow(ControlDispatcher.class, "ssyncd-cli", classes);
+  }
+
+  private static void checkSubpackagesDoNotKnow(Class<?> facade, String module, JavaClasses classes)
+      throws IOException {
+    noClasses()
+        .that()
+        .resideInAPackage(facade.getPackageName() + ".*..")
+        .should()
+        .dependOnClassesThat(belongToAnyOf(facade))
+        .check(classes);
+    Path root = Path.of("..", module, "src/main/java", facade.getPackageName().replace('.', '/'));
+    try (Stream<Path> files = Files.walk(root)) {
+      for (Path file : files.filter(Files::isRegularFile).toList()) {
+        assertThat(Files.readAllLines(file))
+            .as("the imports of %s", file)
+            .doesNotContain("import " + facade.getName() + ";");
+      }
+    }
+  }
 
   @ArchTest
   static void nodePackagesDependOnlyOnLowerLayers(JavaClasses classes) {

@@ -1,7 +1,6 @@
 package io.ssyncd.daemon.control.api;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.control.ControlDispatcher;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
@@ -14,7 +13,7 @@ import java.io.IOException;
 public interface ControlHandler {
   /**
    * Handles one request. An implementation either completes the reply exactly once, or throws an
-   * exception that {@link ControlDispatcher} turns into an error reply.
+   * exception that the {@link ControlRequestDispatcher} turns into an error reply.
    *
    * @throws IOException if the client has disconnected
    * @throws IllegalArgumentException if the request is invalid ({@link ExitCode#USAGE})
