@@ -6,8 +6,9 @@ import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.StatusResponse.FileSetSummary;
 import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.WarningField;
+import io.ssyncd.node.warning.WarningType;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -76,7 +77,7 @@ public final class StatusSummary {
                 behind.add(formatName.apply(member.name()));
               }
             });
-    if (warningsOfType(status, WarningCatalogue.DIGEST_DIFFERS).findAny().isPresent()) {
+    if (warningsOfType(status, ClusterWarning.DIGEST_DIFFERS).findAny().isPresent()) {
       return "NOT IN SYNC: members hold different records; run ssyncdctl digest";
     }
     if (!unreachable.isEmpty()) {
@@ -146,7 +147,7 @@ public final class StatusSummary {
    * is assumed to be reachable.
    */
   private static long countMembersInMaintenance(ClusterView status) {
-    return warningsOfType(status, WarningCatalogue.OUT_OF_SERVICE)
+    return warningsOfType(status, ClusterWarning.OUT_OF_SERVICE)
         .map(WarningField.MEMBER::valueIn)
         .filter(name -> name == null || isReachable(status, name))
         .count();
@@ -184,7 +185,7 @@ public final class StatusSummary {
         + "; do not change pound.cfg until all members run this release";
   }
 
-  private static Stream<Warning> warningsOfType(ClusterView status, WarningCatalogue warningType) {
+  private static Stream<Warning> warningsOfType(ClusterView status, WarningType warningType) {
     return status.warnings().stream().map(WarningView::toWarning).filter(warningType::matches);
   }
 

@@ -9,7 +9,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Strangers;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.HostWarning;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
@@ -131,7 +131,7 @@ final class FilePermissionMonitor implements StatusPart {
     settingsByProblem.forEach(
         (text, names) ->
             warnings.add(
-                WarningCatalogue.OTHERS_CAN_CHANGE.createWarning(
+                HostWarning.OTHERS_CAN_CHANGE.createWarning(
                     String.join(", ", names) + ": " + text)));
     return warnings;
   }

@@ -5,7 +5,7 @@ import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.socket.ControlSockets;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.log.atomix.disk.FreeSpace;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.HostWarning;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -98,7 +98,7 @@ final class FreeDiskSpaceWaiter {
         new WaitingToJoinHandler(
             settings.node().name(),
             settings.node().log().cluster(),
-            WarningCatalogue.DISK_FULL.code(),
+            HostWarning.DISK_FULL.code(),
             () -> statusMessage,
             () -> stopRequest.complete(ExitCode.OK));
     try (ControlSockets socket = new ControlSockets(settings.control(), waiting)) {

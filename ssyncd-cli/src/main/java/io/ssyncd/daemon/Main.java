@@ -19,7 +19,7 @@ import io.ssyncd.log.io.DiskErrors;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.log.net.HostLookup;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.HostWarning;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.UnknownHostException;
@@ -246,7 +246,7 @@ public final class Main implements Callable<Integer> {
     for (Warning each :
         collectStartupWarnings(
             settings, FilePermissionMonitor.forConfigCheck(settings, file), setup.warnings())) {
-      boolean note = WarningCatalogue.NOT_CHECKED.matches(each);
+      boolean note = HostWarning.NOT_CHECKED.matches(each);
       printError((note ? "note: " : "warning: ") + each.text());
       fine &= note;
     }

@@ -4,8 +4,9 @@ import io.ssyncd.daemon.settings.HostNameResolver;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.HostWarning;
 import io.ssyncd.node.warning.WarningField;
+import io.ssyncd.node.warning.WarningType;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
 import java.net.SocketException;
@@ -68,14 +69,14 @@ final class MemberAddressCheck {
     HostNameResolver.LookupResult result = self ? listenResult : cachedDnsResultForMember(name);
     if (result.timedOut()) {
       return createWarningAboutMember(
-          WarningCatalogue.NOT_CHECKED,
+          HostWarning.NOT_CHECKED,
           name,
           "The address of %s could not be checked, because resolving %s took more than %d s."
               .formatted(name, memberAddress.host(), HostNameResolver.TIMEOUT.toSeconds()));
     }
     if (result.address().isEmpty()) {
       return createWarningAboutMember(
-          WarningCatalogue.ADDRESS_UNRESOLVED,
+          HostWarning.ADDRESS_UNRESOLVED,
           name,
           "The host name %s of member %s does not resolve, so %s. Use an IP address in cluster.members, or add the name to /etc/hosts."
               .formatted(
@@ -88,7 +89,7 @@ final class MemberAddressCheck {
     // A sidecar forwards connections to a listen address on loopback.
     if (result.isLoopback() && clusterSpansMultipleHosts && !(self && log.listen().isPresent())) {
       return createWarningAboutMember(
-          WarningCatalogue.ADDRESS_LOOPBACK,
+          HostWarning.ADDRESS_LOOPBACK,
           name,
           "Member %s has the loopback address %s, so %s. Use its network address in cluster.members, or correct /etc/hosts."
               .formatted(
@@ -113,13 +114,13 @@ final class MemberAddressCheck {
         return Optional.empty();
       }
       return createWarningAboutMember(
-          WarningCatalogue.ADDRESS_NOT_LOCAL,
+          HostWarning.ADDRESS_NOT_LOCAL,
           log.member(),
           "No interface of this host has the address %s of member %s, so the other members cannot reach it. Check the settings node, cluster.members and cluster.listen."
               .formatted(describeListenAddress(), log.member()));
     } catch (SocketException e) {
       return createWarningAboutMember(
-          WarningCatalogue.NOT_CHECKED,
+          HostWarning.NOT_CHECKED,
           log.member(),
           "This host's addresses could not be checked: " + e.getMessage());
     }
@@ -154,7 +155,7 @@ final class MemberAddressCheck {
   }
 
   private static Optional<Warning> createWarningAboutMember(
-      WarningCatalogue warningType, String member, String text) {
+      WarningType warningType, String member, String text) {
     return Optional.of(warningType.createWarning(text, WarningField.MEMBER.withValue(member)));
   }
 }

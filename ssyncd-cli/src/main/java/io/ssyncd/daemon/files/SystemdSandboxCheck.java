@@ -2,7 +2,7 @@ package io.ssyncd.daemon.files;
 
 import io.ssyncd.files.FileSet;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.FileSetWarning;
 import io.ssyncd.node.warning.WarningField;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import java.io.IOException;
@@ -82,7 +82,7 @@ final class SystemdSandboxCheck {
     return missing.isEmpty()
         ? Optional.empty()
         : Optional.of(
-            WarningCatalogue.FILES_SANDBOX.createWarning(
+            FileSetWarning.FILES_SANDBOX.createWarning(
                 "file set "
                     + set.name()
                     + ": no version can be installed on this member, because the systemd unit is"

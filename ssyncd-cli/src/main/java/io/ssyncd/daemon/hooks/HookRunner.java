@@ -7,7 +7,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClientDataRedactor;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.HostWarning;
 import io.ssyncd.source.program.ProgramRun;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -290,11 +290,11 @@ public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCl
     lock.lock();
     try {
       List<Warning> all = new ArrayList<>();
-      failures.values().forEach(text -> all.add(WarningCatalogue.HOOK_FAILED.createWarning(text)));
+      failures.values().forEach(text -> all.add(HostWarning.HOOK_FAILED.createWarning(text)));
       Long last = skippedNanos;
       if (last != null && System.nanoTime() - last < SKIP_WARNING_DURATION.toNanos()) {
         all.add(
-            WarningCatalogue.HOOK_SKIPPED.createWarning(
+            HostWarning.HOOK_SKIPPED.createWarning(
                 skipped
                     + " hook runs were skipped, because the queue already held "
                     + MAX_QUEUED_RUNS

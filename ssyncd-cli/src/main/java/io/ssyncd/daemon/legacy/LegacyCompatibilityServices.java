@@ -11,7 +11,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.LegacyPairWarning;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.sink.pair.BackupFigures;
 import io.ssyncd.sink.pair.BackupListener;
@@ -154,7 +154,7 @@ public final class LegacyCompatibilityServices
         .ifPresent(
             report ->
                 all.add(
-                    WarningCatalogue.IMPORT_DISCONNECTED.createWarning(
+                    LegacyPairWarning.IMPORT_DISCONNECTED.createWarning(
                         "The session import cannot reach the legacy master "
                             + report.master()
                             + " and keeps retrying: "

@@ -5,7 +5,7 @@ import io.ssyncd.log.RepeatedFailure;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.LegacyPairWarning;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
@@ -91,7 +91,7 @@ final class LegacyControlSocket implements AutoCloseable {
     return problem.isEmpty()
         ? List.of()
         : List.of(
-            WarningCatalogue.LEGACY_SOCKET.createWarning("control.legacy-socket: " + problem));
+            LegacyPairWarning.LEGACY_SOCKET.createWarning("control.legacy-socket: " + problem));
   }
 
   private synchronized void runHousekeeping() {

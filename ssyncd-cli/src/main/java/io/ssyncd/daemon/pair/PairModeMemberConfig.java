@@ -13,7 +13,7 @@ import io.ssyncd.log.SharedKey;
 import io.ssyncd.log.atomix.AtomixLog;
 import io.ssyncd.node.Identity;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.ClusterWarning;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -320,7 +320,7 @@ record PairModeMemberConfig(
     List<Warning> all = new ArrayList<>();
     boolean loopback = isLoopback(ownAddress);
     all.add(
-        WarningCatalogue.PLAIN_TEXT.createWarning(
+        ClusterWarning.PLAIN_TEXT.createWarning(
             loopback
                 ? "In pair mode, members communicate in plain text. Both members use loopback"
                     + " addresses, so the traffic stays on this host."
@@ -328,14 +328,14 @@ record PairModeMemberConfig(
                     + " traffic can read sessions. To use TLS, switch to a configuration file."));
     if (key.isEmpty() && !loopback) {
       all.add(
-          WarningCatalogue.NO_KEY.createWarning(
+          ClusterWarning.NO_KEY.createWarning(
               "Because of --insecure, anyone who can reach "
                   + ownAddress.text()
                   + " can join the cluster and modify sessions. Use --key-file instead."));
     }
     if (resolve(ownAddress.host()).isAnyLocalAddress()) {
       all.add(
-          WarningCatalogue.ALL_ADDRESSES.createWarning(
+          ClusterWarning.ALL_ADDRESSES.createWarning(
               "Port "
                   + ownAddress.port()
                   + " is open on all addresses of this host, because neither -a nor --bind was"

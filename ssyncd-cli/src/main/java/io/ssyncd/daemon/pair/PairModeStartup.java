@@ -4,7 +4,7 @@ import io.ssyncd.daemon.control.WaitingToJoinHandler;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.socket.ControlSocket;
 import io.ssyncd.daemon.settings.Settings;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.ClusterWarning;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
@@ -110,7 +110,7 @@ public final class PairModeStartup {
             new WaitingToJoinHandler(
                 LocalHostInfo.defaultMemberName(),
                 null,
-                WarningCatalogue.NOT_A_MEMBER.code(),
+                ClusterWarning.NOT_A_MEMBER.code(),
                 backupStartup::waitingForMasterMessage,
                 quit::countDown))) {
       control.start();

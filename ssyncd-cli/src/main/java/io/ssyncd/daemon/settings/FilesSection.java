@@ -3,7 +3,7 @@ package io.ssyncd.daemon.settings;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.FileSetWarning;
 import io.ssyncd.source.program.ProgramFile;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -68,7 +68,7 @@ final class FilesSection {
   private void enforceEncryptionPolicy(ConfigSection files, boolean plainTextAllowed) {
     if (plainTextAllowed) {
       warnings.add(
-          WarningCatalogue.FILES_PLAIN_TEXT.createWarning(
+          FileSetWarning.FILES_PLAIN_TEXT.createWarning(
               "File sets are replicated without encryption. Anyone who can capture that traffic can"
                   + " read the files, including private keys, and anyone who can modify it can"
                   + " become root on every member. Configure cluster.tls."));
@@ -173,7 +173,7 @@ final class FilesSection {
           .ifPresent(
               why ->
                   warnings.add(
-                      WarningCatalogue.FILES_PROGRAM.createWarning(
+                      FileSetWarning.FILES_PROGRAM.createWarning(
                           "The program in "
                               + fileSetSection.qualifiedName(key)
                               + " cannot be run: "

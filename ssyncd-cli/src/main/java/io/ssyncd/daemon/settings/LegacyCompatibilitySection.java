@@ -3,7 +3,7 @@ package io.ssyncd.daemon.settings;
 import io.ssyncd.log.AddressRange;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.LegacyPairWarning;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -51,7 +51,7 @@ final class LegacyCompatibilitySection {
     listen.ifPresent(
         at ->
             warnings.add(
-                WarningCatalogue.OLD_BACKUPS.createWarning(
+                LegacyPairWarning.OLD_BACKUPS.createWarning(
                     "Any client in "
                         + allow
                         + " that connects to "

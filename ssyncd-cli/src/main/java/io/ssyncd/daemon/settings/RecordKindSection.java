@@ -2,7 +2,7 @@ package io.ssyncd.daemon.settings;
 
 import io.ssyncd.node.NodeConfig.Limits;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.HostWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -53,7 +53,7 @@ record RecordKindSection(
       return Optional.empty();
     }
     return Optional.of(
-        WarningCatalogue.SECTION_NOT_ENABLED.createWarning(
+        HostWarning.SECTION_NOT_ENABLED.createWarning(
             "The section %1$s lacks enabled = true, so this member does not replicate %1$s records automatically. Set %1$s.enabled = true to replicate them, or false to silence this warning."
                 .formatted(kind.word())));
   }

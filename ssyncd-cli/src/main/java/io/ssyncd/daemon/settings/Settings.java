@@ -7,7 +7,7 @@ import io.ssyncd.log.AddressRange;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.HostWarning;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
@@ -98,7 +98,7 @@ public record Settings(
     public List<Warning> warnings() {
       return mode.contains(PosixFilePermission.OTHERS_WRITE)
           ? List.of(
-              WarningCatalogue.CONTROL_OPEN.createWarning(
+              HostWarning.CONTROL_OPEN.createWarning(
                   "control.mode lets every user on this host control the cluster and delete its"
                       + " records. Remove the write permission for others."))
           : List.of();

@@ -8,7 +8,8 @@ import io.ssyncd.log.tls.CredentialsException;
 import io.ssyncd.log.tls.MemberName;
 import io.ssyncd.log.tls.TlsFiles;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.ClusterWarning;
+import io.ssyncd.node.warning.HostWarning;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -111,11 +112,10 @@ final class TransportSecuritySettings {
       Credentials credentials = Credentials.load(files, self);
       files
           .exposure()
-          .ifPresent(text -> warnings.add(WarningCatalogue.KEY_READABLE.createWarning(text)));
+          .ifPresent(text -> warnings.add(HostWarning.KEY_READABLE.createWarning(text)));
       credentials
           .endsSoon(Instant.now())
-          .ifPresent(
-              text -> warnings.add(WarningCatalogue.CERTIFICATE_EXPIRES.createWarning(text)));
+          .ifPresent(text -> warnings.add(ClusterWarning.CERTIFICATE_EXPIRES.createWarning(text)));
     } catch (CredentialsException e) {
       rethrowIfDiskError(e);
       tls.wrong(e.part().word(), String.valueOf(e.getMessage()));
@@ -150,7 +150,7 @@ final class TransportSecuritySettings {
             : "Members communicate in plain text, so anyone with access to the network path can"
                 + " read or modify sessions. Configure cluster.tls.";
     warnings.add(
-        WarningCatalogue.PLAIN_TEXT.createWarning(
+        ClusterWarning.PLAIN_TEXT.createWarning(
             cluster.has("key-file") ? text : text + IMPERSONATION_WARNING));
   }
 

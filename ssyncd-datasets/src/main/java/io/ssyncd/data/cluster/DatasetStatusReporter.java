@@ -7,7 +7,7 @@ import io.ssyncd.data.DatasetStatus.ReplicaSyncState;
 import io.ssyncd.data.Generation;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.DatasetWarning;
 import io.ssyncd.node.warning.WarningField;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -126,7 +126,7 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
     for (ClusterLink.Member member : cluster.balancerMembers()) {
       if (member.reachable() && datasetStateOn(member.name(), datasetName).isEmpty()) {
         all.add(
-            WarningCatalogue.DATA_DIFFER.createWarning(
+            DatasetWarning.DATA_DIFFER.createWarning(
                 member.name() + " does not have dataset " + datasetName + " in data.sets",
                 WarningField.MEMBER.withValue(member.name())));
       } else if (member.reachable()
@@ -135,7 +135,7 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
               .filter(DatasetMemberStatus.LocalCopyState::failing)
               .isPresent()) {
         all.add(
-            WarningCatalogue.DATA_BEHIND.createWarning(
+            DatasetWarning.DATA_BEHIND.createWarning(
                 "dataset "
                     + datasetName
                     + ": replication is failing on "
@@ -156,12 +156,12 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
                   + " when the backup was saved. On the member with the newest data, run ssyncdctl"
                   + " switch master and ssyncdctl data start "
                   + datasetName;
-      all.add(WarningCatalogue.DATA_NOT_STARTED.createWarning("dataset " + datasetName + text));
+      all.add(DatasetWarning.DATA_NOT_STARTED.createWarning("dataset " + datasetName + text));
       return all;
     }
     if (!isDatasetWritableOnLeader(datasetName)) {
       all.add(
-          WarningCatalogue.DATA_NOT_LIVE.createWarning(
+          DatasetWarning.DATA_NOT_LIVE.createWarning(
               "dataset "
                   + datasetName
                   + " is not live (writable) on the leader. It was last live on "
@@ -178,14 +178,14 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
     DatasetCatalogue.ReplicaState known = catalogue.replicas().get(replica.member());
     if (age == null || known == null) {
       return List.of(
-          WarningCatalogue.DATA_BEHIND.createWarning(
+          DatasetWarning.DATA_BEHIND.createWarning(
               "dataset " + datasetName + ": " + replica.member() + " has no complete replica",
               WarningField.MEMBER.withValue(replica.member())));
     }
     List<Warning> all = new ArrayList<>();
     if (age.compareTo(cluster.config.snapshotInterval().multipliedBy(3).plusMinutes(1)) > 0) {
       all.add(
-          WarningCatalogue.DATA_BEHIND.createWarning(
+          DatasetWarning.DATA_BEHIND.createWarning(
               "dataset "
                   + datasetName
                   + ": the replica on "
@@ -201,7 +201,7 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
         && left.compareTo(ADVANCE_WARNING) < 0
         && !diskStatus(datasetName).supportsBookmarks()) {
       all.add(
-          WarningCatalogue.DATA_AWAY.createWarning(
+          DatasetWarning.DATA_AWAY.createWarning(
               "dataset "
                   + datasetName
                   + ": "
@@ -223,7 +223,7 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
     DatasetDriver.DiskStatus localDiskStatus = diskStatus(datasetName);
     if (!localDiskStatus.preservedCopies().isEmpty()) {
       all.add(
-          WarningCatalogue.DATA_ASIDE.createWarning(
+          DatasetWarning.DATA_ASIDE.createWarning(
               "dataset "
                   + datasetName
                   + ": this member kept copies of local data that may be missing from the leader's"
@@ -234,7 +234,7 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
     }
     if (!localDiskStatus.unreplicatedPaths().isEmpty()) {
       all.add(
-          WarningCatalogue.DATA_NESTED.createWarning(
+          DatasetWarning.DATA_NESTED.createWarning(
               "dataset "
                   + datasetName
                   + ": these nested subvolumes or mounts are not replicated: "
@@ -244,7 +244,7 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
     if (catalogue != null && !catalogue.liveMember().equals(cluster.self)) {
       if (!localDiskStatus.strayPaths().isEmpty()) {
         all.add(
-            WarningCatalogue.DATA_STRAY.createWarning(
+            DatasetWarning.DATA_STRAY.createWarning(
                 "dataset "
                     + datasetName
                     + ": this standby has local files at "
@@ -254,7 +254,7 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
       }
       if (!localDiskStatus.promotionBlockers().isEmpty()) {
         all.add(
-            WarningCatalogue.DATA_FAILED.createWarning(
+            DatasetWarning.DATA_FAILED.createWarning(
                 "dataset "
                     + datasetName
                     + " would fail to go live (become writable) on this member: "
@@ -273,9 +273,9 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
   private static Warning failureToWarning(String datasetName, Exception failure) {
     String text = "dataset " + datasetName + ": " + failure.getMessage();
     return switch (DatasetException.reasonOf(failure)) {
-      case FULL -> WarningCatalogue.DATA_FULL.createWarning(text);
-      case BUSY -> WarningCatalogue.DATA_BUSY.createWarning(text);
-      default -> WarningCatalogue.DATA_FAILED.createWarning(text);
+      case FULL -> DatasetWarning.DATA_FULL.createWarning(text);
+      case BUSY -> DatasetWarning.DATA_BUSY.createWarning(text);
+      default -> DatasetWarning.DATA_FAILED.createWarning(text);
     };
   }
 

@@ -8,7 +8,7 @@ import io.ssyncd.data.Generation;
 import io.ssyncd.data.stream.DatasetStreamServer;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.DatasetWarning;
 import io.ssyncd.node.warning.WarningField;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import java.io.IOException;
@@ -140,7 +140,7 @@ final class DatasetSupervisor {
       }
     } catch (IOException e) {
       listenFailure =
-          WarningCatalogue.DATA_PORT.createWarning(
+          DatasetWarning.DATA_PORT.createWarning(
               "other members cannot pull datasets from this member, because it cannot listen on"
                   + " data.port "
                   + cluster.config.port()

@@ -6,9 +6,10 @@ import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.UnpublishablePath;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.FileSetWarning;
 import io.ssyncd.node.warning.WarningField;
 import io.ssyncd.node.warning.WarningSubjectNames;
+import io.ssyncd.node.warning.WarningType;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -61,7 +62,7 @@ final class FileSetWarnings {
                   + state.unreplicatedFilesText().replaceAll("\\p{Cc}", "?");
           all.add(
               WarningField.MEMBER.addToWarningIfAbsent(
-                  createWarning(WarningCatalogue.FILES_WITHHELD, set, text), member.name()));
+                  createWarning(FileSetWarning.FILES_WITHHELD, set, text), member.name()));
         }
       }
     }
@@ -72,11 +73,11 @@ final class FileSetWarnings {
                   + " files write %s on the member with the correct files, or ssyncdctl files"
                   + " restore %s %d to return to the backup's version")
               .formatted(set, set, restored.number());
-      all.add(createWarning(WarningCatalogue.FILES_NOT_STARTED, set, text));
+      all.add(createWarning(FileSetWarning.FILES_NOT_STARTED, set, text));
     } else if (!started) {
       all.add(
           createWarning(
-              WarningCatalogue.FILES_NOT_STARTED,
+              FileSetWarning.FILES_NOT_STARTED,
               set,
               "no version has been published yet, so no files are replicated"));
     }
@@ -94,25 +95,25 @@ final class FileSetWarnings {
     return lines.stream()
         .map(
             line ->
-                createWarning(WarningCatalogue.FILES_DISPLACED, set, "on " + member + ", " + line))
+                createWarning(FileSetWarning.FILES_DISPLACED, set, "on " + member + ", " + line))
         .map(warning -> WarningField.MEMBER.addToWarningIfAbsent(warning, member))
         .toList();
   }
 
-  private void addWarning(WarningCatalogue warningType, String text) {
+  private void addWarning(WarningType warningType, String text) {
     all.add(createWarning(warningType, text));
   }
 
   private void addLagWarning(ClusterLink.Member member, String text) {
-    Warning warning = createWarning(WarningCatalogue.FILES_BEHIND, member.name() + text);
+    Warning warning = createWarning(FileSetWarning.FILES_BEHIND, member.name() + text);
     all.add(WarningField.MEMBER.addToWarningIfAbsent(warning, member.name()));
   }
 
-  private Warning createWarning(WarningCatalogue warningType, String text) {
+  private Warning createWarning(WarningType warningType, String text) {
     return createWarning(warningType, set.name(), text);
   }
 
-  private static Warning createWarning(WarningCatalogue warningType, String set, String text) {
+  private static Warning createWarning(WarningType warningType, String set, String text) {
     return warningType.createWarning(
         "file set " + set + ": " + text,
         WarningField.SUBJECT.withValue(WarningSubjectNames.subjectForFileSet(set)));
@@ -160,7 +161,7 @@ final class FileSetWarnings {
     }
     if (!others.isEmpty()) {
       addWarning(
-          WarningCatalogue.FILES_DIFFER,
+          FileSetWarning.FILES_DIFFER,
           others.entrySet().stream()
               .map(each -> each.getKey() + " " + each.getValue())
               .collect(Collectors.joining("; ")));
@@ -170,7 +171,7 @@ final class FileSetWarnings {
     boolean proven = current != null && current.state() == FileSetVersion.RolloutState.PROVEN;
     if (proven && members.size() > 1 && copies.size() == 1) {
       addWarning(
-          WarningCatalogue.FILES_ONE_COPY,
+          FileSetWarning.FILES_ONE_COPY,
           "only "
               + copies.get(0)
               + " has the current version. Bring another member of the file set back online");
@@ -194,7 +195,7 @@ final class FileSetWarnings {
     List<Path> conflictCopyDirectories = worker.conflictDirectories();
     if (!conflictCopyDirectories.isEmpty()) {
       addWarning(
-          WarningCatalogue.FILES_ASIDE,
+          FileSetWarning.FILES_ASIDE,
           "this member keeps conflict copies of overwritten local edits in "
               + conflictCopyDirectories.get(0)
               + (conflictCopyDirectories.size() > 1
@@ -203,28 +204,28 @@ final class FileSetWarnings {
     }
     if (!worker.localDirectory().receivesFileChangeEvents() && !worker.isDirectoryMissing()) {
       addWarning(
-          WarningCatalogue.FILES_UNWATCHED,
+          FileSetWarning.FILES_UNWATCHED,
           "the inotify watch limit is reached, so edits are detected late. Raise"
               + " fs.inotify.max_user_watches");
     }
     List<UnpublishablePath> withheld = worker.localDirectory().pathsWithheldFromPublishing();
     if (!withheld.isEmpty()) {
       addWarning(
-          WarningCatalogue.FILES_WITHHELD,
+          FileSetWarning.FILES_WITHHELD,
           "some files on this member are not replicated: " + UnpublishablePath.describe(withheld));
     }
     String unpublished = worker.localEditPublisher().describeUnpublishedEdits();
     if (!worker.scanError().isEmpty()) {
       addWarning(
           worker.isDirectoryMissing()
-              ? WarningCatalogue.FILES_SHRUNK
-              : WarningCatalogue.FILES_UNPUBLISHED,
+              ? FileSetWarning.FILES_SHRUNK
+              : FileSetWarning.FILES_UNPUBLISHED,
           worker.scanError());
     } else if (worker.localEditPublisher().publishRefusalReason()
         == FileSetRefusedException.RefusalReason.SHRUNK) {
-      addWarning(WarningCatalogue.FILES_SHRUNK, unpublished);
+      addWarning(FileSetWarning.FILES_SHRUNK, unpublished);
     } else if (!unpublished.isEmpty()) {
-      addWarning(WarningCatalogue.FILES_UNPUBLISHED, unpublished);
+      addWarning(FileSetWarning.FILES_UNPUBLISHED, unpublished);
     }
   }
 }

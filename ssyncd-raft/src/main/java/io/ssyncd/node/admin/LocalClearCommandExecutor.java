@@ -8,7 +8,7 @@ import io.ssyncd.node.base.FailureCause;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -179,7 +179,7 @@ public final class LocalClearCommandExecutor implements TableListener {
             + ": Cleared or purged records could not be removed from this host ("
             + FailureCause.messageOf(cause)
             + "). Repeat the command.";
-    failures.put(localFeed.feed(), WarningCatalogue.CLEAR_FAILED.createWarning(text));
+    failures.put(localFeed.feed(), RecordWarning.CLEAR_FAILED.createWarning(text));
     if (cause instanceof IOException) {
       log.warn(text);
     } else {

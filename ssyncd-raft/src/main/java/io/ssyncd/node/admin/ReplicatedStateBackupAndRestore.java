@@ -19,7 +19,7 @@ import io.ssyncd.node.base.FailureCause;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.ingest.CapacityLimit;
 import io.ssyncd.node.ingest.RecordLimiter;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
@@ -211,7 +211,7 @@ public final class ReplicatedStateBackupAndRestore {
     RestoreUnderWay unfinished = table.restoring().orElse(null);
     return unfinished == null
         ? null
-        : WarningCatalogue.RESTORE_UNFINISHED.createWarning(
+        : ClusterWarning.RESTORE_UNFINISHED.createWarning(
             "The restore of the snapshot from "
                 + Instant.ofEpochMilli(unfinished.savedAtMs())
                 + " is in progress or was interrupted after "

@@ -6,7 +6,7 @@ import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.log.io.DiskErrors;
 import io.ssyncd.node.Identity;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.HostWarning;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -205,7 +205,7 @@ public final class DataDirectory implements AutoCloseable {
       missingDirectoryWarning = null;
     } else if (missingDirectoryWarning == null) {
       Warning warning =
-          WarningCatalogue.DATA_DIRECTORY_GONE.createWarning(
+          HostWarning.DATA_DIRECTORY_GONE.createWarning(
               "The data directory "
                   + directory
                   + " was removed or replaced, so this member's changes are no longer saved to"

@@ -1,7 +1,7 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.PoundWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import java.time.Duration;
@@ -73,7 +73,7 @@ public final class FollowerTrafficDetector {
     warning =
         merged.isEmpty() && lost.isEmpty()
             ? null
-            : WarningCatalogue.FOLLOWER_TRAFFIC.createWarning(
+            : PoundWarning.FOLLOWER_TRAFFIC.createWarning(
                 "Clients are using this member's proxy, but another member is the leader."
                     + describeReplicationStatusOfFarms(merged, "are being forwarded to the leader")
                     + describeReplicationStatusOfFarms(lost, "are not being replicated")

@@ -8,7 +8,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
@@ -178,14 +178,14 @@ public final class LocalFeed {
   public List<Warning> warnings() {
     if (!endpoint.isOpen()) {
       return List.of(
-          WarningCatalogue.FEED_REFUSED.createWarning(
+          RecordWarning.FEED_REFUSED.createWarning(
               "Replication of " + feed + " cannot be started on this host: " + openError));
     }
     List<Warning> all = new ArrayList<>();
     Stream.ofNullable(health.failedOrPartialWriteWarning()).forEach(all::add);
     if (counters.hasDroppedOversizedChangeWithin(OVERSIZE_WARNING_DURATION, System.nanoTime())) {
       all.add(
-          WarningCatalogue.UNFIT_CHANGES.createWarning(
+          RecordWarning.UNFIT_CHANGES.createWarning(
               feed
                   + ": "
                   + counters.oversizedChangeCount()

@@ -7,7 +7,7 @@ import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.IngestQueueCounters;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -394,7 +394,7 @@ public final class LocalFeedRegistry implements HostRecords {
     int over = excessFeedCount;
     return over == 0
         ? null
-        : WarningCatalogue.TOO_MANY_FEEDS.createWarning(
+        : RecordWarning.TOO_MANY_FEEDS.createWarning(
             "This member can replicate at most "
                 + MAX_FEEDS
                 + " farms and record kinds. "

@@ -5,7 +5,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Scope;
@@ -294,12 +294,12 @@ public final class SinkWriteHealthTracker {
   /** Returns a warning if the last write failed or was incomplete, or null. */
   synchronized @Nullable Warning failedOrPartialWriteWarning() {
     if (state == SinkState.FAILED) {
-      return WarningCatalogue.SINK_FAILED.createWarning(
+      return RecordWarning.SINK_FAILED.createWarning(
           "The records of " + feed + " could not be restored on this host: " + lastError);
     }
     return state != SinkState.PARTIAL
         ? null
-        : WarningCatalogue.SINK_PARTIAL.createWarning(
+        : RecordWarning.SINK_PARTIAL.createWarning(
             feed
                 + ": The last write of the replicated records was incomplete. "
                 + reports.stream().mapToLong(ScopeReport::refused).sum()

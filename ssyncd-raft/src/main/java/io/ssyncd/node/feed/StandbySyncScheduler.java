@@ -14,7 +14,7 @@ import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.base.CancellableTask;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.vip.VipWatch;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.PoundWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -434,7 +434,7 @@ public final class StandbySyncScheduler implements TableListener {
             .collect(Collectors.joining("; "));
     return paused.isEmpty()
         ? null
-        : WarningCatalogue.NOT_KEPT_CURRENT.createWarning(
+        : PoundWarning.NOT_KEPT_CURRENT.createWarning(
             "The standby sync on this member is paused or incomplete (" + paused + ").");
   }
 }

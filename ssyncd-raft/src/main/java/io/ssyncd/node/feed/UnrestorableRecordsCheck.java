@@ -3,7 +3,7 @@ package io.ssyncd.node.feed;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -139,7 +139,7 @@ public final class UnrestorableRecordsCheck {
     String text = describeUnrestorableRecords();
     return text == null
         ? null
-        : WarningCatalogue.NOT_WRITTEN.createWarning(
+        : RecordWarning.NOT_WRITTEN.createWarning(
             "After a failover, this member would not restore " + text + ".");
   }
 }

@@ -19,7 +19,9 @@ import io.ssyncd.node.members.SuccessorSelector;
 import io.ssyncd.node.readiness.HandoverPolicy;
 import io.ssyncd.node.readiness.MemberReadinessRanking;
 import io.ssyncd.node.service.ClusterServiceRegistry;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.ClusterWarning;
+import io.ssyncd.node.warning.PoundWarning;
+import io.ssyncd.node.warning.VipWarning;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -212,10 +214,10 @@ public final class LeadershipTransferCoordinator {
       } else {
         warning =
             witness
-                ? WarningCatalogue.WITNESS_LEADS.createWarning(
+                ? ClusterWarning.WITNESS_LEADS.createWarning(
                     "This witness is the leader, and no balancer is reachable to take over. No"
                         + " sessions are replicated.")
-                : WarningCatalogue.OUT_OF_SERVICE.createWarning(
+                : ClusterWarning.OUT_OF_SERVICE.createWarning(
                     "This member is in maintenance mode, but remains leader because no other member"
                         + " can take over. No member serves clients.");
       }
@@ -243,7 +245,7 @@ public final class LeadershipTransferCoordinator {
       vipHolderSinceNanos = now;
     }
     warning =
-        WarningCatalogue.VIP_ELSEWHERE.createWarning(
+        VipWarning.VIP_ELSEWHERE.createWarning(
             "This member is the leader but does not hold the VIP, so new sessions are not"
                 + " replicated. "
                 + (holder == null
@@ -311,7 +313,7 @@ public final class LeadershipTransferCoordinator {
     }
     String successor = betterLeader;
     Warning found =
-        WarningCatalogue.DEAF_LEADS.createWarning(
+        PoundWarning.DEAF_LEADS.createWarning(
             "This member is the leader, but the Pound of "
                 + String.join(", ", farms)
                 + " sends no session events, so its sessions are not replicated. "

@@ -7,7 +7,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.vip.VipWatch;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.ClusterWarning;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
@@ -195,7 +195,7 @@ public final class QuorumLossRecovery {
     // cluster has records.
     servedBeforeCluster = false;
     warning =
-        WarningCatalogue.SERVED_ALONE.createWarning(
+        ClusterWarning.SERVED_ALONE.createWarning(
             "This member is serving clients without a quorum. New sessions will be replicated when"
                 + " the quorum returns, if this member still receives the traffic.");
     log.warn(
@@ -254,7 +254,7 @@ public final class QuorumLossRecovery {
       // heals, but the quorum has been back long enough for keepalived to remove the VIP from one
       // of them.
       warning =
-          WarningCatalogue.SERVED_ALONE.createWarning(
+          ClusterWarning.SERVED_ALONE.createWarning(
               "This member served clients without a quorum. It is requesting leadership to"
                   + " replicate the sessions from that time.");
       transfers.requestLeadership(

@@ -5,7 +5,7 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.vip.LocalVipMonitor;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.VipWarning;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -79,7 +79,7 @@ public final class VipHolderLeadershipRequester {
     moves = holdDown.vipMoveCount();
     warning =
         holdDown.isFlapping()
-            ? WarningCatalogue.VIP_FLAPS.createWarning(
+            ? VipWarning.VIP_FLAPS.createWarning(
                 "The VIP keeps moving to and from this host. Leadership follows only after the VIP"
                     + " has stayed for "
                     + holdDownTime.toMillis()

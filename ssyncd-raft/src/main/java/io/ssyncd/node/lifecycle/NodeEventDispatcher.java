@@ -17,7 +17,7 @@ import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.vip.VipWatch;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.table.TableListener;
 import java.time.Duration;
@@ -154,7 +154,7 @@ public final class NodeEventDispatcher {
   }
 
   public void onHalted(String reason) {
-    haltWarning = WarningCatalogue.HALTED.createWarning(reason);
+    haltWarning = ClusterWarning.HALTED.createWarning(reason);
     components.promotion.abortWritesIfLeadershipEnded(Role.INACTIVE, 0);
     components.standbySync.cancelStandbySyncUnlessFollower(Role.INACTIVE);
     components

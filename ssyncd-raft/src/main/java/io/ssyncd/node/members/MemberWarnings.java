@@ -4,7 +4,9 @@ import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.readiness.ReadinessChangeLogger;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.ClusterWarning;
+import io.ssyncd.node.warning.PoundWarning;
+import io.ssyncd.node.warning.VipWarning;
 import io.ssyncd.node.warning.WarningField;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
@@ -40,7 +42,7 @@ record MemberWarnings(
     for (NodeStatus.MemberStatus member : members) {
       if (!member.reachable()) {
         all.add(
-            WarningCatalogue.MEMBER_UNREACHABLE.createWarning(
+            ClusterWarning.MEMBER_UNREACHABLE.createWarning(
                 member.name()
                     + " at "
                     + member.address()
@@ -51,7 +53,7 @@ record MemberWarnings(
                 WarningField.MEMBER.withValue(member.name())));
       } else if (ClusterMemberView.exceedsLagLimit(member)) {
         all.add(
-            WarningCatalogue.LAG.createWarning(
+            ClusterWarning.LAG.createWarning(
                 member.name()
                     + " is "
                     + member.lagEntries()
@@ -63,7 +65,7 @@ record MemberWarnings(
       Double offset = member.clockOffsetMs();
       if (offset != null && Math.abs(offset) > ClusterMemberView.toMillis(maxClockOffset)) {
         all.add(
-            WarningCatalogue.CLOCK_OFFSET.createWarning(
+            ClusterWarning.CLOCK_OFFSET.createWarning(
                 "The clock of "
                     + member.name()
                     + " is "
@@ -98,7 +100,7 @@ record MemberWarnings(
         .forEach(
             (subject, its) ->
                 to.add(
-                    WarningCatalogue.NOT_READY.createWarning(
+                    ClusterWarning.NOT_READY.createWarning(
                         ReadinessChangeLogger.describeProblem(member.name(), subject, its),
                         WarningField.MEMBER.withValue(member.name()),
                         WarningField.SUBJECT.withValue(subject),
@@ -111,7 +113,7 @@ record MemberWarnings(
         .filter(known -> known.readiness().isInMaintenance())
         .map(
             known ->
-                WarningCatalogue.OUT_OF_SERVICE.createWarning(
+                ClusterWarning.OUT_OF_SERVICE.createWarning(
                     known.member().name()
                         + " is in maintenance mode. "
                         + (isLeader(known, members)
@@ -144,7 +146,7 @@ record MemberWarnings(
                     .isEmpty())
         .map(
             known ->
-                WarningCatalogue.MEMBER_UNPREPARED.createWarning(
+                PoundWarning.MEMBER_UNPREPARED.createWarning(
                     "After a failover to "
                         + known.member().name()
                         + ", its Pound would refuse the sessions of "
@@ -164,7 +166,7 @@ record MemberWarnings(
         .filter(known -> known.reportedFarmHealth().problems().containsKey(FarmHealth.VIP))
         .map(
             known ->
-                WarningCatalogue.VIP_REFUSED.createWarning(
+                VipWarning.VIP_REFUSED.createWarning(
                     known.name() + " cannot take the VIP.",
                     WarningField.MEMBER.withValue(known.member().name())));
   }
@@ -183,7 +185,7 @@ record MemberWarnings(
     return holders.size() < 2
         ? Optional.empty()
         : Optional.of(
-            WarningCatalogue.VIP_TWICE.createWarning(
+            VipWarning.VIP_TWICE.createWarning(
                 "More than one host holds the VIP: "
                     + String.join(" and ", holders)
                     + ". Clients may reach any of them."));
@@ -209,7 +211,7 @@ record MemberWarnings(
         (farm, digests) -> {
           if (digests.size() > 1) {
             all.add(
-                WarningCatalogue.CONFIGURATION_DIFFERS.createWarning(
+                PoundWarning.CONFIGURATION_DIFFERS.createWarning(
                     "The pound.cfg of farm "
                         + farm
                         + " differs between members: "

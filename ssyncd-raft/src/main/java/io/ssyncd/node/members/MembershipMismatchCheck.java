@@ -4,7 +4,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.ClusterWarning;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -50,7 +50,7 @@ public final class MembershipMismatchCheck {
     return all.isEmpty()
         ? Optional.empty()
         : Optional.of(
-            WarningCatalogue.MEMBERS_DIFFER.createWarning(
+            ClusterWarning.MEMBERS_DIFFER.createWarning(
                 config.audience().choose("The configuration file", "The list in members(...)")
                     + " does not match the cluster's membership: "
                     + String.join("; ", all)

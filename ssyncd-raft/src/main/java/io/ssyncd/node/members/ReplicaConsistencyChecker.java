@@ -12,7 +12,7 @@ import io.ssyncd.node.base.FailureCause;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.MarkedScopes;
 import io.ssyncd.table.SessionTable;
@@ -121,7 +121,7 @@ public final class ReplicaConsistencyChecker {
 
   public static @Nullable Warning warningIfReplicasDiffer(DigestReport report) {
     return report.differs()
-        ? WarningCatalogue.DIGEST_DIFFERS.createWarning(
+        ? ClusterWarning.DIGEST_DIFFERS.createWarning(
             "The replicated state differs between members at log index "
                 + report.index()
                 + ": "

@@ -24,7 +24,8 @@ import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.vip.LocalVipMonitor;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.ClusterWarning;
+import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.node.warning.WarningField;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
@@ -196,10 +197,10 @@ public final class NodeStatusAssembler {
     if (outside != null) {
       // A daemon that is not a member gets this warning instead of no-quorum, because restoring a
       // quorum would not help it.
-      warnings.add(WarningCatalogue.NOT_A_MEMBER.createWarning(outside));
+      warnings.add(ClusterWarning.NOT_A_MEMBER.createWarning(outside));
     } else if (!log.quorum() && log.role() != Role.INACTIVE) {
       warnings.add(
-          WarningCatalogue.NO_QUORUM.createWarning(
+          ClusterWarning.NO_QUORUM.createWarning(
               describeMissingQuorum(log, memberStatuses),
               WarningField.LAST_KNOWN.withValue(
                   log.commitIndex() > 0 || (log.term() > 0 && !config.witness()))));
@@ -215,7 +216,7 @@ public final class NodeStatusAssembler {
       CapacityLimit count = limits.countLimit(kind);
       if (count.isFull()) {
         warnings.add(
-            WarningCatalogue.TABLE_FULL.createWarning(
+            RecordWarning.TABLE_FULL.createWarning(
                 "The limit of "
                     + count.max()
                     + " "
@@ -226,7 +227,7 @@ public final class NodeStatusAssembler {
     CapacityLimit size = limits.sizeLimit();
     if (size.isFull()) {
       warnings.add(
-          WarningCatalogue.STATE_TOO_LARGE.createWarning(
+          RecordWarning.STATE_TOO_LARGE.createWarning(
               "The replicated records reached their limit of "
                   + (size.max() >> 20)
                   + " MiB. Records beyond the limit are not replicated."));
@@ -258,7 +259,7 @@ public final class NodeStatusAssembler {
       return "This member has not reached a leader since it started. A majority of the members must"
           + " be running and able to connect to each other.";
     }
-    String blocked = WarningCatalogue.INBOUND_BLOCKED.code();
+    String blocked = ClusterWarning.INBOUND_BLOCKED.code();
     if (ClusterMemberView.isMajorityReachable(all)
         && (log.leader() == null
             || raft.warnings().stream().anyMatch(warning -> warning.code().equals(blocked)))) {
@@ -275,11 +276,11 @@ public final class NodeStatusAssembler {
   }
 
   private void addWarningIfOnlyTwoVoters(List<Warning> warnings) {
-    String code = WarningCatalogue.TWO_NODES.code();
+    String code = ClusterWarning.TWO_NODES.code();
     if (raft.members().stream().filter(LogMember::voter).count() == 2
         && warnings.stream().noneMatch(warning -> warning.code().equals(code))) {
       warnings.add(
-          WarningCatalogue.TWO_NODES.createWarning(
+          ClusterWarning.TWO_NODES.createWarning(
               "The cluster has only two voters, so it loses its quorum if either fails. "
                   + config
                       .log()
@@ -298,7 +299,7 @@ public final class NodeStatusAssembler {
     if (promoting && age >= config.promotion().deadline().toNanos()) {
       String missing = feeds.describeUnfinishedWrites();
       warnings.add(
-          WarningCatalogue.PROMOTION_LATE.createWarning(
+          RecordWarning.PROMOTION_LATE.createWarning(
               "This member became leader "
                   + age / 1_000_000_000
                   + " s ago and is still restoring records"

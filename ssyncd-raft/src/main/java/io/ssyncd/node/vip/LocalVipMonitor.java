@@ -4,7 +4,7 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.VipWarning;
 import java.net.InetAddress;
 import java.time.Duration;
 import java.util.List;
@@ -141,7 +141,7 @@ public final class LocalVipMonitor implements AutoCloseable {
             Optional.ofNullable(refusalReason)
                 .map(
                     why ->
-                        WarningCatalogue.VIP_REFUSED.createWarning(
+                        VipWarning.VIP_REFUSED.createWarning(
                             "This host cannot take the VIP: " + why + ".")))
         .flatMap(Optional::stream);
   }

@@ -3,7 +3,7 @@ package io.ssyncd.node.vip;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Strangers;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.VipWarning;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
@@ -177,7 +177,7 @@ final class NotifyFifo implements AutoCloseable {
                 + " to this path"
             : String.valueOf(e.getMessage());
     Warning found =
-        WarningCatalogue.NOTIFY_FIFO.createWarning(
+        VipWarning.NOTIFY_FIFO.createWarning(
             "keepalived notifications cannot be read from " + file + ": " + what + ".");
     if (!found.equals(warning)) {
       log.warn("{}", found.text());

@@ -3,7 +3,7 @@ package io.ssyncd.node.vip;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Strangers;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.VipWarning;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -106,7 +106,7 @@ public final class TrackFile {
   public @Nullable Warning warning() {
     Long since = writingSince;
     if (since != null && System.nanoTime() - since >= WRITE_HANG_THRESHOLD.toNanos()) {
-      return WarningCatalogue.TRACK_FILE.createWarning(
+      return VipWarning.TRACK_FILE.createWarning(
           "Writing the track file "
               + file
               + " has been blocked for more than "
@@ -173,7 +173,7 @@ public final class TrackFile {
       if (warning == null) {
         log.warn(text);
       }
-      warning = WarningCatalogue.TRACK_FILE.createWarning(text);
+      warning = VipWarning.TRACK_FILE.createWarning(text);
     } finally {
       writingSince = null;
     }

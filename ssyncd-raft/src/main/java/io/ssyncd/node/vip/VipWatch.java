@@ -1,7 +1,7 @@
 package io.ssyncd.node.vip;
 
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.VipWarning;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.SocketException;
@@ -151,7 +151,7 @@ public final class VipWatch {
         log.warn("Cannot read this host's IP addresses, so the VIP holder is unknown.", e);
       }
       warning =
-          WarningCatalogue.VIP_UNKNOWN.createWarning(
+          VipWarning.VIP_UNKNOWN.createWarning(
               "Cannot read this host's IP addresses, so the VIP holder is unknown: " + e);
     }
   }
@@ -162,7 +162,7 @@ public final class VipWatch {
     warning =
         master != null
             ? null
-            : WarningCatalogue.VIP_UNKNOWN.createWarning(
+            : VipWarning.VIP_UNKNOWN.createWarning(
                 "This member cannot tell whether it holds the VIP, because keepalived has sent no"
                     + " notification since the daemon started. Set promotion.vip.");
   }

@@ -34,8 +34,8 @@ public final class ClientDataRedactor {
    * warning is replaced entirely with the generic title from {@link WarningCatalogue}.
    */
   public static Warning redactForStatusPage(Warning warning) {
-    WarningCatalogue entry = WarningCatalogue.find(warning.code()).orElse(null);
-    if (entry != null && entry.privacyOnStatusPage() == WarningPrivacy.PUBLIC) {
+    WarningType entry = WarningCatalogue.find(warning.code()).orElse(null);
+    if (entry != null && entry.definition().privacy() == WarningPrivacy.PUBLIC) {
       return warning;
     }
     Map<String, String> fields = new LinkedHashMap<>();
@@ -45,7 +45,7 @@ public final class ClientDataRedactor {
         fields.put(field.key(), value);
       }
     }
-    String title = entry == null ? "A plug-in reports a problem" : entry.title();
+    String title = entry == null ? "A plug-in reports a problem" : entry.definition().title();
     Map<String, String> shown = new LinkedHashMap<>(fields);
     // Leave the subject out of the displayed text if it is just "cluster", which tells the reader
     // nothing. The warning's structured fields keep the subject.

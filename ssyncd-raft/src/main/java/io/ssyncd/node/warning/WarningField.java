@@ -54,7 +54,7 @@ public enum WarningField {
     return meaning;
   }
 
-  /** Pairs this field with a value, for {@link WarningCatalogue#createWarning}. */
+  /** Pairs this field with a value, for {@link WarningType#createWarning}. */
   public FieldValue withValue(Object value) {
     return new FieldValue(this, value.toString());
   }

@@ -3,7 +3,6 @@ package io.ssyncd.node.warning;
 import io.ssyncd.node.Warning;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -16,25 +15,40 @@ public final class WarningGroups {
   /**
    * Warnings that explain why records cannot be written to a farm, xt_recent table or nftables map.
    */
-  private static final Set<WarningCatalogue> PREVENT_WRITES =
-      EnumSet.of(
-          WarningCatalogue.POUND_UNREACHABLE,
-          WarningCatalogue.POUND_STALLED,
-          WarningCatalogue.POUND_GARBAGE,
-          WarningCatalogue.POUND_PEER_REFUSED,
-          WarningCatalogue.POUND_SOCKET_INVALID,
-          WarningCatalogue.CONFIGURATION_NEWER_THAN_PROCESS,
-          WarningCatalogue.CONFIGURATION_ERROR,
-          WarningCatalogue.NO_CONFIGURATION,
-          WarningCatalogue.RENAMED_SERVICE,
-          WarningCatalogue.SESSIONS_REFUSED,
-          WarningCatalogue.FEED_REFUSED,
-          WarningCatalogue.XT_RECENT_MISSING,
-          WarningCatalogue.TABLE_MISSING,
-          WarningCatalogue.TABLE_LIMIT,
-          WarningCatalogue.JIFFIES_CLOCK,
-          WarningCatalogue.NFT_MAP_MISSING,
-          WarningCatalogue.NFT_TYPE_DIFFERS);
+  private static final Set<WarningType> PREVENT_WRITES =
+      Set.of(
+          PoundWarning.POUND_UNREACHABLE,
+          PoundWarning.POUND_STALLED,
+          PoundWarning.POUND_GARBAGE,
+          PoundWarning.POUND_PEER_REFUSED,
+          PoundWarning.POUND_SOCKET_INVALID,
+          PoundWarning.CONFIGURATION_NEWER_THAN_PROCESS,
+          PoundWarning.CONFIGURATION_ERROR,
+          PoundWarning.NO_CONFIGURATION,
+          PoundWarning.RENAMED_SERVICE,
+          PoundWarning.SESSIONS_REFUSED,
+          RecordWarning.FEED_REFUSED,
+          KernelWarning.XT_RECENT_MISSING,
+          KernelWarning.TABLE_MISSING,
+          KernelWarning.TABLE_LIMIT,
+          KernelWarning.JIFFIES_CLOCK,
+          KernelWarning.NFT_MAP_MISSING,
+          KernelWarning.NFT_TYPE_DIFFERS);
+
+  private static final Set<WarningType> FAILED_WRITES =
+      Set.of(RecordWarning.SINK_FAILED, RecordWarning.SINK_PARTIAL, PoundWarning.NOT_KEPT_CURRENT);
+
+  /** Maps a warning to the only warning that explains it. */
+  private static final Map<WarningType, WarningType> ONLY_CAUSE =
+      Map.of(
+          RecordWarning.PROMOTION_LATE,
+          RecordWarning.SINK_FAILED,
+          ClusterWarning.NO_QUORUM,
+          ClusterWarning.INBOUND_BLOCKED,
+          PoundWarning.DEAF_LEADS,
+          PoundWarning.POUND_DEAF,
+          PoundWarning.MEMBER_UNPREPARED,
+          ClusterWarning.NOT_READY);
 
   private WarningGroups() {}
 
@@ -76,18 +90,15 @@ public final class WarningGroups {
    * candidates, the first one that prevents writes to Pound or the kernel is preferred.
    */
   private static @Nullable Warning causeOf(Warning effect, List<Warning> all) {
-    WarningCatalogue entry = WarningCatalogue.find(effect.code()).orElse(null);
+    WarningType entry = WarningCatalogue.find(effect.code()).orElse(null);
     if (entry == null) {
       return null;
     }
-    if (entry == WarningCatalogue.MEMBER_UNREACHABLE) {
+    if (entry == ClusterWarning.MEMBER_UNREACHABLE) {
       // A peer may be unreachable because this member listens only on the loopback address. Treat
       // any loopback warning as the cause. Do not compare member names here, because the loopback
       // warning names this member and the "unreachable" warning names the peer.
-      return all.stream()
-          .filter(WarningCatalogue.BOUND_TO_LOOPBACK::matches)
-          .findFirst()
-          .orElse(null);
+      return all.stream().filter(HostWarning.BOUND_TO_LOOPBACK::matches).findFirst().orElse(null);
     }
     return all.stream()
         .filter(
@@ -105,25 +116,23 @@ public final class WarningGroups {
    *
    * @param effectType the catalogue entry of {@code effect}
    */
-  private static boolean isCauseOf(Warning cause, WarningCatalogue effectType, Warning effect) {
+  private static boolean isCauseOf(Warning cause, WarningType effectType, Warning effect) {
     boolean sameSubject = haveSameValueInField(WarningField.SUBJECT, cause, effect);
-    return switch (effectType) {
-      case SINK_FAILED, SINK_PARTIAL, NOT_KEPT_CURRENT -> sameSubject && preventsWrites(cause);
-      case PROMOTION_LATE -> WarningCatalogue.SINK_FAILED.matches(cause);
-      case NO_QUORUM -> WarningCatalogue.INBOUND_BLOCKED.matches(cause);
-      case DEAF_LEADS -> WarningCatalogue.POUND_DEAF.matches(cause);
-      case MEMBER_UNPREPARED -> WarningCatalogue.NOT_READY.matches(cause);
-      case NOT_READY ->
-          WarningCatalogue.MEMBER_UNREACHABLE.matches(cause)
-              || (sameSubject && canCauseNotReadyWarning(cause));
-      default -> false;
-    };
+    if (effectType == ClusterWarning.NOT_READY) {
+      return ClusterWarning.MEMBER_UNREACHABLE.matches(cause)
+          || (sameSubject && canCauseNotReadyWarning(cause));
+    }
+    if (FAILED_WRITES.contains(effectType)) {
+      return sameSubject && preventsWrites(cause);
+    }
+    WarningType only = ONLY_CAUSE.get(effectType);
+    return only != null && only.matches(cause);
   }
 
   private static boolean canCauseNotReadyWarning(Warning cause) {
     return WarningCatalogue.severityOf(cause).makesMemberUnhealthy()
-        && !WarningCatalogue.NOT_READY.matches(cause)
-        && !WarningCatalogue.MEMBER_UNPREPARED.matches(cause);
+        && !ClusterWarning.NOT_READY.matches(cause)
+        && !PoundWarning.MEMBER_UNPREPARED.matches(cause);
   }
 
   private static boolean preventsWrites(Warning warning) {

@@ -1,7 +1,7 @@
 package io.ssyncd.node.warning;
 
 /** How much of a warning the status page, which has no password, may show. */
-enum WarningPrivacy {
+public enum WarningPrivacy {
   /**
    * The warning's text and fields contain only names, paths and counts, so the status page shows
    * them.

@@ -36,7 +36,7 @@ public final class WarningSubjectNames {
   public static Warning withDefaultMemberAndSubject(Warning warning, String self) {
     Warning located = WarningField.MEMBER.addToWarningIfAbsent(warning, self);
     WarningTopic topic =
-        WarningCatalogue.find(warning.code()).map(WarningCatalogue::topic).orElse(null);
+        WarningCatalogue.find(warning.code()).map(type -> type.definition().topic()).orElse(null);
     if (topic == WarningTopic.CLUSTER) {
       return WarningField.SUBJECT.addToWarningIfAbsent(located, "cluster");
     }

@@ -1,7 +1,7 @@
 package io.ssyncd.node.warning;
 
 /** The sections of docs/reference/warnings.md, in order. */
-enum WarningTopic {
+public enum WarningTopic {
   CLUSTER("The cluster"),
   POUND("Pound and its configuration"),
   HAPROXY("HAProxy"),

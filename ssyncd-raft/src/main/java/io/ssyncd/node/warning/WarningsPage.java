@@ -3,7 +3,6 @@ package io.ssyncd.node.warning;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
@@ -70,15 +69,15 @@ public final class WarningsPage {
       page.append("\n## ")
           .append(topic.heading())
           .append("\n\n| Code | Severity, privacy | Meaning | Action |\n|---|---|---|---|\n");
-      for (WarningCatalogue entry : WarningCatalogue.values()) {
-        if (entry.topic() == topic) {
-          String privacy = entry.privacyOnStatusPage().name().toLowerCase(Locale.ROOT);
+      for (WarningType entry : WarningCatalogue.all()) {
+        if (entry.definition().topic() == topic) {
+          String privacy = entry.definition().privacy().name().toLowerCase(Locale.ROOT);
           appendRow(
               page,
               "`" + entry.code() + "`",
-              entry.severity().lowerCaseName() + ", " + privacy,
-              entry.explanationForDocumentation(),
-              entry.remedyTextForDocumentation());
+              entry.definition().severity().lowerCaseName() + ", " + privacy,
+              entry.definition().meaning(),
+              entry.definition().remedy());
         }
       }
     }
@@ -87,8 +86,8 @@ public final class WarningsPage {
 
   private static String formatCodesThatUseField(WarningField field) {
     String codes =
-        Arrays.stream(WarningCatalogue.values())
-            .filter(entry -> entry.structuredFields().contains(field))
+        WarningCatalogue.all().stream()
+            .filter(entry -> entry.definition().fields().contains(field))
             .map(entry -> "`" + entry.code() + "`")
             .collect(Collectors.joining(", "));
     return codes.isEmpty() ? "any" : codes;

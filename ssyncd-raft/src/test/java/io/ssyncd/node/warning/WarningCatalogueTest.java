@@ -59,16 +59,16 @@ class WarningCatalogueTest {
 
   @Test
   void everyWarningHasShortAdviceAndWellFormedManualText() {
-    for (WarningCatalogue entry : WarningCatalogue.values()) {
+    for (WarningType entry : WarningCatalogue.all()) {
       assertThat(entry.adviceForOperator(entry.createWarning("")))
           .as(entry.code())
           .isNotBlank()
           .hasSizeLessThan(76);
-      assertThat(entry.title()).as(entry.code()).isNotBlank().doesNotEndWith(".");
-      assertThat(List.of(entry.explanationForDocumentation(), entry.remedyTextForDocumentation()))
+      assertThat(entry.definition().title()).as(entry.code()).isNotBlank().doesNotEndWith(".");
+      assertThat(List.of(entry.definition().meaning(), entry.definition().remedy()))
           .as(entry.code())
           .allSatisfy(text -> assertThat(text).endsWith(".").doesNotContain("|", "\n"));
-      assertThat(entry.structuredFields())
+      assertThat(entry.definition().fields())
           .doesNotContain(WarningField.MEMBER, WarningField.SUBJECT);
     }
   }
@@ -83,7 +83,7 @@ class WarningCatalogueTest {
 
   @Test
   void suggestedKillCommandUsesStructuredPidField() {
-    WarningCatalogue deaf = WarningCatalogue.POUND_DEAF;
+    WarningType deaf = PoundWarning.POUND_DEAF;
     WarningField.FieldValue pid = WarningField.PID.withValue(4711);
 
     assertThat(WarningCatalogue.adviceFor(deaf.createWarning("kill -9 1", pid)))
@@ -103,7 +103,7 @@ class WarningCatalogueTest {
    */
   @Test
   void noQuorumAdviceSuggestsRestoreOnlyIfLocalReplicaExists() {
-    WarningCatalogue entry = WarningCatalogue.NO_QUORUM;
+    WarningType entry = ClusterWarning.NO_QUORUM;
 
     assertThat(
             entry.adviceForOperator(
@@ -119,7 +119,7 @@ class WarningCatalogueTest {
   void warningsAreEqualIfCodeAndTextMatch() {
     Warning plain = new Warning("lag", "lb2 is behind");
     Warning detailed =
-        WarningCatalogue.LAG.createWarning("lb2 is behind", WarningField.MEMBER.withValue("lb2"));
+        ClusterWarning.LAG.createWarning("lb2 is behind", WarningField.MEMBER.withValue("lb2"));
 
     assertThat(detailed).isEqualTo(plain).hasSameHashCodeAs(plain);
     assertThat(detailed).hasToString("Warning[code=lag, text=lb2 is behind]");

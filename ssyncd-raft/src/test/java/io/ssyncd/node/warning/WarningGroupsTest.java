@@ -67,7 +67,7 @@ class WarningGroupsTest {
 
   @Test
   void warningsWithDifferentAdviceAreNotGrouped() {
-    WarningCatalogue deaf = WarningCatalogue.POUND_DEAF;
+    WarningType deaf = PoundWarning.POUND_DEAF;
     List<Warning> warnings =
         List.of(
             deaf.createWarning("a", WarningField.PID.withValue(1)),
@@ -85,7 +85,7 @@ class WarningGroupsTest {
     long seed = 32;
     Random random = new Random(seed);
     List<Warning> all = new ArrayList<>();
-    for (WarningCatalogue entry : WarningCatalogue.values()) {
+    for (WarningType entry : WarningCatalogue.all()) {
       all.add(warning(entry.code() + " lb1 nft"));
     }
     for (int round = 0; round < 200; round++) {

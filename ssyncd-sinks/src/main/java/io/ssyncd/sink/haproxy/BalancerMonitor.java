@@ -2,7 +2,7 @@ package io.ssyncd.sink.haproxy;
 
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -225,27 +225,27 @@ final class BalancerMonitor {
     String problem = admin.problem();
     if (config.adminSocket() == null) {
       to.add(
-          WarningCatalogue.HAPROXY_SERVERS_UNCHECKED,
+          HaproxyWarning.HAPROXY_SERVERS_UNCHECKED,
           "haproxy.admin-socket is not set, so ssyncd cannot check that this balancer's servers"
               + " have the same names, addresses and health as the others'. It also cannot restore"
               + " server IDs, or end the hold if haproxy.cfg has one.",
           Readiness.READY);
     } else if (problem != null) {
       to.add(
-          WarningCatalogue.HAPROXY_ADMIN_SOCKET,
+          HaproxyWarning.HAPROXY_ADMIN_SOCKET,
           problem,
           others.leading()
               ? Readiness.READY
               : Readiness.notReady("HAProxy's admin socket is not usable (haproxy-admin-socket)"));
     } else if (exchange.encodedBytes() > InventoryExchange.MAX_ENCODED_BYTES) {
       to.add(
-          WarningCatalogue.HAPROXY_SERVERS_UNCHECKED,
+          HaproxyWarning.HAPROXY_SERVERS_UNCHECKED,
           "This balancer's list of servers has %d bytes, but the limit is %d. The other balancers cannot compare their servers with it."
               .formatted(exchange.encodedBytes(), InventoryExchange.MAX_ENCODED_BYTES),
           Readiness.READY);
     } else if (!others.withoutServers().isEmpty()) {
       to.add(
-          WarningCatalogue.HAPROXY_SERVERS_UNCHECKED,
+          HaproxyWarning.HAPROXY_SERVERS_UNCHECKED,
           "The names, addresses and health of HAProxy's servers on %s are unknown, so they are not compared."
               .formatted(Findings.list(others.withoutServers())),
           Readiness.READY);

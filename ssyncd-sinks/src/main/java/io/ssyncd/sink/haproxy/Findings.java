@@ -2,7 +2,7 @@ package io.ssyncd.sink.haproxy;
 
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningType;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -21,7 +21,7 @@ final class Findings {
         + (items.size() > MAX_LISTED ? " and " + (items.size() - MAX_LISTED) + " others" : "");
   }
 
-  void add(WarningCatalogue warning, String text, Readiness effect) {
+  void add(WarningType warning, String text, Readiness effect) {
     warnings.add(warning.createWarning(text));
     readiness = readiness.worseOf(effect);
   }

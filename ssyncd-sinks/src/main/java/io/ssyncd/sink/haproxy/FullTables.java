@@ -3,7 +3,7 @@ package io.ssyncd.sink.haproxy;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.haproxy.LocalTables;
 import io.ssyncd.source.haproxy.TableLayout;
@@ -57,7 +57,7 @@ final class FullTables {
     return shortfalls.entrySet().stream()
         .map(
             table ->
-                WarningCatalogue.HAPROXY_TABLE_FULL.createWarning(
+                HaproxyWarning.HAPROXY_TABLE_FULL.createWarning(
                     "Stick table %s is full and lacks %d replicated entries. Their clients would be balanced again on this host."
                         .formatted(table.getKey().name(), table.getValue().entries())))
         .toList();

@@ -4,7 +4,7 @@ import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.Fields;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -50,7 +50,7 @@ public final class HaproxyEndpoints implements EndpointFactory {
   public List<Warning> objections() {
     return config.peer() instanceof InetSocketAddress
         ? List.of(
-            WarningCatalogue.HAPROXY_PEER_OPEN.createWarning(
+            HaproxyWarning.HAPROXY_PEER_OPEN.createWarning(
                 "haproxy.peer is a TCP address. Anyone who can connect to it can read and change"
                     + " the stick tables, and can crash HAProxy. Use a Unix socket."))
         : List.of();
@@ -61,14 +61,14 @@ public final class HaproxyEndpoints implements EndpointFactory {
     List<Warning> warnings = new ArrayList<>();
     if (isAbsent(config.peer())) {
       warnings.add(
-          WarningCatalogue.HAPROXY_UNREACHABLE.createWarning(
+          HaproxyWarning.HAPROXY_UNREACHABLE.createWarning(
               ("The socket %s does not exist. Start HAProxy with the guide's peers section, or"
                       + " correct haproxy.peer, which must include any unix-bind prefix.")
                   .formatted(config.peer())));
     }
     if (isAbsent(config.adminSocket())) {
       warnings.add(
-          WarningCatalogue.HAPROXY_ADMIN_SOCKET.createWarning(
+          HaproxyWarning.HAPROXY_ADMIN_SOCKET.createWarning(
               "The socket %s does not exist. Start HAProxy, or correct haproxy.admin-socket."
                   .formatted(config.adminSocket())));
     }

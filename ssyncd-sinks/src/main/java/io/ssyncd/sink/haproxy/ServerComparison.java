@@ -1,7 +1,7 @@
 package io.ssyncd.sink.haproxy;
 
 import io.ssyncd.node.Readiness;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.source.nft.MapGlobs;
 import java.time.Duration;
 import java.util.HashMap;
@@ -57,7 +57,7 @@ final class ServerComparison {
     retainLasting(down, downSinceNanos, OUTAGE_DELAY, nowNanos);
     if (!down.isEmpty()) {
       to.add(
-          WarningCatalogue.HAPROXY_BACKEND_DOWN,
+          HaproxyWarning.HAPROXY_BACKEND_DOWN,
           "These backends have no usable server on this host, so their clients would get errors: %s."
               .formatted(Findings.list(down.values())),
           Readiness.unavailable(
@@ -69,7 +69,7 @@ final class ServerComparison {
     if (!differences.isEmpty()) {
       boolean srvkeyHelps = differences.values().stream().anyMatch(Difference::sameAddressExists);
       to.add(
-          WarningCatalogue.HAPROXY_SERVERS_DIFFER,
+          HaproxyWarning.HAPROXY_SERVERS_DIFFER,
           "After a failover from %s to this host, clients would reach other servers: %s.%s"
               .formatted(
                   others.leader(),

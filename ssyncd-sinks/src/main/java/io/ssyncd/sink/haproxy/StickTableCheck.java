@@ -1,7 +1,7 @@
 package io.ssyncd.sink.haproxy;
 
 import io.ssyncd.node.Readiness;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
@@ -50,7 +50,7 @@ final class StickTableCheck {
     removed.removeAll(missing);
     if (!missing.isEmpty() || shared.isEmpty()) {
       to.add(
-          WarningCatalogue.HAPROXY_TABLE_MISSING,
+          HaproxyWarning.HAPROXY_TABLE_MISSING,
           describeMissing(config, missing, shared),
           required.isEmpty()
               ? Readiness.READY
@@ -59,7 +59,7 @@ final class StickTableCheck {
     }
     if (!removed.isEmpty()) {
       to.add(
-          WarningCatalogue.HAPROXY_TABLE_REMOVED,
+          HaproxyWarning.HAPROXY_TABLE_REMOVED,
           "These stick tables are no longer in use: %s. Their entries stay until they expire or are cleared."
               .formatted(Findings.list(removed)),
           Readiness.READY);
@@ -67,7 +67,7 @@ final class StickTableCheck {
     List<String> local = unshared.stream().filter(name -> !missing.contains(name)).toList();
     if (!local.isEmpty()) {
       to.add(
-          WarningCatalogue.HAPROXY_TABLE_LOCAL,
+          HaproxyWarning.HAPROXY_TABLE_LOCAL,
           "These stick tables do not use ssyncd's peers section, so ssyncd does not replicate them: %s."
               .formatted(Findings.list(local)),
           Readiness.READY);
@@ -75,7 +75,7 @@ final class StickTableCheck {
     List<String> excluded = shared.stream().filter(name -> !config.tables().match(name)).toList();
     if (!excluded.isEmpty()) {
       to.add(
-          WarningCatalogue.HAPROXY_TABLE_EXCLUDED,
+          HaproxyWarning.HAPROXY_TABLE_EXCLUDED,
           "haproxy.tables excludes these stick tables, so a failover loses their entries: %s."
               .formatted(Findings.list(excluded)),
           Readiness.READY);
@@ -84,7 +84,7 @@ final class StickTableCheck {
       if (tables.hasOversizedKeys(scope)) {
         // Any client can send a long key, so this must not move the VIP.
         to.add(
-            WarningCatalogue.HAPROXY_TABLE_DIFFERS,
+            HaproxyWarning.HAPROXY_TABLE_DIFFERS,
             "Stick table %s has keys of more than 254 bytes, which are not replicated. Set its len to 254 or less."
                 .formatted(scope.name()),
             Readiness.READY);
@@ -92,7 +92,7 @@ final class StickTableCheck {
     }
     if (tables.hasOverflowed()) {
       to.add(
-          WarningCatalogue.HAPROXY_TABLE_FULL,
+          HaproxyWarning.HAPROXY_TABLE_FULL,
           "HAProxy has more than %d entries, so ssyncd cannot verify or purge all of them. Raise haproxy.max-entries."
               .formatted(config.maxMirroredEntries()),
           Readiness.READY);
@@ -129,7 +129,7 @@ final class StickTableCheck {
     if (!differences.isEmpty()) {
       String difference = "stick table " + scope.name() + " " + String.join(" and ", differences);
       to.add(
-          WarningCatalogue.HAPROXY_TABLE_DIFFERS,
+          HaproxyWarning.HAPROXY_TABLE_DIFFERS,
           "On this host, " + difference + ". Replicated entries may not be restored completely.",
           rejects ? Readiness.notReady(difference) : Readiness.READY);
     }

@@ -1,7 +1,8 @@
 package io.ssyncd.sink.nft;
 
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.HostWarning;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.sink.readiness.IpForwardingSettings;
 import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.MapsOpener;
@@ -56,7 +57,7 @@ record NftConfigPreflightCheck(
       }
     } catch (IOException e) {
       all.add(
-          WarningCatalogue.NOT_CHECKED.createWarning(
+          HostWarning.NOT_CHECKED.createWarning(
               "The nftables maps and forwarding could not be checked (%s). Run the check as root."
                   .formatted(e.getMessage())));
     }
@@ -75,13 +76,13 @@ record NftConfigPreflightCheck(
   }
 
   private static Warning missingMapOrSetWarning(String settingName, String name, String effect) {
-    return WarningCatalogue.NFT_MAP_MISSING.createWarning(
+    return KernelWarning.NFT_MAP_MISSING.createWarning(
         "%s names \"%s\", which this host lacks, so %s. Load the farm's rules, or correct the name."
             .formatted(settingName, name, effect));
   }
 
   private static Warning ipForwardingDisabledWarning(String table, String family, String setting) {
-    return WarningCatalogue.FORWARDING_OFF.createWarning(
+    return HostWarning.FORWARDING_OFF.createWarning(
         "%1$s forwarding is off, so the farm in table %2$s cannot send %1$s clients to backends on other hosts. Set %3$s = 1."
             .formatted(family, table, setting));
   }

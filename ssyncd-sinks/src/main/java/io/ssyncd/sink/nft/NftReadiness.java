@@ -1,7 +1,7 @@
 package io.ssyncd.sink.nft;
 
 import io.ssyncd.node.Readiness;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.sink.nft.NftBackendSets.Origin;
@@ -109,7 +109,7 @@ final class NftReadiness implements ReadinessPoller.Check {
       }
       unreadable = true;
       return Readiness.unavailable(
-          "nftables cannot be read (" + WarningCatalogue.NFT_UNAVAILABLE.code() + ")");
+          "nftables cannot be read (" + KernelWarning.NFT_UNAVAILABLE.code() + ")");
     }
     unreadable = false;
     Set<String> mapsWithRecords = scopes.mapsWithRecords(table);

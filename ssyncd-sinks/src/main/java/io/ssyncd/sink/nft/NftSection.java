@@ -1,7 +1,7 @@
 package io.ssyncd.sink.nft;
 
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.source.KindSettings;
 import io.ssyncd.source.nft.MapGlobs;
 import io.ssyncd.source.nft.NftConfig;
@@ -73,7 +73,7 @@ public final class NftSection {
         .distinct()
         .map(
             glob ->
-                WarningCatalogue.NFT_MAPS_TWICE.createWarning(
+                KernelWarning.NFT_MAPS_TWICE.createWarning(
                     "nft.maps lists \""
                         + glob
                         + "\" twice. Check whether one of the two should name another map."))

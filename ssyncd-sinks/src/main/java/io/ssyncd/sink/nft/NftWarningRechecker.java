@@ -3,7 +3,7 @@ package io.ssyncd.sink.nft;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftMaps;
 import io.ssyncd.table.TableView;
@@ -19,10 +19,10 @@ import org.jspecify.annotations.Nullable;
  * operator may have fixed the cause long before, by clearing the map or loading rules. Thread-safe.
  */
 final class NftWarningRechecker {
-  static final String MISSING = WarningCatalogue.NFT_MAP_MISSING.code();
-  static final String DIFFERS = WarningCatalogue.NFT_TYPE_DIFFERS.code();
-  static final String FULL = WarningCatalogue.NFT_MAP_FULL.code();
-  static final String UNAVAILABLE = WarningCatalogue.NFT_UNAVAILABLE.code();
+  static final String MISSING = KernelWarning.NFT_MAP_MISSING.code();
+  static final String DIFFERS = KernelWarning.NFT_TYPE_DIFFERS.code();
+  static final String FULL = KernelWarning.NFT_MAP_FULL.code();
+  static final String UNAVAILABLE = KernelWarning.NFT_UNAVAILABLE.code();
 
   /** A map counts as nearly full at this percentage of its size. */
   private static final int NEARLY_FULL_PERCENT = 90;

@@ -4,7 +4,7 @@ import io.ssyncd.log.RepeatedFailure;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.LegacyPairWarning;
 import io.ssyncd.table.TableListener;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
@@ -154,12 +154,12 @@ public final class BackupListener implements AutoCloseable {
   public List<Warning> warnings() {
     List<Warning> all = new ArrayList<>();
     if (!problem.isEmpty()) {
-      all.add(WarningCatalogue.OLD_BACKUPS_NOT_SERVED.createWarning(problem));
+      all.add(LegacyPairWarning.OLD_BACKUPS_NOT_SERVED.createWarning(problem));
     }
     long ids = counters.unsentChangeCountsByReason().getOrDefault("id-over-255", 0L);
     if (ids > 0 && !connections.isEmpty()) {
       all.add(
-          WarningCatalogue.OLD_BACKUP_IDS.createWarning(
+          LegacyPairWarning.OLD_BACKUP_IDS.createWarning(
               ids
                   + " changes were not sent to legacy backups, because the legacy protocol cannot"
                   + " carry a listener, service or backend ID over 255."));
@@ -167,7 +167,7 @@ public final class BackupListener implements AutoCloseable {
     if (connections.stream()
         .anyMatch(LegacyBackupConnection::hasSessionsWithUnknownServiceOrBackend)) {
       all.add(
-          WarningCatalogue.OLD_BACKUP_PLACES.createWarning(
+          LegacyPairWarning.OLD_BACKUP_PLACES.createWarning(
               counters
                       .unsentChangeCountsByReason()
                       .get(LegacyBackupFrameWriter.REASON_NO_LOCAL_BACKEND)
@@ -176,7 +176,7 @@ public final class BackupListener implements AutoCloseable {
     }
     if (counters.hasSeenListenerWithMultipleServices() && !connections.isEmpty()) {
       all.add(
-          WarningCatalogue.OLD_BACKUP_SERVICES.createWarning(
+          LegacyPairWarning.OLD_BACKUP_SERVICES.createWarning(
               "A Pound listener has sessions in several services, but a legacy backup stores the"
                   + " sessions of only one service per listener. If the legacy backup takes over,"
                   + " the sessions of the other services are lost."));

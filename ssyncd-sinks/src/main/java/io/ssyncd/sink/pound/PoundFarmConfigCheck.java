@@ -1,7 +1,7 @@
 package io.ssyncd.sink.pound;
 
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.PoundWarning;
 import io.ssyncd.source.pound.FarmConfig;
 import io.ssyncd.source.pound.FarmConfigException;
 import io.ssyncd.source.pound.PoundctlTool;
@@ -34,7 +34,7 @@ final class PoundFarmConfigCheck {
   private void checkConfigFile(String farm, Path config, boolean isPoundctlConfigured) {
     if (!Files.exists(config)) {
       warnings.add(
-          WarningCatalogue.NO_CONFIGURATION.createWarning(
+          PoundWarning.NO_CONFIGURATION.createWarning(
               String.format(
                   "http.farms.%s.config names %s, which does not exist. Until the file exists, this"
                       + " member can replicate the farm's sessions from its Pound, but cannot write"
@@ -46,7 +46,7 @@ final class PoundFarmConfigCheck {
       FarmConfig read = FarmConfig.read(config, farm);
       if (read.globalSessions()) {
         warnings.add(
-            WarningCatalogue.GLOBAL_SESSIONS.createWarning(
+            PoundWarning.GLOBAL_SESSIONS.createWarning(
                 config
                     + " has sticky sessions in global services (outside any listener). Pound does"
                     + " not report which service these sessions belong to, so they are lost at a"
@@ -54,15 +54,14 @@ final class PoundFarmConfigCheck {
       }
       if (!isPoundctlConfigured) {
         warnings.add(
-            WarningCatalogue.MAINTENANCE_UNKNOWN.createWarning(
+            PoundWarning.MAINTENANCE_UNKNOWN.createWarning(
                 "http.farms."
                     + farm
                     + ".poundctl is not set, so a service or backend that you disable with poundctl"
                     + " is enabled again after a failover."));
       }
     } catch (FarmConfigException e) {
-      warnings.add(
-          WarningCatalogue.CONFIGURATION_ERROR.createWarning(String.valueOf(e.getMessage())));
+      warnings.add(PoundWarning.CONFIGURATION_ERROR.createWarning(String.valueOf(e.getMessage())));
     }
   }
 
@@ -71,7 +70,7 @@ final class PoundFarmConfigCheck {
         .ifPresent(
             why ->
                 warnings.add(
-                    WarningCatalogue.POUNDCTL_FAILED.createWarning(
+                    PoundWarning.POUNDCTL_FAILED.createWarning(
                         "http.farms.%s.poundctl.program cannot be run: %s. Until this is fixed, writes to Pound are verified only with a session dump, without the second check by poundctl."
                             .formatted(farm, why))));
   }

@@ -2,7 +2,7 @@ package io.ssyncd.sink.pound;
 
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.PoundWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.pound.Poundctl;
@@ -53,7 +53,7 @@ final class PoundctlSessionLister {
           feed
               + ": poundctl failed, so the write was verified only with a session dump: "
               + e.getMessage();
-      lastFailure = WarningCatalogue.POUNDCTL_FAILED.createWarning(text);
+      lastFailure = PoundWarning.POUNDCTL_FAILED.createWarning(text);
       log.warn(text);
       tally.note(text);
       return null;
@@ -69,7 +69,7 @@ final class PoundctlSessionLister {
     if (objection.isPresent()) {
       String text = feed + ": cannot run poundctl: " + objection.get();
       lastFailure =
-          WarningCatalogue.POUNDCTL_FAILED.createWarning(
+          PoundWarning.POUNDCTL_FAILED.createWarning(
               text
                   + ". Writes to Pound are verified only with a session dump, without the second"
                   + " check by poundctl.");

@@ -2,7 +2,7 @@ package io.ssyncd.sink.pound;
 
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.pound.Dump;
@@ -101,7 +101,7 @@ final class RestoredSessionVerifier {
       log.warn(text);
       missing =
           new MissingSessionsWarning(
-              WarningCatalogue.SINK_PARTIAL.createWarning(text), System.nanoTime());
+              RecordWarning.SINK_PARTIAL.createWarning(text), System.nanoTime());
     }
   }
 

@@ -3,7 +3,8 @@ package io.ssyncd.sink.pound;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.PoundWarning;
+import io.ssyncd.node.warning.WarningType;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
@@ -254,10 +255,10 @@ final class UnrestorablePoundSessionDetector {
   }
 
   private Warning buildWarning(Reason reason, long count) {
-    WarningCatalogue code =
+    WarningType code =
         reason == Reason.RENAMED_SERVICE
-            ? WarningCatalogue.RENAMED_SERVICE
-            : WarningCatalogue.SESSIONS_REFUSED;
+            ? PoundWarning.RENAMED_SERVICE
+            : PoundWarning.SESSIONS_REFUSED;
     return code.createWarning(
         "%s: this host's Pound would refuse %d sessions, because %s."
             .formatted(scope, count, explainWhyPoundRefusesSessions(reason)));

@@ -3,7 +3,7 @@ package io.ssyncd.sink.recent;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.Fields;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.RecentEntry;
@@ -56,7 +56,7 @@ public final class RecentEndpoints implements EndpointFactory {
         .map(
             why ->
                 List.of(
-                    WarningCatalogue.CONNTRACK_FAILED.createWarning(
+                    KernelWarning.CONNTRACK_FAILED.createWarning(
                         "recent.conntrack cannot be run: "
                             + why
                             + ". New clients are detected only by the periodic scan of the"

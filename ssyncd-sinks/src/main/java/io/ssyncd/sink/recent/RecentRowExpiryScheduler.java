@@ -3,7 +3,7 @@ package io.ssyncd.sink.recent;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.source.recent.KernelTable;
 import io.ssyncd.source.recent.KernelTables;
@@ -192,7 +192,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
     if (warning == null) {
       log.warn(text);
     }
-    return WarningCatalogue.REMOVAL_FAILED.createWarning(text);
+    return KernelWarning.REMOVAL_FAILED.createWarning(text);
   }
 
   private void removeExpiredRows(

@@ -6,7 +6,7 @@ import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -198,12 +198,12 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     try {
       return new TreeSet<>(tables.names());
     } catch (NoSuchFileException e) {
-      if (!warningChecker.isWarningResolved(WarningCatalogue.XT_RECENT_MISSING.code(), "")) {
+      if (!warningChecker.isWarningResolved(KernelWarning.XT_RECENT_MISSING.code(), "")) {
         String why =
             "The xt_recent module is not loaded, so no entries can be written: "
                 + e.getFile()
                 + " does not exist.";
-        warnings.warn(WarningCatalogue.XT_RECENT_MISSING.code(), "", why);
+        warnings.warn(KernelWarning.XT_RECENT_MISSING.code(), "", why);
       }
       return new TreeSet<>();
     }

@@ -2,6 +2,7 @@ package io.ssyncd.sink.recent;
 
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -35,7 +36,10 @@ final class RecentTableWarningRechecker {
     if (replicatedState == null) {
       return false;
     }
-    return switch (WarningCatalogue.find(code).orElseThrow()) {
+    if (!(WarningCatalogue.find(code).orElseThrow() instanceof KernelWarning warning)) {
+      return replicatedState.count(Kind.RECENT) == 0;
+    }
+    return switch (warning) {
       case TABLE_MISSING ->
           countEntries(replicatedState, table) == 0
               || tableExists(table)

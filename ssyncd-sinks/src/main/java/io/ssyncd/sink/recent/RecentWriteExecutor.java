@@ -5,7 +5,7 @@ import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.warning.ClientDataRedactor;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
@@ -102,7 +102,7 @@ final class RecentWriteExecutor {
             ? "no iptables rule on this host uses the xt_recent table " + name
             : "recent.tables does not include the table " + name;
     warnings.warn(
-        WarningCatalogue.TABLE_MISSING.code(),
+        KernelWarning.TABLE_MISSING.code(),
         name,
         count + " xt_recent entries are not written, because " + why + ".");
     return new ScopeReport.Tally(scope)
@@ -159,7 +159,7 @@ final class RecentWriteExecutor {
     } catch (IOException e) {
       if (!entries.isEmpty()) {
         notes.addNoteOnUnreadableJiffies(e);
-        warnings.warn(WarningCatalogue.JIFFIES_CLOCK.code(), "", String.valueOf(e.getMessage()));
+        warnings.warn(KernelWarning.JIFFIES_CLOCK.code(), "", String.valueOf(e.getMessage()));
       }
     }
     XtRecentCommandFormat command =
@@ -183,7 +183,7 @@ final class RecentWriteExecutor {
     RecentWritePlan plan = RecentWritePlan.compute(entries, rows, context);
     notes
         .checkEntriesAgainstModuleLimits(entries)
-        .ifPresent(text -> warnings.warn(WarningCatalogue.TABLE_LIMIT.code(), table.name(), text));
+        .ifPresent(text -> warnings.warn(KernelWarning.TABLE_LIMIT.code(), table.name(), text));
     notes.addLimitationNotes(plan, context);
     addPlannedCountsToReport(plan, table.name(), context.capacity(), tally);
     if (order.dryRun()) {

@@ -6,7 +6,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.table.TableView;
@@ -112,7 +112,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     } catch (MalformedMessageException e) {
       malformed.incrementAndGet();
       onFailure(
-          WarningCatalogue.HAPROXY_MALFORMED.createWarning(
+          HaproxyWarning.HAPROXY_MALFORMED.createWarning(
               "ssyncd closed the connection to HAProxy at %s, because %s. The replicated entries are kept."
                   .formatted(config.peerText(), e.getMessage())),
           Duration.ZERO);
@@ -153,7 +153,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   }
 
   private Warning unreachable(@Nullable String cause) {
-    return WarningCatalogue.HAPROXY_UNREACHABLE.createWarning(
+    return HaproxyWarning.HAPROXY_UNREACHABLE.createWarning(
         "ssyncd cannot connect to HAProxy at %s (%s), so its stick tables are neither read nor written."
             .formatted(config.peerText(), cause));
   }
@@ -306,7 +306,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     Warning warning = problem;
     if (warning == null && hasUnknownServers()) {
       warning =
-          WarningCatalogue.HAPROXY_MALFORMED.createWarning(
+          HaproxyWarning.HAPROXY_MALFORMED.createWarning(
               "HAProxy keeps omitting the name of a server, so that server's entries are not"
                   + " replicated. ssyncd keeps reconnecting. Set tune.peers.max-updates-at-once 50"
                   + " in haproxy.cfg, and report this.");

@@ -1,7 +1,7 @@
 package io.ssyncd.source.nft;
 
 import io.ssyncd.node.HostClock;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -163,7 +163,7 @@ final class NftMapRegistry {
               + replicatedCount
               + " replicated elements.";
       log.warn(text);
-      boolean unused = health.warn(WarningCatalogue.TABLE_EMPTIED.code(), map.name(), text);
+      boolean unused = health.warn(KernelWarning.TABLE_EMPTIED.code(), map.name(), text);
       mapRecreated = true;
     }
   }
@@ -176,10 +176,10 @@ final class NftMapRegistry {
   }
 
   private void warnAboutMissingMaps(Set<String> existingMapAndSetNames) {
-    health.clear(WarningCatalogue.NFT_MAP_MISSING.code());
+    health.clear(KernelWarning.NFT_MAP_MISSING.code());
     for (String glob : config.maps().findGlobsMatchingNoMap(existingMapAndSetNames)) {
       health.warn(
-          WarningCatalogue.NFT_MAP_MISSING.code(),
+          KernelWarning.NFT_MAP_MISSING.code(),
           glob,
           "No nftables map on this host matches \""
               + glob
@@ -191,7 +191,7 @@ final class NftMapRegistry {
             (glob, set) -> {
               if (!existingMapAndSetNames.contains(set)) {
                 health.warn(
-                    WarningCatalogue.NFT_MAP_MISSING.code(),
+                    KernelWarning.NFT_MAP_MISSING.code(),
                     set,
                     "The set "
                         + set
@@ -209,7 +209,7 @@ final class NftMapRegistry {
                   && config.maps().match(name)
                   && !existingMapAndSetNames.contains(name)) {
                 health.warn(
-                    WarningCatalogue.NFT_MAP_MISSING.code(),
+                    KernelWarning.NFT_MAP_MISSING.code(),
                     name,
                     "The nftables map "
                         + name

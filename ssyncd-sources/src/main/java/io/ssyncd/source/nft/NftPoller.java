@@ -2,7 +2,7 @@ package io.ssyncd.source.nft;
 
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Intake;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.source.polled.PollSchedule;
 import io.ssyncd.source.polled.ProcessorTime;
@@ -36,7 +36,7 @@ final class NftPoller implements Runnable {
    */
   private static final double MAX_CPU_SHARE = 0.04;
 
-  private static final String UNAVAILABLE = WarningCatalogue.NFT_UNAVAILABLE.code();
+  private static final String UNAVAILABLE = KernelWarning.NFT_UNAVAILABLE.code();
 
   private static final Logger log = LoggerFactory.getLogger(NftPoller.class);
 
@@ -130,7 +130,7 @@ final class NftPoller implements Runnable {
     String activity =
         reporter.isStandby() ? "while this member is a standby" : "for changes to replicate";
     log.info("Started scanning the nftables maps {} {}.", config.maps(), activity);
-    health.clear(WarningCatalogue.TABLE_EMPTIED.code());
+    health.clear(KernelWarning.TABLE_EMPTIED.code());
     health.clear("deletions");
     NetfilterEvents events = config.conntrack() ? new NetfilterEvents(newClients) : null;
     try {
@@ -212,9 +212,9 @@ final class NftPoller implements Runnable {
       schedule.retain(registry.trackedMapNames());
       for (String code :
           List.of(
-              WarningCatalogue.TABLE_SLOW.code(),
-              WarningCatalogue.TABLE_UNREADABLE.code(),
-              WarningCatalogue.NFT_MAP_FULL.code())) {
+              KernelWarning.TABLE_SLOW.code(),
+              KernelWarning.TABLE_UNREADABLE.code(),
+              KernelWarning.NFT_MAP_FULL.code())) {
         health.retain(code, registry.trackedMapNames());
       }
     }
@@ -253,7 +253,7 @@ final class NftPoller implements Runnable {
       long cost = cpuOrElapsedTimeNanos(from) - begin;
       long now = System.nanoTime();
       map.scheduleExpiryCheck(now, cost);
-      health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
+      health.clear(KernelWarning.TABLE_UNREADABLE.code(), name);
       if (!same) {
         registry.requestEarlyMapDiscovery();
         schedule.busy(name, now);
@@ -272,7 +272,7 @@ final class NftPoller implements Runnable {
       closeMaps();
       schedule.skip(name, System.nanoTime());
       if (health.warn(
-          WarningCatalogue.TABLE_UNREADABLE.code(),
+          KernelWarning.TABLE_UNREADABLE.code(),
           name,
           "Cannot read the nftables map " + name + ", so its changes are not replicated: " + e)) {
         log.warn(
@@ -301,11 +301,11 @@ final class NftPoller implements Runnable {
               + " is at least 90 % full (size "
               + shape.size()
               + "). A full map cannot store new clients. Declare the map with a larger size.";
-      if (health.warn(WarningCatalogue.NFT_MAP_FULL.code(), shape.name(), text)) {
+      if (health.warn(KernelWarning.NFT_MAP_FULL.code(), shape.name(), text)) {
         log.warn(text);
       }
     } else {
-      health.clear(WarningCatalogue.NFT_MAP_FULL.code(), shape.name());
+      health.clear(KernelWarning.NFT_MAP_FULL.code(), shape.name());
     }
   }
 

@@ -1,7 +1,7 @@
 package io.ssyncd.source.polled;
 
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.KernelWarning;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -86,7 +86,7 @@ public final class SourceHealth {
    */
   public void pause(String table, long nanos) {
     if (nanos <= slowNanos) {
-      clear(WarningCatalogue.TABLE_SLOW.code(), table);
+      clear(KernelWarning.TABLE_SLOW.code(), table);
       return;
     }
     long ms = nanos / 1_000_000;
@@ -96,7 +96,7 @@ public final class SourceHealth {
             + " is so large that ssyncd scans it only every "
             + ms
             + " ms. Replication of its changes may be delayed by up to that interval.";
-    boolean unused = warn(WarningCatalogue.TABLE_SLOW.code(), table, text);
+    boolean unused = warn(KernelWarning.TABLE_SLOW.code(), table, text);
   }
 
   /** Clears the warning with the given code and subject. */

@@ -3,7 +3,7 @@ package io.ssyncd.source.pound;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.PoundWarning;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import java.nio.file.Files;
@@ -110,7 +110,7 @@ public final class FarmFile {
     if (!Files.exists(file)) {
       return new ConfigFileReadResult(
           lastValidConfig,
-          WarningCatalogue.NO_CONFIGURATION.createWarning(
+          PoundWarning.NO_CONFIGURATION.createWarning(
               "the Pound configuration file " + file + " does not exist"));
     }
     try {
@@ -118,7 +118,7 @@ public final class FarmFile {
     } catch (FarmConfigException e) {
       return new ConfigFileReadResult(
           lastValidConfig,
-          WarningCatalogue.CONFIGURATION_ERROR.createWarning(String.valueOf(e.getMessage())));
+          PoundWarning.CONFIGURATION_ERROR.createWarning(String.valueOf(e.getMessage())));
     }
   }
 
@@ -189,7 +189,7 @@ public final class FarmFile {
     PoundFarm pending = pending();
     if (pending != null) {
       all.add(
-          WarningCatalogue.RESTART_PENDING.createWarning(
+          PoundWarning.RESTART_PENDING.createWarning(
               "The services, backends or session settings in "
                   + pending.config().file()
                   + " have changed since Pound read the file. Restart Pound to apply the"
@@ -198,7 +198,7 @@ public final class FarmFile {
     PoundFarm known = farm();
     if (known != null && known.config().globalSessions()) {
       all.add(
-          WarningCatalogue.GLOBAL_SESSIONS.createWarning(
+          PoundWarning.GLOBAL_SESSIONS.createWarning(
               path.map(Path::toString).orElse(farm)
                   + " has sticky sessions in global services (outside any listener). Pound does not"
                   + " report which service these sessions belong to, so they are lost at a"
@@ -221,7 +221,7 @@ public final class FarmFile {
       return Optional.of(problem);
     }
     return Optional.of(
-        WarningCatalogue.CONFIGURATION_NEWER_THAN_PROCESS.createWarning(
+        PoundWarning.CONFIGURATION_NEWER_THAN_PROCESS.createWarning(
             formatConfigChangedError(path.get(), now.peer())));
   }
 

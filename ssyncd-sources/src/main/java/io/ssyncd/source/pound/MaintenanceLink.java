@@ -1,7 +1,7 @@
 package io.ssyncd.source.pound;
 
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.PoundWarning;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.source.pound.PoundctlStatusParser.PoundComponentIndexes;
 import java.io.IOException;
@@ -218,7 +218,7 @@ public final class MaintenanceLink {
   }
 
   private Warning tooManyPoundctlOverridesWarning() {
-    return WarningCatalogue.MAINTENANCE_UNKNOWN.createWarning(
+    return PoundWarning.MAINTENANCE_UNKNOWN.createWarning(
         "Farm "
             + link.config().farm()
             + ": more than "
@@ -229,7 +229,7 @@ public final class MaintenanceLink {
 
   private void setWarningAndLogIfChanged(String problem, IOException e) {
     Warning now =
-        WarningCatalogue.MAINTENANCE_UNKNOWN.createWarning(
+        PoundWarning.MAINTENANCE_UNKNOWN.createWarning(
             "Farm " + link.config().farm() + ": " + problem + ": " + e.getMessage());
     if (!now.equals(failure)) {
       log.warn(now.text());

@@ -1,6 +1,6 @@
 package io.ssyncd.source.pound;
 
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.PoundWarning;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -39,7 +39,7 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
     int uid = credentials.getUid();
     if (!userCheck.isTrustedUid(uid)) {
       throw new LinkException(
-          WarningCatalogue.POUND_PEER_REFUSED.code(),
+          PoundWarning.POUND_PEER_REFUSED.code(),
           "refusing to use "
               + socketPath
               + ": the listening process runs as uid "
@@ -60,7 +60,7 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
             .orElseThrow(
                 () ->
                     new LinkException(
-                        WarningCatalogue.POUND_UNREACHABLE.code(),
+                        PoundWarning.POUND_UNREACHABLE.code(),
                         socketPath + ": the Pound process (pid " + pid + ") has exited"));
     long configured =
         process
@@ -68,7 +68,7 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
             .orElseThrow(
                 () ->
                     new LinkException(
-                        WarningCatalogue.POUND_UNREACHABLE.code(),
+                        PoundWarning.POUND_UNREACHABLE.code(),
                         socketPath + ": the Pound process (pid " + pid + ") has exited"));
     return new Peer(process, uid, configured);
   }

@@ -3,7 +3,7 @@ package io.ssyncd.source.pound;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.PoundWarning;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import java.io.IOException;
@@ -382,7 +382,7 @@ public final class PoundControl {
   public Optional<Warning> warning() {
     return overdue
         ? Optional.of(
-            WarningCatalogue.POUND_EXPIRY_OVERDUE.createWarning(
+            PoundWarning.POUND_EXPIRY_OVERDUE.createWarning(
                 "Restored sessions of farm "
                     + link.config().farm()
                     + " have expired, but ssyncd could not delete them through Pound's control"

@@ -3,7 +3,7 @@ package io.ssyncd.source.pound;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.PoundWarning;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import java.io.IOException;
@@ -116,7 +116,7 @@ public final class PoundLink implements AutoCloseable {
       Warning why = health.connectionProblem();
       throw why == null
           ? new LinkException(
-              WarningCatalogue.POUND_UNREACHABLE.code(), path + ": not connected to Pound yet")
+              PoundWarning.POUND_UNREACHABLE.code(), path + ": not connected to Pound yet")
           : new LinkException(why.code(), why.text());
     }
     return now;
@@ -306,7 +306,7 @@ public final class PoundLink implements AutoCloseable {
   }
 
   private Warning createPoundUnreachableWarning(@Nullable String reason) {
-    return WarningCatalogue.POUND_UNREACHABLE.createWarning(path + ": " + reason);
+    return PoundWarning.POUND_UNREACHABLE.createWarning(path + ": " + reason);
   }
 
   /**
@@ -322,7 +322,7 @@ public final class PoundLink implements AutoCloseable {
       now.readLoop(buffer, dump -> onSessionDumpComplete(now, dump));
     } catch (MalformedFrameException e) {
       frames = false;
-      end = WarningCatalogue.POUND_GARBAGE.createWarning(path + ": " + e.getMessage());
+      end = PoundWarning.POUND_GARBAGE.createWarning(path + ": " + e.getMessage());
       health.onProtocolError(end);
     } catch (IOException e) {
       end = createPoundUnreachableWarning(e.getMessage());

@@ -1,7 +1,7 @@
 package io.ssyncd.source.pound;
 
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.PoundWarning;
 import io.ssyncd.node.warning.WarningField;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -83,7 +83,7 @@ final class PoundLinkHealth {
     }
     if (mirror.size() >= mirror.bound() || mirror.isMissingSessions()) {
       all.add(
-          WarningCatalogue.POUND_SESSIONS_LIMIT.createWarning(
+          PoundWarning.POUND_SESSIONS_LIMIT.createWarning(
               config.socket()
                   + ": Pound has reached the limit of "
                   + mirror.bound()
@@ -101,7 +101,7 @@ final class PoundLinkHealth {
   private void addConnectionWarnings(PoundConnection connection, List<Warning> warnings) {
     if (connection.isStalled()) {
       warnings.add(
-          WarningCatalogue.POUND_STALLED.createWarning(
+          PoundWarning.POUND_STALLED.createWarning(
               config.socket()
                   + ": Pound does not respond on its session socket. Check whether the Pound"
                   + " process is stopped or hung."));
@@ -125,7 +125,7 @@ final class PoundLinkHealth {
     String event = socket + ": Pound sends no session events, so its sessions are not replicated.";
     PeerProcess monitor = worker.findPoundParentProcess().orElse(null);
     if (monitor == null) {
-      return WarningCatalogue.POUND_DEAF.createWarning(event + " Restart this Pound.");
+      return PoundWarning.POUND_DEAF.createWarning(event + " Restart this Pound.");
     }
     boolean monitored = !monitor.equals(worker);
     String action =
@@ -134,7 +134,7 @@ final class PoundLinkHealth {
                 + " so, run: kill -9 "
                 + worker.pid()
             : " Restart this Pound, which has no monitor process.";
-    return WarningCatalogue.POUND_DEAF.createWarning(
+    return PoundWarning.POUND_DEAF.createWarning(
         event + action,
         WarningField.PID.withValue(worker.pid()),
         WarningField.MONITOR.withValue(monitored));

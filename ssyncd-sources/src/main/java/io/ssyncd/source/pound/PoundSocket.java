@@ -1,6 +1,6 @@
 package io.ssyncd.source.pound;
 
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.PoundWarning;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -42,7 +42,7 @@ final class PoundSocket implements Closeable {
   static PoundSocket connect(Path path) throws IOException {
     if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
       throw new LinkException(
-          WarningCatalogue.POUND_SOCKET_INVALID.code(), path + " is a directory, not a socket");
+          PoundWarning.POUND_SOCKET_INVALID.code(), path + " is a directory, not a socket");
     }
     UnixSocketChannel channel = UnixSocketChannel.create();
     boolean connected = false;
@@ -51,7 +51,7 @@ final class PoundSocket implements Closeable {
       connected = channel.connect(new UnixSocketAddress(path.toString()));
       if (!connected) {
         throw new LinkException(
-            WarningCatalogue.POUND_UNREACHABLE.code(),
+            PoundWarning.POUND_UNREACHABLE.code(),
             path + ": Pound is not accepting connections (its listen backlog is full)");
       }
       return new PoundSocket(channel);
@@ -59,7 +59,7 @@ final class PoundSocket implements Closeable {
       throw e;
     } catch (IOException e) {
       throw new LinkException(
-          WarningCatalogue.POUND_UNREACHABLE.code(),
+          PoundWarning.POUND_UNREACHABLE.code(),
           path
               + ": "
               + uncapitalize(String.valueOf(e.getMessage()))

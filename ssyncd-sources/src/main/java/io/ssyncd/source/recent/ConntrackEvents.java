@@ -4,7 +4,7 @@ import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.log.process.ProcessLauncher;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.source.polled.SourceHealth;
 import io.ssyncd.source.program.ProgramFile;
 import java.io.IOException;
@@ -55,7 +55,7 @@ final class ConntrackEvents {
 
   private static final long EXIT_TIMEOUT_MS = 1_000;
   private static final int MAX_ERROR_CHARS = 200;
-  private static final String CODE = WarningCatalogue.CONNTRACK_FAILED.code();
+  private static final String CODE = KernelWarning.CONNTRACK_FAILED.code();
   private static final Logger log = LoggerFactory.getLogger(ConntrackEvents.class);
 
   private final Conntrack config;

@@ -1,6 +1,6 @@
 package io.ssyncd.source.recent;
 
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.source.polled.SourceHealth;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -34,7 +34,7 @@ final class MissingConntrackEventsCheck {
 
   static final Path EVENTS_SYSCTL = Path.of("/proc/sys/net/netfilter/nf_conntrack_events");
 
-  private static final String CODE = WarningCatalogue.CONNTRACK_SILENT.code();
+  private static final String CODE = KernelWarning.CONNTRACK_SILENT.code();
   private static final Logger log = LoggerFactory.getLogger(MissingConntrackEventsCheck.class);
 
   private final BooleanSupplier runningWithoutEvents;

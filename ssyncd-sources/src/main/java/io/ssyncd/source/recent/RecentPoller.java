@@ -1,7 +1,7 @@
 package io.ssyncd.source.recent;
 
 import io.ssyncd.node.Intake;
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.polled.PollSchedule;
 import io.ssyncd.source.polled.ProcessorTime;
@@ -127,7 +127,7 @@ final class RecentPoller implements Runnable {
     String activity =
         reporter.isStandby() ? "while this member is a standby" : "for changes to replicate";
     log.info("Started scanning the xt_recent tables in {} {}.", tables.files(), activity);
-    health.clear(WarningCatalogue.TABLE_EMPTIED.code());
+    health.clear(KernelWarning.TABLE_EMPTIED.code());
     health.clear("deletions");
     try {
       while (!reporter.isSilent()) {
@@ -170,11 +170,11 @@ final class RecentPoller implements Runnable {
         pollTablesThatAreDueForScan();
       }
       failed = false;
-      health.clear(WarningCatalogue.RECENT_FAILURE.code());
+      health.clear(KernelWarning.RECENT_FAILURE.code());
     } catch (RuntimeException e) {
       failed = true;
       if (health.warn(
-          WarningCatalogue.RECENT_FAILURE.code(),
+          KernelWarning.RECENT_FAILURE.code(),
           "",
           "Unexpected error while scanning the xt_recent tables. The scan will be retried: " + e)) {
         log.error(
@@ -189,9 +189,9 @@ final class RecentPoller implements Runnable {
       scannedTables.retainAll(tableTracker.existingTables());
       tablesToResync.retainAll(tableTracker.existingTables());
       schedule.retain(tableTracker.existingTables());
-      health.retain(WarningCatalogue.TABLE_UNREADABLE.code(), tableTracker.existingTables());
-      health.retain(WarningCatalogue.TABLE_SLOW.code(), tableTracker.existingTables());
-      health.retain(WarningCatalogue.TABLE_HITS.code(), tableTracker.existingTables());
+      health.retain(KernelWarning.TABLE_UNREADABLE.code(), tableTracker.existingTables());
+      health.retain(KernelWarning.TABLE_SLOW.code(), tableTracker.existingTables());
+      health.retain(KernelWarning.TABLE_HITS.code(), tableTracker.existingTables());
     }
     boolean unused = consumeEarlyScanRequest();
     for (String name : List.copyOf(tableTracker.existingTables())) {
@@ -276,7 +276,7 @@ final class RecentPoller implements Runnable {
       tables.read(name, reading, afterEachChunk);
       long cost = ProcessorTime.nanos() - begin - (nestedScanCpuNanos - before);
       health.look();
-      health.clear(WarningCatalogue.TABLE_UNREADABLE.code(), name);
+      health.clear(KernelWarning.TABLE_UNREADABLE.code(), name);
       if (table.wasRemovedFromKernelSinceOpened()) {
         // The kernel destroyed the table during the scan. Discard the result, because it may mix
         // rows of the destroyed table and of a new table with the same name.
@@ -301,7 +301,7 @@ final class RecentPoller implements Runnable {
       }
       schedule.skip(name, System.nanoTime());
       if (health.warn(
-          WarningCatalogue.TABLE_UNREADABLE.code(),
+          KernelWarning.TABLE_UNREADABLE.code(),
           name,
           "Cannot read the xt_recent table "
               + name
@@ -337,11 +337,11 @@ final class RecentPoller implements Runnable {
       }
       newClients += changes.newClientCount();
       if (changes.hasJiffiesClockReading()) {
-        health.clear(WarningCatalogue.JIFFIES_CLOCK.code());
+        health.clear(KernelWarning.JIFFIES_CLOCK.code());
       }
       return changed;
     } catch (IOException e) {
-      if (health.warn(WarningCatalogue.JIFFIES_CLOCK.code(), "", e.toString())) {
+      if (health.warn(KernelWarning.JIFFIES_CLOCK.code(), "", e.toString())) {
         log.warn("Changes to xt_recent entries cannot be replicated: {}", e.toString());
       }
       return false;
@@ -364,7 +364,7 @@ final class RecentPoller implements Runnable {
               + (rows - before.size())
               + " entries. Restoring them from the replicated state.";
       log.warn(text);
-      health.warn(WarningCatalogue.TABLE_EMPTIED.code(), table.name(), text);
+      health.warn(KernelWarning.TABLE_EMPTIED.code(), table.name(), text);
       writeBackWanted = true;
     }
   }

@@ -1,6 +1,6 @@
 package io.ssyncd.source.recent;
 
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.source.polled.SourceHealth;
 import java.util.ArrayList;
@@ -13,7 +13,7 @@ import org.slf4j.LoggerFactory;
  * the table's lock.
  */
 final class RecentTableScan implements RowHandler {
-  private static final String HITS = WarningCatalogue.TABLE_HITS.code();
+  private static final String HITS = KernelWarning.TABLE_HITS.code();
   private static final Logger log = LoggerFactory.getLogger(RecentTableScan.class);
 
   private final KernelTable table;

@@ -1,6 +1,6 @@
 package io.ssyncd.source.recent;
 
-import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.polled.Reporter;
@@ -89,17 +89,17 @@ final class RecentTableTracker {
     try {
       List<String> names = tables.names();
       health.connected(true);
-      health.clear(WarningCatalogue.XT_RECENT_MISSING.code());
+      health.clear(KernelWarning.XT_RECENT_MISSING.code());
       return names;
     } catch (IOException e) {
       health.connected(false);
       if (areAllTablesMigrated()) {
-        health.clear(WarningCatalogue.XT_RECENT_MISSING.code());
+        health.clear(KernelWarning.XT_RECENT_MISSING.code());
         return List.of();
       }
       String text =
           "Cannot list the xt_recent tables. Check that the xt_recent module is loaded: " + e;
-      if (health.warn(WarningCatalogue.XT_RECENT_MISSING.code(), "", text)) {
+      if (health.warn(KernelWarning.XT_RECENT_MISSING.code(), "", text)) {
         log.warn(text);
       }
       return List.of();
@@ -159,7 +159,7 @@ final class RecentTableTracker {
   }
 
   private void warnAboutMissingTables() {
-    health.clear(WarningCatalogue.TABLE_MISSING.code());
+    health.clear(KernelWarning.TABLE_MISSING.code());
     reporter
         .table()
         .counts()
@@ -171,7 +171,7 @@ final class RecentTableTracker {
                   && !present.contains(name)
                   && !tables.isElsewhere(name)) {
                 health.warn(
-                    WarningCatalogue.TABLE_MISSING.code(),
+                    KernelWarning.TABLE_MISSING.code(),
                     name,
                     "The xt_recent table "
                         + name

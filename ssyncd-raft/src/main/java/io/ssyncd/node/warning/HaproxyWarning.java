@@ -1,0 +1,156 @@
+package io.ssyncd.node.warning;
+
+import java.util.List;
+
+/** The warnings about HAProxy and its stick tables. */
+public enum HaproxyWarning implements WarningType {
+  HAPROXY_UNREACHABLE(
+      Severity.DEGRADED,
+      WarningPrivacy.PRIVATE,
+      "HAProxy is not reachable",
+      "Check that HAProxy runs, and matches haproxy.peer and haproxy.name.",
+      "ssyncd has had no peer connection to the local HAProxy for a second, or HAProxy refused the"
+          + " handshake. The member counts as unable to serve clients.",
+      "Start HAProxy, or correct the setting that the message names. See"
+          + " [HAProxy](../guides/haproxy.md)."),
+  HAPROXY_MALFORMED(
+      Severity.DEGRADED,
+      WarningPrivacy.PRIVATE,
+      "The peer connection to HAProxy carried invalid data",
+      "Check that haproxy.peer belongs to HAProxy 2.6 or later.",
+      "A message was malformed or exceeded a limit, or HAProxy keeps omitting a server's name."
+          + " ssyncd closes the connection and retries. No replicated entry is lost.",
+      "Check which program listens on `haproxy.peer`. If it is HAProxy, report its version and the"
+          + " message."),
+  HAPROXY_TABLE_MISSING(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A stick table is missing",
+      "Add peers ssyncd to the stick-table line, or check haproxy.tables.",
+      "The leader, or every other balancer, replicates a stick table that the local HAProxy does"
+          + " not share or that `haproxy.tables` excludes. The member is not ready. The warning"
+          + " also appears if a name in `haproxy.tables` matches no table.",
+      "Add `peers ssyncd` to the `stick-table` line, and reload HAProxy. If you are removing the"
+          + " table, remove it from the other balancers and from `haproxy.tables` too."),
+  HAPROXY_TABLE_REMOVED(
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "A removed stick table still has entries",
+      "Wait until they expire, or run ssyncdctl clear haproxy TABLE.",
+      "The cluster has entries for a stick table that neither this member nor the leader"
+          + " replicates. They are written again if the table returns.",
+      "Wait until the entries expire, or run `ssyncdctl clear haproxy TABLE`."),
+  HAPROXY_TABLE_EXCLUDED(
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "haproxy.tables excludes a stick table",
+      "Remove haproxy.tables to replicate all tables of the peers section.",
+      "A stick table uses the `peers` section, but no pattern of `haproxy.tables` matches it. A"
+          + " failover loses its entries.",
+      "Remove `haproxy.tables`, or add the table to it. If the table should stay local, remove"
+          + " `peers` from its `stick-table` line."),
+  HAPROXY_TABLE_LOCAL(
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "A stick table is not shared with ssyncd",
+      "Add peers ssyncd to its stick-table line, unless it should stay local.",
+      "The admin socket shows a stick table that does not use ssyncd's `peers` section, and no"
+          + " other balancer replicates it. If another does, the warning is"
+          + " `haproxy-table-missing`.",
+      "Add `peers ssyncd` to the `stick-table` line, and reload HAProxy. Ignore the notice if the"
+          + " table should stay local or has other peers."),
+  HAPROXY_ADMIN_SOCKET(
+      Severity.DEGRADED,
+      WarningPrivacy.PRIVATE,
+      "HAProxy's admin socket is not usable",
+      "Set haproxy.admin-socket to a stats socket with level admin.",
+      "`haproxy.admin-socket` is set, but has failed for two seconds. Entries are still replicated."
+          + " Servers are not compared, so a standby is not ready. The hold lasts until its time"
+          + " limit.",
+      "Name a `stats socket` of the same HAProxy that has `level admin`, and that the daemon may"
+          + " open."),
+  HAPROXY_SERVERS_UNCHECKED(
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "HAProxy's servers are not compared",
+      "Set haproxy.admin-socket on all balancers, and run status on each.",
+      "A balancer has no working `haproxy.admin-socket`, or runs a release before 1.2.0. `status`"
+          + " then cannot tell whether its servers have the same names, addresses and health. That"
+          + " balancer also cannot end the hold, or restore server IDs for shared tables.",
+      "Set `haproxy.admin-socket` on all balancers. See [HAProxy](../guides/haproxy.md)."),
+  HAPROXY_SERVERS_DIFFER(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "Replicated entries would lead to other servers",
+      "Compare haproxy.cfg and the health checks here and on the leader.",
+      "For three seconds, a server that entries refer to has been missing or down on this standby,"
+          + " or has had another address than on the leader. The standby is not ready.",
+      "Finish the rollout of `haproxy.cfg`, or find out why the server is down here. With"
+          + " `server-template`, add `srvkey addr` to the `stick-table` line. List backends whose"
+          + " addresses differ on purpose in `haproxy.per-host-addresses`."),
+  HAPROXY_BACKEND_DOWN(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A backend is down on this balancer only",
+      "Check this host's route to the servers, and HAProxy's health checks.",
+      "For five seconds, a backend has had no usable server on this member, while another"
+          + " balancer's health checks pass. The member counts as unable to serve clients.",
+      "Check the routes and firewall between this host and the servers. HAProxy's log says why"
+          + " their checks fail."),
+  HAPROXY_TABLE_DIFFERS(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A stick table does not match its replicated entries",
+      "Use one stick-table line on all balancers, with a len of at most 254.",
+      "The local table has another key type or length, a shorter `expire`, or lacks data that the"
+          + " replicated entries have. The warning also appears for keys of more than 254 bytes,"
+          + " which are not replicated.",
+      "Use the same `stick-table` line and stick rules on all balancers. After a deliberate change"
+          + " of the key, wait until the old entries expire, or run `ssyncdctl clear haproxy"
+          + " TABLE`."),
+  HAPROXY_TABLE_FULL(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A stick table is full",
+      "Raise the table's size in haproxy.cfg, or haproxy.max-entries.",
+      "HAProxy did not keep all entries that ssyncd wrote, or has more than twice"
+          + " `haproxy.max-entries`. This does not move the VIP.",
+      "Raise the table's `size` on all balancers, or the setting that the message names. Avoid"
+          + " `nopurge`, because such a table ignores all updates from peers while it is full."),
+  HAPROXY_PEER_OPEN(
+      Severity.NOTICE,
+      WarningPrivacy.PRIVATE,
+      "HAProxy's peer socket is a TCP port",
+      "Bind the peers section to a Unix socket with mode 600.",
+      "The peers protocol has no authentication. Anyone who can connect to the port can read and"
+          + " change the stick tables, and can crash HAProxy 2.6 and 3.0.",
+      "Use a Unix socket, or restrict the port with a firewall.");
+
+  @SuppressWarnings("ImmutableEnumChecker") // The record holds an unmodifiable list.
+  private final Definition definition;
+
+  HaproxyWarning(
+      Severity severity,
+      WarningPrivacy privacy,
+      String title,
+      String advice,
+      String meaning,
+      String remedy,
+      WarningField... fields) {
+    definition =
+        new Definition(
+            WarningTopic.HAPROXY,
+            severity,
+            privacy,
+            title,
+            advice,
+            meaning,
+            remedy,
+            List.of(fields));
+  }
+
+  @Override
+  public Definition definition() {
+    return definition;
+  }
+}

@@ -1,0 +1,98 @@
+package io.ssyncd.node.warning;
+
+import java.util.List;
+
+/** The warnings about the VIP and keepalived. */
+public enum VipWarning implements WarningType {
+  VIP_ELSEWHERE(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "The leader does not hold the VIP",
+      "If this persists, move the VIP or run ssyncdctl switch backup.",
+      "This member is the leader but does not hold the VIP, so it does not replicate its local"
+          + " sessions. The message names the VIP holder.",
+      "Wait for the time set in `promotion.hold-down`, after which leadership moves to the VIP"
+          + " holder automatically. If the warning persists, move the VIP to this member, or give"
+          + " up leadership with `ssyncdctl switch backup`. If no member holds the VIP,"
+          + " keepalived's log gives the cause."),
+  VIP_TWICE(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "Several hosts hold the VIP",
+      "Check that keepalived runs on these hosts and that VRRP is not blocked.",
+      "More than one host holds the VIP. The network is partitioned, or keepalived was killed and"
+          + " did not remove the VIP. The message names the hosts.",
+      "Restore VRRP traffic between the hosts that hold the VIP. On a host where keepalived was"
+          + " killed, start keepalived or remove the VIP with `ip addr del`."),
+  VIP_UNKNOWN(
+      Severity.DEGRADED,
+      WarningPrivacy.PRIVATE,
+      "The VIP holder is unknown",
+      "Set promotion.vip.",
+      "The daemon cannot tell whether this host holds the VIP. Either it cannot read the host's"
+          + " addresses, or `promotion.vip` is not set and keepalived has sent no notification"
+          + " since the daemon started.",
+      "Set `promotion.vip`. If you leave `promotion.vip` unset, the warning clears when keepalived"
+          + " next reports a VRRP state through its notify FIFO. Reloading keepalived does not"
+          + " always make it report its VRRP state."),
+  VIP_REFUSED(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "keepalived would not take the VIP on a host",
+      "Start keepalived on that host. If it runs, read its log.",
+      "On one host, keepalived would not take the VIP, whatever priority ssyncd writes to the track"
+          + " file. Either keepalived is stopped, or one of its checks has failed, such as the HTTP"
+          + " check of Pound.",
+      "Read keepalived's log on that host, and check whether its Pound hangs."),
+  VIP_FLAPS(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "The VIP is flapping",
+      "Read keepalived's log for the cause.",
+      "The VIP came to this host and left it at least twice within one minute, or within ten"
+          + " `promotion.hold-down` periods if those last longer than a minute. Leadership moves to"
+          + " the VIP holder only after the VIP has stayed on that host for the"
+          + " `promotion.hold-down` time.",
+      "Read keepalived's log for the cause."),
+  TRACK_FILE(
+      Severity.DEGRADED,
+      WarningPrivacy.PRIVATE,
+      "The track file cannot be written",
+      "Check the permissions, free space and disk of the track file's directory.",
+      "`promotion.track-file` cannot be written, or its disk hangs. If the outdated value in the"
+          + " file gives this host too high a keepalived priority, the daemon tries to delete the"
+          + " file.",
+      "Check the permissions, free space and disk of the track file's directory."),
+  NOTIFY_FIFO(
+      Severity.DEGRADED,
+      WarningPrivacy.PRIVATE,
+      "keepalived's notify FIFO cannot be read",
+      "Start keepalived. It needs the line 'vrrp_notify_fifo THIS_FILE root'.",
+      "`promotion.notify-fifo` is missing or is not a FIFO, so the daemon receives no notifications"
+          + " from keepalived.",
+      "Check that keepalived is running, and that its `vrrp_notify_fifo` names the same file. In"
+          + " the `vrrp_notify_fifo` directive, add the user name `root` after the path. Without"
+          + " the user name, keepalived 2.2.7 removes the FIFO at a reload and does not create it"
+          + " again.");
+
+  @SuppressWarnings("ImmutableEnumChecker") // The record holds an unmodifiable list.
+  private final Definition definition;
+
+  VipWarning(
+      Severity severity,
+      WarningPrivacy privacy,
+      String title,
+      String advice,
+      String meaning,
+      String remedy,
+      WarningField... fields) {
+    definition =
+        new Definition(
+            WarningTopic.VIP, severity, privacy, title, advice, meaning, remedy, List.of(fields));
+  }
+
+  @Override
+  public Definition definition() {
+    return definition;
+  }
+}
