@@ -189,8 +189,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
             held ->
                 held.equals(scope)
                     || held.kind() != scope.kind()
-                        && targets.stream()
-                            .anyMatch(target -> target.sink().acceptsRecordsFrom(held)));
+                        && targets.stream().anyMatch(target -> target.acceptsRecordsFrom(held)));
   }
 
   /**
@@ -212,7 +211,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
 
   private static boolean requiresForceFlag(LocalFeed local, WriteRequest request) {
     return local.feed().kind().isProxy()
-        && local.source().isIngesting()
+        && local.isIngesting()
         && !request.force()
         && !request.dryRun();
   }

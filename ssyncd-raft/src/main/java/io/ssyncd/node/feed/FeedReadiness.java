@@ -108,7 +108,7 @@ public final class FeedReadiness {
       Readiness refused = proxy ? Readiness.unavailable(reason) : Readiness.notReady(reason);
       return roleAndSettings.configured() ? refused : refused.markedAsIntentional();
     }
-    boolean connected = local.source().isConnectedToProxyOrKernel();
+    boolean connected = local.isConnectedToProxyOrKernel();
     updateTrafficAndConnectionHistory(roleAndSettings, connected, nowNanos);
     if (proxy && !connected) {
       Readiness absent = readinessIfProxyIsStoppedOnPurpose(roleAndSettings);
@@ -154,7 +154,7 @@ public final class FeedReadiness {
 
   private void updateTrafficAndConnectionHistory(
       RoleAndSettings roleAndSettings, boolean connected, long nowNanos) {
-    long seen = local.source().countChangesCausedByClients();
+    long seen = local.countChangesCausedByClients();
     if (seen != traffic) {
       traffic = seen;
       trafficNanos = nowNanos;
@@ -165,8 +165,7 @@ public final class FeedReadiness {
             && (failed || (wasConnected && (roleAndSettings.isLeader() || !ledWhileConnected)));
     ledWhileConnected = connected && (ledWhileConnected || roleAndSettings.isLeader());
     wasConnected = connected;
-    writtenAsLeader =
-        roleAndSettings.isLeader() && (writtenAsLeader || local.source().isIngesting());
+    writtenAsLeader = roleAndSettings.isLeader() && (writtenAsLeader || local.isIngesting());
     if (!connected
         || roleAndSettings.isLeader()
         || roleAndSettings.holdsVip()
@@ -204,7 +203,7 @@ public final class FeedReadiness {
                 && (roleAndSettings.vipFollowsLeader()
                     || roleAndSettings.marker().areProxiesExpectedOnStandby()));
     boolean startsOnPromotion = !expected;
-    return startsOnPromotion && local.source().isKnownToBeUnreachable()
+    return startsOnPromotion && local.isKnownToBeUnreachable()
         ? Readiness.unavailable(
                 "Pound is not running on this standby, so a failover must wait for Pound to start"
                     + " and receive its sessions")
@@ -217,10 +216,10 @@ public final class FeedReadiness {
    * {@link io.ssyncd.node.Endpoint#readiness}.
    */
   private Readiness computeDefaultProxyReadiness() {
-    if (local.source().isProxyFailingToSendSessionEvents()) {
+    if (local.isProxyFailingToSendSessionEvents()) {
       return Readiness.notReplicating("Pound sends no session events");
     }
-    if (local.source().isKnownToBeUnreachable()) {
+    if (local.isKnownToBeUnreachable()) {
       return Readiness.unavailable("Pound is not reachable");
     }
     Warning unprepared = local.incompatibilityWarning();
@@ -261,7 +260,7 @@ public final class FeedReadiness {
               "standby sync is off, so records are restored only during a failover",
               replicatedRecordCount);
     }
-    if (!backlog.markAllRecordsUnwrittenIfIdle(local.sink()::isProxyEmptyAfterRestart)
+    if (!backlog.markAllRecordsUnwrittenIfIdle(local::isProxyEmptyAfterRestart)
         && roleAndSettings.isLeader()
         && !local.health().isRestoringOrLastWriteFailed()) {
       backlog.markUpToDate();

@@ -57,7 +57,7 @@ public final class FeedWriter {
 
   private final Feed feed;
   private final ExceptionCatchingEndpoint endpoint;
-  private final FeedSink sink;
+  private final LocalFeed local;
   private final SinkWriteHealthTracker health;
   private final UnwrittenRecordEstimator backlog;
   private final NodeLoop timer;
@@ -69,18 +69,12 @@ public final class FeedWriter {
    * @param timeout a write is interrupted after this time, which includes its wait in the queue
    */
   FeedWriter(
-      Feed feed,
-      ExceptionCatchingEndpoint endpoint,
-      FeedSink sink,
-      SinkWriteHealthTracker health,
-      UnwrittenRecordEstimator backlog,
-      NodeLoop timer,
-      Duration timeout) {
-    this.feed = feed;
+      LocalFeed local, ExceptionCatchingEndpoint endpoint, NodeLoop timer, Duration timeout) {
+    this.feed = local.feed();
     this.endpoint = endpoint;
-    this.sink = sink;
-    this.health = health;
-    this.backlog = backlog;
+    this.local = local;
+    this.health = local.health();
+    this.backlog = local.backlog();
     this.timer = timer;
     this.timeout = timeout;
     this.tasks =
@@ -134,7 +128,7 @@ public final class FeedWriter {
     if (order.dryRun() || !(order.isStandbySync() || order.scopes().isEmpty())) {
       return List.copyOf(end.sink().write(order));
     }
-    if (sink.isProxyEmptyAfterRestart()) {
+    if (local.isProxyEmptyAfterRestart()) {
       backlog.markAllRecordsUnwritten();
     }
     UnwrittenRecordEstimator.BacklogAtWriteStart write = backlog.onWriteStarted(System.nanoTime());

@@ -94,9 +94,7 @@ public final class FollowerTrafficDetector {
     // includes only the changes made by clients.
     boolean standby = localFeed.changeForwardingSwitch().canForwardToLeader();
     long events =
-        standby
-            ? localFeed.source().countChangesCausedByClients()
-            : localFeed.source().totalRecordChangeCount();
+        standby ? localFeed.countChangesCausedByClients() : localFeed.totalRecordChangeCount();
     TrafficSample before = samples.get(localFeed.feed());
     TrafficSample now = new TrafficSample(events, 0);
     if (before != null

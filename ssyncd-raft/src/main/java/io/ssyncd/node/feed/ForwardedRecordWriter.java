@@ -66,8 +66,7 @@ final class ForwardedRecordWriter {
       BooleanSupplier initialWriteDone) {
     this.local = local;
     this.throttle =
-        new ForwardedSessionWriteThrottle(
-            local.source().countChangesCausedByClients(), System.nanoTime());
+        new ForwardedSessionWriteThrottle(local.countChangesCausedByClients(), System.nanoTime());
     this.leaderTerm = leaderTerm;
     this.table = table;
     this.loop = loop;
@@ -102,7 +101,7 @@ final class ForwardedRecordWriter {
    */
   void queueForwardedRecords(List<SessionRecord> forwardedRecords) {
     for (SessionRecord record : forwardedRecords) {
-      if (local.sink().acceptsRecordsFrom(record.key().scope())) {
+      if (local.acceptsRecordsFrom(record.key().scope())) {
         pending.add(record.key());
       }
     }
@@ -146,7 +145,7 @@ final class ForwardedRecordWriter {
     return local.feed().kind().isProxy()
         && !local.changeForwardingSwitch().isVipLocationKnown()
         && !isFull()
-        && !throttle.mayWriteNow(local.source().countChangesCausedByClients(), System.nanoTime());
+        && !throttle.mayWriteNow(local.countChangesCausedByClients(), System.nanoTime());
   }
 
   private void retryThrottledWrite() {

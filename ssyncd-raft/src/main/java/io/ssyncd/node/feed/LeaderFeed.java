@@ -180,7 +180,7 @@ public final class LeaderFeed {
   void startRestoringRecords() {
     if (phase == PromotionPhase.WAITING) {
       writeStartNanos = System.nanoTime();
-      local.sink().setWriteRequestHandler(() -> loop.execute(this::onWriteRequested));
+      local.setWriteRequestHandler(() -> loop.execute(this::onWriteRequested));
     }
     phase = PromotionPhase.WRITING;
     CancellableTask<List<ScopeReport>> now =
@@ -280,7 +280,7 @@ public final class LeaderFeed {
     if (phase != PromotionPhase.WRITTEN || rebasingTimestamps || !ensureTimestampsUseLocalClock()) {
       return;
     }
-    if (local.source().tryStartIngest(intake)) {
+    if (local.tryStartIngest(intake)) {
       phase = PromotionPhase.INGESTING;
     } else {
       scheduleRetry();
@@ -313,7 +313,7 @@ public final class LeaderFeed {
    */
   void pauseIngest() {
     if (phase == PromotionPhase.INGESTING) {
-      local.source().stop();
+      local.stopIngest();
       phase = PromotionPhase.WRITTEN;
     }
   }
@@ -324,7 +324,7 @@ public final class LeaderFeed {
    */
   void resync() {
     if (phase == PromotionPhase.INGESTING) {
-      local.source().resync();
+      local.resync();
     }
   }
 
@@ -338,7 +338,7 @@ public final class LeaderFeed {
     if (phase != PromotionPhase.INGESTING && phase != PromotionPhase.WRITTEN) {
       return;
     }
-    local.source().stop();
+    local.stopIngest();
     local.backlog().markAllRecordsUnwritten();
     phase = PromotionPhase.RETRYING;
     Duration pause = restartBackoff.nextDelay(System.nanoTime());
@@ -362,7 +362,7 @@ public final class LeaderFeed {
    */
   CompletableFuture<Void> stop() {
     if (phase == PromotionPhase.INGESTING) {
-      local.source().stop();
+      local.stopIngest();
     }
     phase = PromotionPhase.STOPPED;
     ingest.removeAndCloseQueue(intake);

@@ -2,6 +2,7 @@ package io.ssyncd.node.feed;
 
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Figure;
+import io.ssyncd.node.Intake;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
@@ -10,29 +11,32 @@ import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.session.Feed;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
 import io.ssyncd.table.TableView;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Manages this host's replication of one feed. A feed is a Pound farm, all xt_recent tables or all
- * nftables maps. An instance exists on both leaders and followers. This class combines the status
- * and the warnings of its components:
+ * This host's replication of one feed: a proxy's farm, all xt_recent tables or all nftables maps.
+ * An instance exists on both leaders and followers. It starts and stops the ingest of local
+ * changes, and reports which records are missing locally. {@link FeedWriter} performs the writes.
  *
- * <ul>
- *   <li>{@link FeedSource} starts and stops the ingest of local changes on the node thread.
- *   <li>{@link FeedWriter} performs all writes to Pound or the kernel, on its own thread.
- *   <li>{@link FeedSink} reports which records are missing from Pound or the kernel.
- * </ul>
- *
- * <p>Thread-safe unless a method states otherwise. No method blocks.
+ * <p>Only the node thread starts and stops the ingest. The other methods are thread-safe unless
+ * they state otherwise. No method blocks.
  */
 public final class LocalFeed {
   /**
@@ -43,18 +47,29 @@ public final class LocalFeed {
   /** How long the warning about changes that were too large to replicate stays active. */
   private static final Duration OVERSIZE_WARNING_DURATION = Duration.ofHours(1);
 
+  private static final Logger log = LoggerFactory.getLogger(LocalFeed.class);
+
+  /**
+   * The time allowed for the first connection to Pound or the kernel. Until it has passed, a
+   * missing connection does not count as a failure.
+   */
+  private static final Duration CONNECT_GRACE = Duration.ofSeconds(20);
+
+  private static final SessionSource.SourceStatus DISCONNECTED =
+      new SessionSource.SourceStatus(/* connected= */ false, 0, 0, List.of());
+
   private final Feed feed;
   private final ExceptionCatchingEndpoint endpoint;
   private final @Nullable String openError;
   private final IngestQueueCounters counters;
   private final SinkWriteHealthTracker health;
   private final UnwrittenRecordEstimator backlog;
-  private final FeedSource source;
-  private final FeedSink sink;
   private final FeedWriter writer;
   private final FeedReadiness readiness = new FeedReadiness(this);
   private final LocalChangeForwardingSwitch standby = new LocalChangeForwardingSwitch(this);
   private long comparedNanos = System.nanoTime() - COMPATIBILITY_CHECK_INTERVAL.toNanos();
+  private final long openedNanos = System.nanoTime();
+  private volatile boolean ingesting;
 
   /**
    * @param endpoint reads and writes the local Pound or kernel; null if it could not be opened
@@ -75,9 +90,8 @@ public final class LocalFeed {
     this.counters = counters;
     this.health = new SinkWriteHealthTracker(feed);
     this.backlog = new UnwrittenRecordEstimator(feed);
-    this.source = new FeedSource(feed, this.endpoint, standby, health);
-    this.sink = new FeedSink(feed, this.endpoint, health, backlog);
-    this.writer = new FeedWriter(feed, this.endpoint, sink, health, backlog, timer, writeTimeout);
+
+    this.writer = new FeedWriter(this, this.endpoint, timer, writeTimeout);
   }
 
   public Feed feed() {
@@ -91,14 +105,6 @@ public final class LocalFeed {
 
   public IngestQueueCounters counters() {
     return counters;
-  }
-
-  public FeedSource source() {
-    return source;
-  }
-
-  public FeedSink sink() {
-    return sink;
   }
 
   public FeedWriter writer() {
@@ -164,7 +170,7 @@ public final class LocalFeed {
    * kernel would reject any replicated records.
    */
   public void recheckHealth(TableView table, long nowNanos) {
-    sink.clearPartialWriteWarningIfObsolete(table, nowNanos);
+    clearPartialWriteWarningIfObsolete(table, nowNanos);
     if (nowNanos - comparedNanos >= COMPATIBILITY_CHECK_INTERVAL.toNanos()) {
       comparedNanos = nowNanos;
       invokeEndpoint(end -> end.compare(table));
@@ -191,7 +197,7 @@ public final class LocalFeed {
                   + counters.oversizedChangeCount()
                   + " changes were too large for a log entry and were not replicated."));
     }
-    all.addAll(source.status().warnings());
+    all.addAll(sourceStatus().warnings());
     Stream.concat(
             queryEndpoint(end -> end.sink().warnings(), List.<Warning>of()).stream(),
             Stream.ofNullable(incompatibilityWarning()))
@@ -201,11 +207,11 @@ public final class LocalFeed {
   }
 
   public NodeStatus.FeedStatus status() {
-    SessionSource.SourceStatus now = source.status();
+    SessionSource.SourceStatus now = sourceStatus();
     return new NodeStatus.FeedStatus(
         feed,
         /* started= */ true,
-        source.isIngesting(),
+        isIngesting(),
         now.connected(),
         now.events(),
         now.malformed(),
@@ -215,5 +221,205 @@ public final class LocalFeed {
                 standby.metrics().stream())
             .toList(),
         health.status());
+  }
+
+  // ---- Reading local changes ----
+
+  /**
+   * Starts passing local record changes to the given ingest queue. On failure, logs the error and
+   * returns false.
+   */
+  boolean tryStartIngest(Intake intake) {
+    try {
+      standby.onIngestStarted();
+      endpoint.requireOpen().source().start(intake);
+      ingesting = true;
+    } catch (IOException | RuntimeException e) {
+      log.error(
+          "{}: This member could not start reading local changes, so they are not replicated.",
+          feed,
+          e);
+      health.onWriteFailed(this, "the member could not start reading local changes: " + e);
+      stopIngest();
+    }
+    return ingesting;
+  }
+
+  /**
+   * Stops replicating new local changes. Changes that are already queued are still proposed to the
+   * Raft log.
+   */
+  void stopIngest() {
+    ingesting = false;
+    standby.onIngestStopped();
+  }
+
+  /** Makes the source report again the local records that the replicated state lacks. */
+  void resync() {
+    log.info("{}: Comparing the local records with the replicated state again.", feed);
+    endpoint.runIfOpen(end -> end.source().resync());
+  }
+
+  public boolean isIngesting() {
+    return ingesting;
+  }
+
+  /**
+   * Returns whether the source can report local changes while this member is a follower; see {@link
+   * SessionSource#canReportLocalChangesAsFollower}.
+   */
+  public boolean canReportChangesOnFollower() {
+    return endpoint.endpointSatisfies(end -> end.source().canReportLocalChangesAsFollower());
+  }
+
+  SessionSource.SourceStatus sourceStatus() {
+    return endpoint.queryOrFallback(end -> end.source().status(), DISCONNECTED);
+  }
+
+  boolean isConnectedToProxyOrKernel() {
+    return sourceStatus().connected();
+  }
+
+  /**
+   * Returns whether the local proxy or kernel table is known to be unreachable. Returns false while
+   * the first connection attempt is still in progress, so that a slow start moves neither
+   * leadership nor the VIP.
+   */
+  boolean isKnownToBeUnreachable() {
+    SessionSource.SourceStatus now = sourceStatus();
+    return !now.connected()
+        && (!endpoint.isOpen()
+            || !now.warnings().isEmpty()
+            || System.nanoTime() - openedNanos >= CONNECT_GRACE.toNanos());
+  }
+
+  /**
+   * Returns whether the proxy accepts writes but sends no session events; see {@link
+   * SessionSource#isDeaf}.
+   */
+  boolean isProxyFailingToSendSessionEvents() {
+    return endpoint.endpointSatisfies(end -> end.source().isDeaf());
+  }
+
+  /**
+   * Returns the number of record changes seen in the local Pound or kernel, including changes that
+   * no client caused.
+   */
+  long totalRecordChangeCount() {
+    return sourceStatus().events();
+  }
+
+  /** Returns the number of changes that clients have caused so far, or 0 if that is unknown. */
+  long countChangesCausedByClients() {
+    return endpoint.queryOrFallback(end -> end.source().traffic(), 0L);
+  }
+
+  // ---- Records that belong in the proxy or kernel ----
+
+  /**
+   * Passes the changes of an applied log entry to the code that writes Pound or the kernel, and
+   * adds the new or updated records to the count of unwritten records.
+   *
+   * @param mutations the entry's changes; empty if any record may have changed
+   */
+  void onRecordsChanged(List<Mutation> mutations) {
+    endpoint.runIfOpen(end -> end.sink().changed(mutations));
+    long puts = 0;
+    for (Mutation mutation : mutations) {
+      if (mutation instanceof Mutation.Put put && isResponsibleForKey(put.session().key())) {
+        puts++;
+      }
+    }
+    backlog.addChangedRecordCount(puts);
+  }
+
+  /** See {@link io.ssyncd.node.SessionSink#setWriteRequestHandler}. */
+  void setWriteRequestHandler(Runnable handler) {
+    endpoint.runIfOpen(end -> end.sink().setWriteRequestHandler(handler));
+  }
+
+  private boolean isResponsibleForKey(SessionKey key) {
+    return key.kind() == feed.kind()
+        && (!feed.kind().isProxy() || key.scopeName().equals(feed.name()));
+  }
+
+  /**
+   * Returns whether this sink writes the records of the given farm, table or map, either directly
+   * or by converting them from another record kind.
+   */
+  public boolean acceptsRecordsFrom(Scope scope) {
+    return feed.covers(scope) || endpoint.endpointSatisfies(end -> end.takesIn(scope));
+  }
+
+  /**
+   * Returns how many replicated records belong in this sink, given the record count of each farm,
+   * table and map.
+   */
+  public long countRecordsDestinedForThisSink(Map<Scope, Integer> recordCountsByFarmOrTable) {
+    return recordCountsByFarmOrTable.entrySet().stream()
+        .filter(each -> acceptsRecordsFrom(each.getKey()))
+        .mapToLong(Map.Entry::getValue)
+        .sum();
+  }
+
+  /**
+   * Returns the farms, tables or maps that another program has emptied on this host, as a firewall
+   * reload does with kernel tables.
+   *
+   * <p>If there are any, this method also marks all records as unwritten.
+   */
+  public Set<Scope> pollExternallyFlushedScopes() {
+    Set<Scope> emptied = endpoint.queryOrFallback(end -> end.sink().emptied(), Set.of());
+    if (!emptied.isEmpty()) {
+      backlog.markAllRecordsUnwritten();
+    }
+    return emptied;
+  }
+
+  /**
+   * Returns whether the proxy has restarted and ssyncd has not yet written any sessions to the new
+   * process.
+   */
+  public boolean isProxyEmptyAfterRestart() {
+    return endpoint.endpointSatisfies(end -> end.sink().isUnwritten());
+  }
+
+  /**
+   * Returns whether the replicated records must be written to Pound or the kernel. That is the case
+   * if no write has completed yet, the last write failed or was aborted, or Pound has restarted
+   * since. Records that were refused or failed verification do not by themselves require another
+   * write.
+   */
+  public boolean needsWrite() {
+    NodeStatus.SinkStatus now = health.status();
+    return endpoint.isOpen()
+        && (now.lastWrite() == null || now.lastError() != null || isProxyEmptyAfterRestart());
+  }
+
+  /**
+   * Returns a message that says how many replicated records may be missing from this host's Pound
+   * or kernel. Returns null unless the last write failed or this member, as a new leader, is still
+   * restoring its records.
+   */
+  @Nullable String describeMissingRecords(TableView table) {
+    if (!health.isRestoringOrLastWriteFailed()) {
+      return null;
+    }
+    long all = countRecordsDestinedForThisSink(table.counts());
+    OptionalLong left = endpoint.queryOrFallback(end -> end.sink().left(), OptionalLong.empty());
+    String count = left.isPresent() ? left.getAsLong() + " of " + all : "up to " + all;
+    return feed + " is missing " + count + " records";
+  }
+
+  /**
+   * Clears the warning about an incomplete write once it is obsolete, for example because the proxy
+   * has restarted or the affected records have expired.
+   */
+  private void clearPartialWriteWarningIfObsolete(TableView table, long nowNanos) {
+    if (isProxyEmptyAfterRestart()) {
+      health.resetToIdleIfInState(SinkState.PARTIAL);
+    }
+    health.clearObsoleteWriteFailures(
+        table, nowNanos, report -> endpoint.endpointSatisfies(end -> end.sink().isOver(report)));
   }
 }

@@ -243,7 +243,7 @@ public final class LocalFeedRegistry implements HostRecords {
   public @Nullable String describeUnfinishedWrites() {
     List<String> all =
         publishedFeeds.stream()
-            .map(local -> local.sink().describeMissingRecords(table.get()))
+            .map(local -> local.describeMissingRecords(table.get()))
             .filter(Objects::nonNull)
             .toList();
     int more = all.size() - MAX_NAMED;
@@ -348,7 +348,7 @@ public final class LocalFeedRegistry implements HostRecords {
   private boolean isRestoredAsDifferentRecordKind(Scope scope) {
     return publishedFeeds.stream()
         .filter(local -> promotionKinds.contains(local.feed().kind()))
-        .anyMatch(local -> !local.feed().covers(scope) && local.sink().acceptsRecordsFrom(scope));
+        .anyMatch(local -> !local.feed().covers(scope) && local.acceptsRecordsFrom(scope));
   }
 
   /**

@@ -152,7 +152,7 @@ public final class StandbySyncScheduler implements TableListener {
     reconcileSyncTrackers();
     for (StandbySyncTracker feed : feedSyncs.values()) {
       LocalFeed local = feed.localFeed();
-      feed.onLocalRecordsLost(local.sink().pollExternallyFlushedScopes(), now);
+      feed.onLocalRecordsLost(local.pollExternallyFlushedScopes(), now);
       startWriteIfDue(feed, now);
     }
   }
@@ -218,7 +218,7 @@ public final class StandbySyncScheduler implements TableListener {
     for (LocalFeed local : open) {
       if (!feedSyncs.containsKey(local.feed())) {
         feedSyncs.put(local.feed(), new StandbySyncTracker(local, new Backoff(RETRY, RETRY_MAX)));
-        local.sink().setWriteRequestHandler(() -> loop.execute(() -> onWriteRequested(local)));
+        local.setWriteRequestHandler(() -> loop.execute(() -> onWriteRequested(local)));
       }
     }
   }
@@ -242,9 +242,7 @@ public final class StandbySyncScheduler implements TableListener {
     }
     boolean busy =
         feed.hasRecentTraffic(
-            feed.localFeed().source().countChangesCausedByClients(),
-            nowNanos,
-            SERVING_GRACE_PERIOD);
+            feed.localFeed().countChangesCausedByClients(), nowNanos, SERVING_GRACE_PERIOD);
     VipWatch where = vip.get();
     if (where.holdsVip()) {
       return "this host holds the VIP";
@@ -304,7 +302,7 @@ public final class StandbySyncScheduler implements TableListener {
     StandbySyncAbortCheck(StandbySyncTracker feed, boolean serving) {
       this.serving = serving;
       this.feed = feed;
-      this.trafficAtStart = feed.localFeed().source().countChangesCausedByClients();
+      this.trafficAtStart = feed.localFeed().countChangesCausedByClients();
     }
 
     @Override
@@ -321,7 +319,7 @@ public final class StandbySyncScheduler implements TableListener {
 
     private boolean hasProxyReceivedTrafficDuringWrite() {
       return feed.feed().kind().isProxy()
-          && feed.localFeed().source().countChangesCausedByClients() != trafficAtStart;
+          && feed.localFeed().countChangesCausedByClients() != trafficAtStart;
     }
   }
 
@@ -338,7 +336,7 @@ public final class StandbySyncScheduler implements TableListener {
       // Report the changed records to the code that writes Pound and the kernel, even if this
       // member is not a follower. After winning an election, the member must know which records
       // still need writing.
-      feeds.allFeeds().forEach(local -> local.sink().onRecordsChanged(mutations));
+      feeds.allFeeds().forEach(local -> local.onRecordsChanged(mutations));
     }
     if (!mutations.isEmpty() && !feedSyncs.isEmpty()) {
       Set<Scope> touched = changedScopes(mutations);
@@ -348,7 +346,7 @@ public final class StandbySyncScheduler implements TableListener {
               each -> {
                 Set<Scope> its =
                     touched.stream()
-                        .filter(each.localFeed().sink()::acceptsRecordsFrom)
+                        .filter(each.localFeed()::acceptsRecordsFrom)
                         .collect(Collectors.toSet());
                 if (!its.isEmpty()) {
                   markChanged(each, its);
@@ -370,7 +368,7 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   private void requestFullSync() {
-    feeds.allFeeds().forEach(local -> local.sink().onRecordsChanged(List.of()));
+    feeds.allFeeds().forEach(local -> local.onRecordsChanged(List.of()));
     feedSyncs.values().forEach(each -> markChanged(each, Set.of()));
   }
 

@@ -137,7 +137,7 @@ final class StandbySyncTracker {
    * start. Each request permits one attempt, so a failing write is not repeated in a loop.
    */
   boolean isNewProxyWaitingForWrite() {
-    return writeRequested && !isWriting() && local.sink().isProxyEmptyAfterRestart();
+    return writeRequested && !isWriting() && local.isProxyEmptyAfterRestart();
   }
 
   /** Thread-safe. */
@@ -164,7 +164,7 @@ final class StandbySyncTracker {
    */
   boolean needsInitialProxyWrite() {
     return feed().kind().isHeldByProcess()
-        && (standbySyncStatus().writes() == 0 || local.sink().isProxyEmptyAfterRestart());
+        && (standbySyncStatus().writes() == 0 || local.isProxyEmptyAfterRestart());
   }
 
   /**

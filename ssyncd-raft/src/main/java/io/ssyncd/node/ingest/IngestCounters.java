@@ -7,13 +7,12 @@ import java.util.concurrent.atomic.AtomicLong;
  * Thread-safe.
  */
 public final class IngestCounters {
-  private final AtomicLong batches = new AtomicLong();
   private final AtomicLong mutations = new AtomicLong();
   private final AtomicLong repeated = new AtomicLong();
   private final AtomicLong duplicates = new AtomicLong();
 
   void countCommittedBatch(int changeCount, boolean duplicate) {
-    batches.incrementAndGet();
+
     mutations.addAndGet(changeCount);
     if (duplicate) {
       duplicates.incrementAndGet();
@@ -22,11 +21,6 @@ public final class IngestCounters {
 
   void countRetry() {
     repeated.incrementAndGet();
-  }
-
-  /** Returns the number of batches that are known to be applied. */
-  long committedBatchCount() {
-    return batches.get();
   }
 
   /** Returns the total number of record changes in the applied batches. */

@@ -147,7 +147,7 @@ public final class LocalReplicaRestorer {
     Set<Feed> before = current.emptyProxies;
     current.emptyProxies =
         feeds.listOpenFeedsOfKinds(kinds).stream()
-            .filter(local -> local.sink().isProxyEmptyAfterRestart())
+            .filter(LocalFeed::isProxyEmptyAfterRestart)
             .map(LocalFeed::feed)
             .collect(Collectors.toSet());
     return !before.containsAll(current.emptyProxies);
@@ -156,7 +156,7 @@ public final class LocalReplicaRestorer {
   /** Skips the feeds that are current, because Pound must list all sessions after every write. */
   private void restoreOutdatedFeeds(Outage current) {
     for (LocalFeed local : feeds.listOpenFeedsOfKinds(kinds)) {
-      if (!local.sink().pollExternallyFlushedScopes().isEmpty() || local.sink().needsWrite()) {
+      if (!local.pollExternallyFlushedScopes().isEmpty() || local.needsWrite()) {
         Kind kind = local.feed().kind();
         Scope scope = kind.isProxy() ? new Scope(kind, local.feed().name()) : null;
         track(

@@ -3,25 +3,45 @@ package io.ssyncd.node.merge;
 import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.node.Figure;
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.base.FailureCause;
 import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.feed.LocalChangeForwardingSwitch;
+import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends the pending records of one farm or record kind to the leader. One request is in flight at a
- * time, and a record stays queued until a leader acknowledges it. Confined to one thread.
+ * Queues the local records of one farm or record kind, and sends them to the leader. Timestamps use
+ * this host's clock. A record passes through two queues:
+ *
+ * <ul>
+ *   <li>{@code collected} holds new records until they may be sent. A kernel record may be sent
+ *       immediately. A Pound session may be sent only if it was used while this host held the VIP,
+ *       which excludes the sessions that health checks create on a standby.
+ *   <li>{@code pending} then holds each record until a leader acknowledges it.
+ * </ul>
+ *
+ * <p>The queues are thread-safe. Sending is confined to one thread, with one request in flight.
  */
-final class RecordForwarder {
+final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQueue {
   /**
    * The delay before the first retry of a failed forwarding request. It is short, because a new
    * leader accepts records a few milliseconds after its election.
@@ -31,8 +51,19 @@ final class RecordForwarder {
   private static final Duration RETRY_MAX = Duration.ofSeconds(2);
   private static final Logger log = LoggerFactory.getLogger(RecordForwarder.class);
 
-  private final String name;
-  private final RecordForwardingQueue queue;
+  /**
+   * How long a new local session is kept while this host does not appear to hold the VIP. Clients
+   * can arrive before ssyncd notices the VIP. If the VIP is not detected in this time, the session
+   * is discarded instead of forwarded to the leader.
+   */
+  private static final Duration VIP_DETECTION_TIMEOUT = Duration.ofSeconds(3);
+
+  /**
+   * Sessions that were used up to this long after the VIP left this host are still forwarded,
+   * because the proxy still serves packets that had already arrived.
+   */
+  private static final Duration VIP_SLACK = Duration.ofMillis(250);
+
   private final NodeLoop thread;
   private final BiFunction<String, byte[], CompletableFuture<byte[]>> requestSender;
   private final LongSupplier aheadMs;
@@ -52,31 +83,45 @@ final class RecordForwarder {
 
   private boolean failureLogged;
 
+  private final LocalFeed local;
+  private final TableView table;
+  private final BooleanSupplier readsLabels;
+  private final Runnable onRecordQueued;
+  private final CoalescingRecordQueue collected =
+      new CoalescingRecordQueue(CoalescingRecordQueue.MAX_KEYS);
+  private final CoalescingRecordQueue pending =
+      new CoalescingRecordQueue(CoalescingRecordQueue.MAX_KEYS);
+  private final AtomicLong forwarded = new AtomicLong();
+  private final AtomicLong withoutVip = new AtomicLong();
+  private final AtomicBoolean overflowing = new AtomicBoolean();
+  private volatile boolean forwarding;
+
   /**
-   * Creates a forwarder that sends the records in {@code queue} to the leader.
-   *
+   * @param table the replicated state, with timestamps converted to this host's clock
+   * @param readsLabels whether all members support stable Pound service IDs in session keys
    * @param requestSender sends a request to the named member, which may be this member
    * @param aheadMs how many milliseconds to add to this host's timestamps to convert them to those
    *     of the replicated state
+   * @param onRecordQueued called by the thread that reads the proxy or kernel, after each record
    * @param wake schedules a call of {@link #sendNextBatchToLeader}
    */
   RecordForwarder(
-      String name,
-      RecordForwardingQueue queue,
+      LocalFeed local,
+      TableView table,
+      BooleanSupplier readsLabels,
       NodeLoop thread,
       BiFunction<String, byte[], CompletableFuture<byte[]>> requestSender,
       LongSupplier aheadMs,
+      Runnable onRecordQueued,
       Runnable wake) {
-    this.name = name;
-    this.queue = queue;
+    this.local = local;
+    this.table = table;
+    this.readsLabels = readsLabels;
     this.thread = thread;
     this.requestSender = requestSender;
     this.aheadMs = aheadMs;
+    this.onRecordQueued = onRecordQueued;
     this.wake = wake;
-  }
-
-  RecordForwardingQueue queue() {
-    return queue;
   }
 
   /**
@@ -92,7 +137,7 @@ final class RecordForwarder {
       failureLogged = false;
       retry.reset();
     }
-    if (busy || queue.recordsAwaitingAcknowledgement().size() == 0) {
+    if (busy || pending.size() == 0) {
       return;
     }
     BatchBuilder batch = new BatchBuilder();
@@ -113,16 +158,18 @@ final class RecordForwarder {
   private List<SessionRecord> fillBatchWithUnacknowledgedRecords(BatchBuilder batch) {
     long ahead = aheadMs.getAsLong();
     List<SessionRecord> taken = new ArrayList<>();
-    for (SessionRecord record :
-        queue.recordsAwaitingAcknowledgement().peek(EntryCodec.MAX_MUTATIONS)) {
+    for (SessionRecord record : pending.peek(EntryCodec.MAX_MUTATIONS)) {
       try {
         if (!batch.add(new Mutation.Put(record.later(ahead)))) {
           break;
         }
         taken.add(record);
       } catch (IllegalArgumentException e) {
-        queue.recordsAwaitingAcknowledgement().removeIfUnchanged(record);
-        log.error("{}: A session cannot be encoded and is not forwarded: {}", name, e.getMessage());
+        pending.removeIfUnchanged(record);
+        log.error(
+            "{}: A session cannot be encoded and is not forwarded: {}",
+            local.feed(),
+            e.getMessage());
       }
     }
     return taken;
@@ -137,20 +184,20 @@ final class RecordForwarder {
       return;
     }
     if (response != null && RecordForwardingCodec.isSuccessResponse(response)) {
-      queue.onAcknowledged(records);
+      onAcknowledged(records);
       retry.reset();
       onRequestFinished(respondedRequestNumber);
       return;
     }
-    queue.onForwardingFailed();
+    forwarding = false;
     if (error != null && !failureLogged) {
       failureLogged = true;
       log.info(
           "{}: Leader {} is unreachable or runs a release that cannot merge sessions. {} sessions"
               + " stay queued for a retry. Cause: {}",
-          name,
+          local.feed(),
           leader,
-          queue.recordsAwaitingAcknowledgement().size(),
+          pending.size(),
           FailureCause.messageOf(FailureCause.unwrap(error)));
     }
     NodeLoop.Timer unused =
@@ -162,5 +209,140 @@ final class RecordForwarder {
       busy = false;
       wake.run();
     }
+  }
+
+  @Override
+  public void offer(SessionRecord record) {
+    warnOnceIfSendQueueIsFull(collected.put(record));
+    onRecordQueued.run();
+  }
+
+  @Override
+  public void requeueForNextLeader(SessionRecord record) {
+    warnOnceIfSendQueueIsFull(pending.putIfNewer(record));
+    onRecordQueued.run();
+  }
+
+  private void warnOnceIfSendQueueIsFull(boolean wasRecordQueued) {
+    if (!wasRecordQueued && overflowing.compareAndSet(false, true)) {
+      log.warn(
+          "{}: The queue of sessions to forward to the leader is full. Further sessions are not"
+              + " replicated until their client sends another request or this member becomes"
+              + " leader.",
+          local.feed());
+    }
+  }
+
+  /**
+   * Moves newly collected records to the queue that is sent to the leader. Records that are no
+   * newer than their replicated version are discarded.
+   *
+   * <p>Kernel records move immediately. A Pound session moves only if it was used while this host
+   * held the VIP. Other sessions wait up to {@link #VIP_DETECTION_TIMEOUT} in case the VIP has just
+   * arrived, and are then discarded.
+   *
+   * @param timeSinceVipLeft the time since this host last held the VIP; zero while this host holds
+   *     the VIP or the VIP's location is unknown
+   * @return whether some records are still waiting for the VIP to be detected on this host
+   */
+  boolean enqueueEligibleRecords(Duration timeSinceVipLeft) {
+    long nowMs = nowMs();
+    // Forward xt_recent and nftables records even after the VIP has left this host. Clients with a
+    // stale ARP entry still reach this host's NAT rules, so these records belong to real clients.
+    // No time limit is needed here, because this member stops polling the kernel tables soon after
+    // the VIP has left.
+    boolean allCount = timeSinceVipLeft.isZero() || !local.feed().kind().isHeldByProcess();
+    long vipUntilMs =
+        allCount ? Long.MAX_VALUE : nowMs - timeSinceVipLeft.minus(VIP_SLACK).toMillis();
+    for (SessionRecord record : collected.removeMatching(each -> each.usedMs() <= vipUntilMs)) {
+      SessionRecord held = table.get(record.key());
+      if (held == null) {
+        warnOnceIfSendQueueIsFull(pending.put(record));
+      } else if (record.usedMs() > held.usedMs()) {
+        warnOnceIfSendQueueIsFull(
+            pending.put(record.sameTarget(held) ? record : resolveBackendConflict(record, held)));
+      }
+    }
+    long limit = VIP_DETECTION_TIMEOUT.toMillis();
+    int discarded =
+        collected.removeMatching(each -> Math.abs(nowMs - each.usedMs()) > limit).size();
+    if (discarded > 0) {
+      withoutVip.addAndGet(discarded);
+      forwarding = false;
+    }
+    return collected.size() > 0;
+  }
+
+  /**
+   * Returns the current time, comparable with the timestamps of this queue's records. Pound
+   * sessions use the cluster time, and kernel records use this host's clock.
+   */
+  private long nowMs() {
+    HostClock clock = HostClock.system();
+    Kind kind = local.feed().kind();
+    return kind.isProxy()
+        ? clock.clusterTimeMillis()
+        : clock.millis() + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);
+  }
+
+  private SessionRecord resolveBackendConflict(
+      SessionRecord record, SessionRecord replicatedRecord) {
+    return local.queryEndpoint(
+        end -> end.source().resolveBackendConflict(record, replicatedRecord), record);
+  }
+
+  private void onAcknowledged(List<SessionRecord> records) {
+    forwarding = true;
+    records.forEach(pending::removeIfUnchanged);
+    forwarded.addAndGet(records.size());
+    if (pending.size() == 0) {
+      overflowing.set(false);
+    }
+  }
+
+  @Override
+  public TableView replicatedState() {
+    return table;
+  }
+
+  @Override
+  public boolean allMembersSupportPoundServiceLabels() {
+    return readsLabels.getAsBoolean();
+  }
+
+  @Override
+  public boolean isForwarding() {
+    return forwarding;
+  }
+
+  @Override
+  public int unacknowledgedCount() {
+    return pending.size();
+  }
+
+  @Override
+  public List<Figure> metrics() {
+    return List.of(
+        Figure.counter(
+            "sessions_forwarded",
+            "Sessions that this member forwarded to the leader, and that the leader accepted.",
+            forwarded.get()),
+        Figure.counter(
+            "sessions_without_vip",
+            "Sessions that were not forwarded because the VIP was on another host.",
+            withoutVip.get()));
+  }
+
+  NodeStatus.QueueStatus status() {
+    return new NodeStatus.QueueStatus(
+        "forward " + local.feed(),
+        pending.size(),
+        CoalescingRecordQueue.MAX_KEYS,
+        collected.overflowCount() + pending.overflowCount());
+  }
+
+  /** Drops a pending record unless it was used after the given time on this host's clock. */
+  void discardIfUnusedSince(SessionKey key, long usedMs) {
+    pending.removeIfUnusedSince(key, usedMs);
   }
 }

@@ -112,16 +112,19 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
   }
 
   public void addForwarderIfSupported(LocalFeed local) {
-    if (local.source().canReportChangesOnFollower()) {
-      RecordForwardingQueue queue =
-          new RecordForwardingQueue(
-              local, table, readsLabels, this::onLocalRecordQueuedForForwarding);
-      String name = local.feed().toString();
-      forwarders.put(
-          local.feed(),
+    if (local.canReportChangesOnFollower()) {
+      RecordForwarder forwarder =
           new RecordForwarder(
-              name, queue, threads.sender(), this::sendRequest, aheadMs, this::scheduleForwarding));
-      local.changeForwardingSwitch().setForwardingQueue(queue);
+              local,
+              table,
+              readsLabels,
+              threads.sender(),
+              this::sendRequest,
+              aheadMs,
+              this::onLocalRecordQueuedForForwarding,
+              this::scheduleForwarding);
+      forwarders.put(local.feed(), forwarder);
+      local.changeForwardingSwitch().setForwardingQueue(forwarder);
       local.changeForwardingSwitch().tick(vipMonitor.vipWatch());
     }
   }
@@ -161,7 +164,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
     String leader = raft.status().leader();
     boolean waiting = false;
     for (RecordForwarder forwarder : forwarders.values()) {
-      waiting |= forwarder.queue().enqueueEligibleRecords(vipGone);
+      waiting |= forwarder.enqueueEligibleRecords(vipGone);
       if (leader != null) {
         forwarder.sendNextBatchToLeader(leader);
       }
@@ -211,10 +214,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
         SessionKey key = put.session().key();
         RecordForwarder forwarder = forwarders.get(Feed.of(key));
         if (forwarder != null) {
-          forwarder
-              .queue()
-              .recordsAwaitingAcknowledgement()
-              .removeIfUnusedSince(key, put.session().later(-ahead).usedMs());
+          forwarder.discardIfUnusedSince(key, put.session().later(-ahead).usedMs());
         }
       }
     }
@@ -248,8 +248,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
   }
 
   private boolean hasRecordsToForward() {
-    return forwarders.values().stream()
-        .anyMatch(each -> each.queue().recordsAwaitingAcknowledgement().size() > 0);
+    return forwarders.values().stream().anyMatch(each -> each.unacknowledgedCount() > 0);
   }
 
   /**
@@ -290,6 +289,6 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
 
   @Override
   public List<NodeStatus.QueueStatus> queues() {
-    return forwarders.values().stream().map(each -> each.queue().status()).toList();
+    return forwarders.values().stream().map(RecordForwarder::status).toList();
   }
 }

@@ -160,7 +160,7 @@ public final class MemberStatusPublisher {
   private SortedMap<String, Bytes> backendStatesByFarm() {
     SortedMap<String, Bytes> maintenance = new TreeMap<>();
     for (LocalFeed local : feeds.allFeeds()) {
-      if (local.source().isIngesting()) {
+      if (local.isIngesting()) {
         local
             .queryEndpoint(Endpoint::maintenance, Optional.<Bytes>empty())
             .ifPresent(backendState -> maintenance.put(local.feed().name(), backendState));

@@ -166,10 +166,7 @@ public final class ReadinessMonitor {
           local
               .readiness()
               .evaluate(
-                  setup,
-                  inputs.table(),
-                  local.sink().countRecordsDestinedForThisSink(counts),
-                  nowNanos);
+                  setup, inputs.table(), local.countRecordsDestinedForThisSink(counts), nowNanos);
       readinessByResource.put(
           WarningSubjectNames.subjectForFeed(feed),
           own.worseOf(checkHostFeaturesAgainstPeers(local)));

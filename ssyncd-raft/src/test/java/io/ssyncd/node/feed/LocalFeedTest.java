@@ -133,7 +133,7 @@ class LocalFeedTest {
     assertThat(warnings()).containsExactly("sink-failed");
     feed.health().resetToIdleIfInState(SinkState.FAILED);
     assertThat(warnings()).isEmpty();
-    assertThat(feed.sink().needsWrite()).isTrue();
+    assertThat(feed.needsWrite()).isTrue();
   }
 
   private CancellableTask<List<ScopeReport>> write(
@@ -233,8 +233,8 @@ class LocalFeedTest {
       LocalFeed first = failingFeed(F1);
       LocalFeed second = failingFeed(Feed.RECENT);
       for (int i = 0; i < 3; i++) {
-        assertThat(first.sink().pollExternallyFlushedScopes()).isEmpty();
-        assertThat(second.sink().pollExternallyFlushedScopes()).isEmpty();
+        assertThat(first.pollExternallyFlushedScopes()).isEmpty();
+        assertThat(second.pollExternallyFlushedScopes()).isEmpty();
       }
       assertThat(appender.list)
           .extracting(ILoggingEvent::getFormattedMessage)
