@@ -1,5 +1,7 @@
 package io.ssyncd.log.atomix;
 
+import com.esotericsoftware.kryo.Kryo;
+import io.atomix.utils.time.LogicalTimestamp;
 import io.ssyncd.log.Committed;
 import io.ssyncd.log.Durability;
 import io.ssyncd.log.InitialState;
@@ -16,24 +18,33 @@ import io.ssyncd.log.Outcome;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.SharedKey;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.client.PendingOperation;
+import io.ssyncd.log.atomix.disk.FreeSpace;
+import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.net.NetworkFaultInjector;
+import io.ssyncd.log.atomix.net.Transport;
+import io.ssyncd.log.atomix.net.TransportIdentity;
 import io.ssyncd.log.atomix.peers.RaftPeer;
 import io.ssyncd.log.atomix.roster.ClusterIdentity;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.storage.BackupInstaller;
+import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
+import io.ssyncd.log.tls.CredentialsException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.BindException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -58,6 +69,7 @@ public final class AtomixLog implements ReplicatedLog {
   private static final LogStatus NOT_STARTED =
       new LogStatus(Role.INACTIVE, null, 0, 0, 0, /* quorum= */ false);
   private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
 
   private final LogConfig config;
   private final AtomixTuning tuning;
@@ -133,9 +145,7 @@ public final class AtomixLog implements ReplicatedLog {
     if (!startCalled.compareAndSet(false, true)) {
       throw new IllegalStateException("the Raft log was already started");
     }
-    LocalRaftMember member =
-        new RaftMemberFactory(config, tuning, partitionFilter, disk, backup)
-            .open(machine, listener);
+    LocalRaftMember member = openMember(machine, listener);
     member.peers.setLocalStatusMessage(statusMessage);
     member.setSuccessorRanking(successorRanking);
     localMember = member;
@@ -462,5 +472,151 @@ public final class AtomixLog implements ReplicatedLog {
   private static <T> CompletableFuture<T> logNotRunningFailure() {
     return CompletableFuture.failedFuture(
         new LogUnavailableException("the Raft log is not running"));
+  }
+
+  // ---- Startup ----
+
+  /**
+   * Creates the local member without contacting any other member.
+   *
+   * @throws LogRefusedException if the directory, the free disk space, the address or the JVM
+   *     prevents the start
+   */
+  private LocalRaftMember openMember(StateMachine machine, LogListener listener)
+      throws LogRefusedException {
+    requireSunMiscUnsafeAccess();
+    LogFiles files = new LogFiles(config);
+    files.ensureWritableDirectory();
+    BackupInstaller.discardInterruptedRestore(config.directory());
+    FreeSpace space = new FreeSpace(config.directory(), tuning.minFreeBytes(), config.audience());
+    requireFreeSpace(space);
+    VoteAndAckFiles ledgers = VoteAndAckFiles.open(config.directory());
+    try {
+      long last = files.verifyAndRecoverLog(ledgers);
+      if (config.pairing().filter(LogConfig.Pairing::alone).isPresent()) {
+        ForceNewCluster.resetToSingleMemberCluster(config, last);
+      }
+      return openMember(
+          ledgers, new LogEndTracker(ledgers.acks().acknowledgedTerm(), last), machine, listener);
+    } catch (LogRefusedException | RuntimeException e) {
+      ledgers.close();
+      throw e;
+    }
+  }
+
+  /**
+   * Fails early if the JVM denies access to sun.misc.Unsafe, as Java 24 and later can. Kryo 4 needs
+   * that class to access fields.
+   */
+  private static void requireSunMiscUnsafeAccess() throws LogRefusedException {
+    try {
+      var unused = new Kryo().register(LogicalTimestamp.class);
+    } catch (IllegalArgumentException e) {
+      throw new LogRefusedException(
+          "This Java runtime denies access to sun.misc.Unsafe, which the Raft log needs. Start Java"
+              + " with --sun-misc-unsafe-memory-access=allow.",
+          e);
+    }
+  }
+
+  private static void requireFreeSpace(FreeSpace space) throws LogRefusedException {
+    try {
+      FreeSpace.Measurement measurement = space.measure();
+      if (measurement.level() == FreeSpace.FreeSpaceLevel.BELOW_MINIMUM) {
+        throw new LogRefusedException(
+            "Cannot start because "
+                + space.describeFreeAndRequiredSpace(measurement.freeBytes())
+                + ". Free some disk space"
+                + space.audience().choose(" or lower cluster.min-free", "")
+                + ", then start this member again.");
+      }
+    } catch (IOException e) {
+      throw new LogRefusedException(
+          "Cannot determine the free disk space in " + space.directory() + ": " + e, e);
+    }
+  }
+
+  private LocalRaftMember openMember(
+      VoteAndAckFiles voteAndAckFiles,
+      LogEndTracker logEndTracker,
+      StateMachine machine,
+      LogListener listener)
+      throws LogRefusedException {
+    Transport transport = startTransport();
+    try {
+      return new LocalRaftMember(
+          config,
+          tuning,
+          transport,
+          disk,
+          voteAndAckFiles,
+          logEndTracker,
+          machine,
+          listener,
+          backup);
+    } catch (RuntimeException e) {
+      transport.stop(STOP_TIMEOUT);
+      throw new LogRefusedException(
+          "Cannot open the Raft log in " + config.directory() + ": " + e, e);
+    }
+  }
+
+  private Transport startTransport() throws LogRefusedException {
+    Map<String, TransportIdentity.MemberEndpoint> members = new HashMap<>();
+    config
+        .members()
+        .forEach(
+            (name, address) ->
+                members.put(
+                    name, new TransportIdentity.MemberEndpoint(address.host(), address.port())));
+    try {
+      TransportIdentity identity =
+          new TransportIdentity(
+              config.cluster(),
+              config.member(),
+              members,
+              config
+                  .listen()
+                  .map(at -> new TransportIdentity.MemberEndpoint(at.host(), at.port()))
+                  .orElse(null),
+              config.audience());
+      Transport transport = createTransport(identity);
+      transport.start();
+      return transport;
+    } catch (CredentialsException e) {
+      throw new LogRefusedException(
+          config
+                  .audience()
+                  .choose("cluster.tls." + e.part().word(), "Cannot use the directory in tls(...)")
+              + ": "
+              + e.getMessage(),
+          e);
+    } catch (IOException | IllegalArgumentException e) {
+      boolean mayNeedListen = config.listen().isEmpty() && e instanceof BindException;
+      throw new LogRefusedException(
+          String.format(
+              "Cannot listen on %s, the %s of %s: %s.%s",
+              config.listenAddress().text(),
+              config.listen().isPresent() ? "listen address" : "address",
+              config.member(),
+              e.getMessage(),
+              mayNeedListen
+                  ? " If NAT or a sidecar forwards that address to this host, set the local address"
+                      + " with "
+                      + config.audience().choose("cluster.listen.", "listen(...).")
+                  : ""),
+          e);
+    }
+  }
+
+  private Transport createTransport(TransportIdentity identity) throws CredentialsException {
+    if (config.tls().isPresent()) {
+      return Transport.withTls(identity, config.allow(), config.tls().get(), partitionFilter);
+    }
+    Optional<SharedKey> key =
+        config.key().or(() -> config.pairing().flatMap(LogConfig.Pairing::key));
+    return key.isPresent()
+        ? Transport.withSharedKey(identity, config.allow(), key.get(), partitionFilter)
+        : new Transport(identity, config.allow(), partitionFilter);
   }
 }

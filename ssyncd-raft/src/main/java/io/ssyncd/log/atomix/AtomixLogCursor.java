@@ -10,7 +10,7 @@ import io.ssyncd.log.LogCursor;
 import io.ssyncd.log.LogSlice;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.LoggedEntry;
-import io.ssyncd.log.atomix.statemachine.StateMachineService;
+import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.storage.RaftLogCompactor;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -88,7 +88,7 @@ final class AtomixLogCursor implements LogCursor {
       entriesRead++;
       bytes += next.size();
       if (next.entry() instanceof CommandEntry command
-          && command.operation().id().id().equals(StateMachineService.APPLY.id())) {
+          && command.operation().id().id().equals(StateMachineAdapter.APPLY.id())) {
         entries.add(
             new LoggedEntry(next.index(), command.timestamp(), command.operation().value()));
       }

@@ -12,6 +12,7 @@ import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.Role;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.PeriodicRaftTasks;
@@ -42,7 +43,6 @@ import io.ssyncd.log.atomix.server.LeadershipTransferRequester;
 import io.ssyncd.log.atomix.server.MemberChangeValidator;
 import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.server.RaftMessaging;
-import io.ssyncd.log.atomix.server.RaftStateReader;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.BackupInstaller;
 import io.ssyncd.log.atomix.storage.CommittedStateRecovery;
@@ -53,11 +53,13 @@ import io.ssyncd.log.atomix.storage.SnapshotTaker;
 import io.ssyncd.log.concurrent.AdaptiveTicker;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.LongAccumulator;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -97,7 +99,6 @@ final class EmbeddedRaftServer {
   private final MemberChangeValidator changeValidator;
   private final Consumer<RaftRoleLeaderAndTerm> onViewChanged;
   private final String name;
-  private final RaftStateReader stateReader;
   private final AdaptiveTicker ticker;
   private final StaggeredElectionTimer electionTimer;
   private volatile RaftRoleLeaderAndTerm view = RaftRoleLeaderAndTerm.NONE;
@@ -108,6 +109,8 @@ final class EmbeddedRaftServer {
 
   /** Whether the log files have been closed. Accessed only on the Raft thread. */
   private boolean closed;
+
+  private final LongAccumulator highestAppliedIndex = new LongAccumulator(Math::max, 0);
 
   /**
    * The collaborators of the Raft server.
@@ -222,11 +225,7 @@ final class EmbeddedRaftServer {
                       .apply(PendingOperation.forReadBarrier(tuning.proposalTimeout()));
             },
             guards.fatalErrorHandler());
-    stateReader =
-        new RaftStateReader(
-            context,
-            () -> started && !joinState.hasJoined(),
-            snapshots::lastLocallyTakenSnapshotIndex);
+
     LeakedLogReaderCloser readers = new LeakedLogReaderCloser(context);
     RaftStallWatchdog liveness =
         new RaftStallWatchdog(
@@ -244,7 +243,7 @@ final class EmbeddedRaftServer {
             () ->
                 dependencies
                     .lastContact()
-                    .hadQuorumContactWithin(stateReader.voters(), name, config.electionTimeout()),
+                    .hadQuorumContactWithin(voters(), name, config.electionTimeout()),
             System.nanoTime());
     PeriodicRaftTasks periodicTasks =
         new PeriodicRaftTasks(guards.counters().failedTicks)
@@ -369,7 +368,7 @@ final class EmbeddedRaftServer {
 
   private void refreshRoleLeaderAndTerm() {
     lastProgressNanos = System.nanoTime();
-    RaftRoleLeaderAndTerm now = stateReader.readRoleLeaderAndTerm();
+    RaftRoleLeaderAndTerm now = readRoleLeaderAndTerm();
     if (!now.equals(view)) {
       view = now;
       electionTimer.restart();
@@ -392,19 +391,6 @@ final class EmbeddedRaftServer {
 
   long commitIndex() {
     return context.getCommitIndex();
-  }
-
-  /**
-   * Returns the log index up to which the local state machine is up to date, see {@link
-   * RaftStateReader#computeLastAppliedLogIndex}.
-   */
-  long computeLastAppliedLogIndex(long stateMachineIndex) {
-    return stateReader.computeLastAppliedLogIndex(stateMachineIndex);
-  }
-
-  /** Returns the names of the voting members. */
-  List<String> voters() {
-    return stateReader.voters();
   }
 
   /**
@@ -495,5 +481,73 @@ final class EmbeddedRaftServer {
         .runStep("the commit index file", recovery::close)
         .runStep("the Raft files", context::close)
         .runStep("the log segment preallocator", guards.preallocator()::close);
+  }
+
+  /** Returns the current role, leader and term. Must be called on the Raft thread. */
+  private RaftRoleLeaderAndTerm readRoleLeaderAndTerm() {
+    RaftMember leader = context.getLeader();
+    String name = leader == null ? null : leader.memberId().id();
+    return new RaftRoleLeaderAndTerm(
+        toPublicRole(context.getRole(), name), name, context.getTerm());
+  }
+
+  /**
+   * Converts an Atomix role to the role that ssyncd reports. A member that knows of no leader is
+   * reported as a candidate.
+   *
+   * <p>Atomix briefly keeps the role LEADER after a member was deposed. That role is therefore
+   * reported only if {@code leader} also names this member.
+   */
+  private Role toPublicRole(RaftServer.Role role, @Nullable String leader) {
+    return switch (role) {
+      case LEADER -> {
+        if (leader == null) {
+          yield Role.CANDIDATE;
+        }
+        String self = context.getCluster().getMember().memberId().id();
+        yield leader.equals(self) ? Role.LEADER : Role.FOLLOWER;
+      }
+      case CANDIDATE -> Role.CANDIDATE;
+      case FOLLOWER, PROMOTABLE, PASSIVE -> leader == null ? Role.CANDIDATE : Role.FOLLOWER;
+      case INACTIVE -> started && !joinState.hasJoined() ? Role.CANDIDATE : Role.INACTIVE;
+    };
+  }
+
+  /**
+   * Returns the index of the last log entry that this member has applied, including Raft's internal
+   * entries. May be called from any thread.
+   *
+   * @param lastIndexAppliedToStateMachine the index of the last entry that reached the state
+   *     machine. Raft's internal entries never do, so this index can be lower than the result.
+   */
+  long computeLastAppliedLogIndex(long lastIndexAppliedToStateMachine) {
+    long applied = context.getLastApplied();
+    Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();
+    // Atomix's applied index can be ahead of the state machine. Atomix advances the index as soon
+    // as it receives a snapshot from the leader, but loads that snapshot only when it applies the
+    // next entry. The index is therefore reliable only if no received snapshot is waiting to be
+    // loaded.
+    boolean complete =
+        snapshot == null
+            || applied > snapshot.index()
+            || snapshot.index() <= snapshots.lastLocallyTakenSnapshotIndex();
+    // Keep the highest applied index seen so far, so that the reported index does not decrease
+    // while a received snapshot is waiting to be loaded.
+    highestAppliedIndex.accumulate(
+        complete
+            ? Math.max(applied, lastIndexAppliedToStateMachine)
+            : lastIndexAppliedToStateMachine);
+    return highestAppliedIndex.get();
+  }
+
+  /** Returns the names of the voting members. May be called from any thread. */
+  List<String> voters() {
+    List<String> names = new ArrayList<>();
+    for (RaftMember member : context.getCluster().getMembers()) {
+      if (member.getType() == RaftMember.Type.ACTIVE) {
+        names.add(member.memberId().id());
+      }
+    }
+    return names;
   }
 }

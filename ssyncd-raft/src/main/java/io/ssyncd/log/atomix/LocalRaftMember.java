@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix;
 
 import io.atomix.cluster.MemberId;
+import io.ssyncd.log.ClockOffset;
 import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogListener;
@@ -10,6 +11,7 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.Role;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.base.AppliedIndexTracker;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
@@ -20,7 +22,6 @@ import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import io.ssyncd.log.atomix.base.ShutdownSequence;
 import io.ssyncd.log.atomix.client.ProposalPipeline;
-import io.ssyncd.log.atomix.client.RaftClientRequestSender;
 import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.log.atomix.disk.SegmentPreallocator;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
@@ -48,6 +49,7 @@ import io.ssyncd.log.atomix.storage.LogSyncer;
 import io.ssyncd.log.concurrent.Threads;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -70,6 +72,11 @@ final class LocalRaftMember {
   private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(2);
   private static final Duration CHECK_INTERVAL = Duration.ofMillis(500);
+
+  /**
+   * A member counts towards the quorum only if it has responded within this many election timeouts.
+   */
+  private static final int QUORUM_TIMEOUTS = 2;
 
   private final LogConfig config;
   private final AtomixTuning tuning;
@@ -95,9 +102,11 @@ final class LocalRaftMember {
   private final IdentityMonitor identityMonitor;
   private final MemberChangeClient changeClient;
   final EmbeddedRaftServer raftServer;
-  private final ClusterStatus status;
   private final RemovalTracker removal;
   final ProposalPipeline proposals;
+
+  /** Pending entries without a commit for this long mean that there is no quorum. */
+  private final Duration maxCommitAge;
 
   /**
    * Opens the log files without contacting any other member.
@@ -157,8 +166,9 @@ final class LocalRaftMember {
         new SegmentPreallocator(config.directory(), LogFiles.PREFIX, LogFiles.MAX_ENTRY_BYTES);
     proposals =
         new ProposalPipeline(
-            new RaftClientRequestSender(
-                local, MemberId.from(config.member()), type, tuning.sessionTimeout()),
+            local,
+            MemberId.from(config.member()),
+            type,
             proposalThread,
             () -> lastView.leader() != null,
             counters,
@@ -181,9 +191,11 @@ final class LocalRaftMember {
                 proposals::submit,
                 this::onRaftStateChanged,
                 backup));
-    status =
-        new ClusterStatus(
-            config, tuning.proposalTimeout(), membership, raftServer, peers, lastContact, applied);
+    // An idle follower learns of progress only from heartbeats, which may be configured to be rare.
+    maxCommitAge =
+        Collections.max(
+            List.of(
+                tuning.proposalTimeout(), config.electionTimeout().multipliedBy(QUORUM_TIMEOUTS)));
     clusterBootstrap =
         new ClusterBootstrap(
             config, transport, membership, raftServer.clusterJoiner(), halt, probeThread);
@@ -374,20 +386,8 @@ final class LocalRaftMember {
     }
   }
 
-  LogStatus status() {
-    return status.status();
-  }
-
   private boolean hasJoined() {
     return raftServer.clusterJoiner().hasJoined();
-  }
-
-  ReplicaState replicaState() {
-    return removal.isRemoved() ? ReplicaState.REMOVED : status.replicaState();
-  }
-
-  List<LogMember> members() {
-    return status.members();
   }
 
   Map<String, Long> counters() {
@@ -472,5 +472,87 @@ final class LocalRaftMember {
     thread.setContinueExistingPeriodicTasksAfterShutdownPolicy(false);
     thread.setRemoveOnCancelPolicy(true);
     return thread;
+  }
+
+  // ---- Raft state and members; any thread may call these methods ----
+
+  /**
+   * Returns the local member's Raft role, leader, term and log indexes, and whether it has a
+   * quorum.
+   */
+  LogStatus status() {
+    RaftRoleLeaderAndTerm view = raftServer.roleLeaderAndTerm();
+    long appliedIndex = raftServer.computeLastAppliedLogIndex(applied.get());
+    return new LogStatus(
+        view.role(),
+        view.leader(),
+        view.term(),
+        Math.max(appliedIndex, raftServer.commitIndex()),
+        appliedIndex,
+        hasQuorum(view));
+  }
+
+  ReplicaState replicaState() {
+    if (removal.isRemoved()) {
+      return ReplicaState.REMOVED;
+    }
+    if (raftServer.recovery.isIncomplete()) {
+      return ReplicaState.INCOMPLETE;
+    }
+    if (hasQuorum(raftServer.roleLeaderAndTerm())) {
+      return ReplicaState.FOLLOWING;
+    }
+    return raftServer.commitIndex() > raftServer.recovery.recoveredIndex()
+        ? ReplicaState.CUT_OFF
+        : ReplicaState.RECOVERED;
+  }
+
+  private boolean hasQuorum(RaftRoleLeaderAndTerm raftState) {
+    Duration window = config.electionTimeout().multipliedBy(QUORUM_TIMEOUTS);
+    String leader = raftState.leader();
+    if (leader == null || !lastContact.hadCommitProgressWithin(raftState.term(), maxCommitAge)) {
+      return false;
+    }
+    if (raftState.role() != Role.LEADER) {
+      return lastContact.hadContactWithin(leader, window);
+    }
+    return lastContact.hadQuorumContactWithin(raftServer.voters(), config.member(), window);
+  }
+
+  /**
+   * Returns all known cluster members, including the local one, with their roles and reachability.
+   */
+  List<LogMember> members() {
+    RaftRoleLeaderAndTerm view = raftServer.roleLeaderAndTerm();
+    List<String> voters = raftServer.voters();
+    Map<String, LogConfig.MemberAddress> known =
+        membership.includesLocalMember() ? membership.memberList().members() : config.members();
+    List<LogMember> members = new ArrayList<>();
+    // Until this member has joined the cluster, it has no Raft configuration and does not know who
+    // votes. It then reports every known member as a voter.
+    boolean votersUnknown = voters.isEmpty();
+    known.forEach(
+        (name, address) ->
+            members.add(toLogMember(name, address, votersUnknown || voters.contains(name), view)));
+    return members;
+  }
+
+  private LogMember toLogMember(
+      String name,
+      LogConfig.MemberAddress address,
+      boolean voter,
+      RaftRoleLeaderAndTerm raftState) {
+    boolean self = name.equals(config.member());
+    RaftPeer peer = peers.peer(name);
+    Role remoteRole = name.equals(raftState.leader()) ? Role.LEADER : Role.FOLLOWER;
+    return new LogMember(
+        name,
+        address.text(),
+        address.witness(),
+        voter,
+        self ? raftState.role() : remoteRole,
+        self || peers.isReachable(name),
+        self ? ClockOffset.NONE : peers.clockOffset(name),
+        self ? peers.localStatusMessage() : peer == null ? null : peer.statusMessage());
   }
 }

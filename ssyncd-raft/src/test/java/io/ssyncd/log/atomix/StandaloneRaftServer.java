@@ -43,7 +43,6 @@ import io.ssyncd.log.atomix.guard.SafetyEnforcingRaftProtocol;
 import io.ssyncd.log.atomix.roster.Membership;
 import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
-import io.ssyncd.log.atomix.statemachine.StateMachineService;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.AcknowledgedIndexRecorder;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
@@ -352,7 +351,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
               TIME,
               1,
               index - 1,
-              PrimitiveOperation.operation(StateMachineService.APPLY, text)));
+              PrimitiveOperation.operation(StateMachineAdapter.APPLY, text)));
     }
     return entries;
   }

@@ -3,7 +3,7 @@ package io.ssyncd.log.atomix.client;
 import io.atomix.primitive.operation.OperationId;
 import io.ssyncd.log.atomix.base.ProposalResponse;
 import io.ssyncd.log.atomix.roster.MemberListChange;
-import io.ssyncd.log.atomix.statemachine.StateMachineService;
+import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
@@ -42,7 +42,7 @@ public final class PendingOperation {
   }
 
   public static PendingOperation forProposal(byte[] entry, Duration timeout) {
-    return new PendingOperation(StateMachineService.APPLY, entry, false, timeout);
+    return new PendingOperation(StateMachineAdapter.APPLY, entry, false, timeout);
   }
 
   /**
@@ -51,12 +51,12 @@ public final class PendingOperation {
    * acknowledged yet and need not precede it.
    */
   public static PendingOperation forReadBarrier(Duration timeout) {
-    return new PendingOperation(StateMachineService.BARRIER, new byte[0], true, timeout);
+    return new PendingOperation(StateMachineAdapter.BARRIER, new byte[0], true, timeout);
   }
 
   /** Creates a membership change, which overtakes queued proposals. */
   public static PendingOperation forMembershipChange(MemberListChange change, Duration timeout) {
-    return new PendingOperation(StateMachineService.MEMBERS, change.encode(), true, timeout);
+    return new PendingOperation(StateMachineAdapter.MEMBERS, change.encode(), true, timeout);
   }
 
   boolean isOverdue(long now) {

@@ -1,15 +1,29 @@
 package io.ssyncd.log.atomix.client;
 
+import io.atomix.cluster.MemberId;
+import io.atomix.primitive.operation.OperationId;
+import io.atomix.primitive.operation.PrimitiveOperation;
+import io.atomix.protocols.raft.RaftError;
+import io.atomix.protocols.raft.ReadConsistency;
+import io.atomix.protocols.raft.protocol.CloseSessionRequest;
+import io.atomix.protocols.raft.protocol.CommandRequest;
+import io.atomix.protocols.raft.protocol.KeepAliveRequest;
+import io.atomix.protocols.raft.protocol.OpenSessionRequest;
+import io.atomix.protocols.raft.protocol.RaftResponse;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.ProposalResponse;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
+import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -43,7 +57,7 @@ public final class ProposalPipeline {
   /** A request is retried if no response arrives within this time. */
   private static final long ATTEMPT_TIMEOUT_NANOS = TimeUnit.MILLISECONDS.toNanos(1500);
 
-  private final RaftClientRequestSender requests;
+  private static final byte[] NONE = new byte[0];
   private final ScheduledExecutorService thread;
   private final BooleanSupplier leaderKnown;
   private final RaftLogEventCounters counters;
@@ -63,6 +77,11 @@ public final class ProposalPipeline {
   private long lastKeepAliveNanos;
   private long retryAtNanos;
 
+  private final LocalRaftRequestHandlers server;
+  private final MemberId member;
+  private final StateMachineServiceType type;
+  private final long timeoutMillis;
+
   /** The type of a Raft client request. */
   private enum RaftRequestType {
     OPEN,
@@ -74,7 +93,7 @@ public final class ProposalPipeline {
   /**
    * Creates a pipeline with an empty queue.
    *
-   * @param requests sends the Raft client requests
+   * @param server the Raft server in this process, which forwards requests to the leader
    * @param thread the executor that runs this pipeline; the caller must shut it down
    * @param leaderKnown returns whether a leader is known; no request is sent while it returns
    *     false. The caller must announce each change through {@link #onLeaderChanged}.
@@ -82,13 +101,18 @@ public final class ProposalPipeline {
    * @param sessionTimeout the idle time after which the cluster expires the Raft client session
    */
   public ProposalPipeline(
-      RaftClientRequestSender requests,
+      LocalRaftRequestHandlers server,
+      MemberId member,
+      StateMachineServiceType type,
       ScheduledExecutorService thread,
       BooleanSupplier leaderKnown,
       RaftLogEventCounters counters,
       int queueCapacity,
       Duration sessionTimeout) {
-    this.requests = requests;
+    this.server = server;
+    this.member = member;
+    this.type = type;
+    this.timeoutMillis = sessionTimeout.toMillis();
     this.thread = thread;
     this.leaderKnown = leaderKnown;
     this.counters = counters;
@@ -231,13 +255,12 @@ public final class ProposalPipeline {
       return;
     }
     if (clientSessionToClose != 0) {
-      trackInFlightRequest(RaftRequestType.CLOSE, requests.closeSession(clientSessionToClose));
+      trackInFlightRequest(RaftRequestType.CLOSE, closeSession(clientSessionToClose));
     } else if (clientSessionId == 0) {
-      trackInFlightRequest(RaftRequestType.OPEN, requests.openSession());
+      trackInFlightRequest(RaftRequestType.OPEN, openSession());
     } else if (keepAliveNeeded || now - lastKeepAliveNanos > keepAliveNanos) {
       trackInFlightRequest(
-          RaftRequestType.KEEP_ALIVE,
-          requests.sendKeepAlive(clientSessionId, lastCompletedSequence));
+          RaftRequestType.KEEP_ALIVE, sendKeepAlive(clientSessionId, lastCompletedSequence));
     } else {
       sendNextCommand();
     }
@@ -254,7 +277,7 @@ public final class ProposalPipeline {
       }
       trackInFlightRequest(
           RaftRequestType.COMMAND,
-          requests.sendCommand(
+          sendCommand(
               clientSessionId,
               lastCompletedSequence + 1,
               operation.operationId,
@@ -391,5 +414,104 @@ public final class ProposalPipeline {
             operation.mayBeAppended || operation.attempts > 0
                 ? reason + "; the log entry may still be committed later"
                 : reason + "; the log entry was not sent"));
+  }
+
+  // ---- The four Raft client requests ----
+
+  /**
+   * Opens a Raft client session. The response's {@link ProposalResponse.Success#index} is the
+   * session ID.
+   */
+  private CompletableFuture<ProposalResponse> openSession() {
+    OpenSessionRequest request =
+        OpenSessionRequest.builder()
+            .withMemberId(member)
+            .withServiceName(StateMachineServiceType.NAME)
+            .withServiceType(type)
+            .withServiceConfig(StateMachineServiceType.CONFIG)
+            .withReadConsistency(ReadConsistency.LINEARIZABLE)
+            .withMinTimeout(timeoutMillis)
+            .withMaxTimeout(timeoutMillis)
+            .build();
+    return toProposalResponse(
+        server.open.apply(request), done -> new ProposalResponse.Success(done.session(), NONE));
+  }
+
+  /**
+   * Keeps a Raft client session alive. The request carries the sequence number of the last
+   * completed command. From that number, the leader learns which command to expect next, and which
+   * cached command results it can discard.
+   *
+   * @param lastCompletedSequenceNumber the sequence number of the last completed command
+   */
+  private CompletableFuture<ProposalResponse> sendKeepAlive(
+      long session, long lastCompletedSequenceNumber) {
+    KeepAliveRequest request =
+        KeepAliveRequest.builder()
+            .withSessionIds(new long[] {session})
+            .withCommandSequences(new long[] {lastCompletedSequenceNumber})
+            .withEventIndexes(new long[] {session})
+            .build();
+    return toProposalResponse(
+        server.keepAlive.apply(request),
+        keepAliveResponse ->
+            Arrays.stream(keepAliveResponse.sessionIds()).anyMatch(id -> id == session)
+                ? new ProposalResponse.Success(session, NONE)
+                : new ProposalResponse.ClientSessionExpired(
+                    "Raft client session " + session + " has expired"));
+  }
+
+  /** Closes a Raft client session. None of its commands is applied afterwards. */
+  private CompletableFuture<ProposalResponse> closeSession(long session) {
+    CloseSessionRequest request =
+        CloseSessionRequest.builder().withSession(session).withDelete(false).build();
+    return toProposalResponse(
+        server.close.apply(request), closed -> new ProposalResponse.Success(session, NONE));
+  }
+
+  private CompletableFuture<ProposalResponse> sendCommand(
+      long session, long sequence, OperationId operationId, byte[] bytes) {
+    CommandRequest request =
+        CommandRequest.builder()
+            .withSession(session)
+            .withSequence(sequence)
+            .withOperation(PrimitiveOperation.operation(operationId, bytes))
+            .build();
+    return toProposalResponse(
+        server.command.apply(request),
+        done -> {
+          byte[] result = done.result();
+          return new ProposalResponse.Success(done.index(), result == null ? NONE : result);
+        });
+  }
+
+  private static <R extends RaftResponse> CompletableFuture<ProposalResponse> toProposalResponse(
+      CompletableFuture<R> response, Function<R, ProposalResponse> onOk) {
+    return response.handle(
+        (raftResponse, error) -> {
+          if (error != null) {
+            return ProposalResponse.Retryable.withUnknownOutcome(String.valueOf(error));
+          }
+          return raftResponse.status() == RaftResponse.Status.OK
+              ? onOk.apply(raftResponse)
+              : classifyError(raftResponse.error());
+        });
+  }
+
+  private static ProposalResponse classifyError(RaftError error) {
+    if (error == null) {
+      return ProposalResponse.Retryable.withUnknownOutcome(
+          "the Raft server refused the request without a reason");
+    }
+    return switch (error.type()) {
+      case ILLEGAL_MEMBER_STATE ->
+          ProposalResponse.Retryable.rejectedBeforeAppend(error.toString());
+      case UNKNOWN_CLIENT, UNKNOWN_SESSION, UNKNOWN_SERVICE, CLOSED_SESSION ->
+          new ProposalResponse.ClientSessionExpired(error.toString());
+      case PROTOCOL_ERROR, APPLICATION_ERROR -> new ProposalResponse.Failure(error.toString());
+      // Treat all remaining errors as having an unknown outcome. They include NO_LEADER, which
+      // Atomix also reports when the leader received the request but did not respond.
+      default -> ProposalResponse.Retryable.withUnknownOutcome(error.toString());
+    };
   }
 }

@@ -1,5 +1,12 @@
 package io.ssyncd.log.atomix.statemachine;
 
+import io.atomix.primitive.PrimitiveType;
+import io.atomix.primitive.operation.OperationId;
+import io.atomix.primitive.service.AbstractPrimitiveService;
+import io.atomix.primitive.service.BackupInput;
+import io.atomix.primitive.service.BackupOutput;
+import io.atomix.primitive.service.PrimitiveService;
+import io.atomix.primitive.service.ServiceExecutor;
 import io.atomix.storage.buffer.BufferInput;
 import io.atomix.storage.buffer.BufferOutput;
 import io.ssyncd.log.Outcome;
@@ -7,6 +14,7 @@ import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.base.AppliedIndexTracker;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.roster.MemberList;
+import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -22,6 +30,19 @@ import org.jspecify.annotations.Nullable;
  * member and is thrown as {@link FatalErrorHandler.HaltedError}.
  */
 public final class StateMachineAdapter {
+
+  /** The ID of the Atomix command that applies a log entry to ssyncd's state machine. */
+  public static final OperationId APPLY = OperationId.command("a");
+
+  /**
+   * The read barrier operation. It changes nothing and returns the last index applied to the state
+   * machine.
+   */
+  public static final OperationId BARRIER = OperationId.command("b");
+
+  /** The operation that applies a {@link MemberListChange} to the member list. */
+  public static final OperationId MEMBERS = OperationId.command("m");
+
   private final StateMachine machine;
   private final AppliedIndexTracker applied;
   private final Membership membership;
@@ -40,11 +61,36 @@ public final class StateMachineAdapter {
     this.halt = halt;
   }
 
+  /** Returns the Atomix service. It handles raw bytes, so no record passes Atomix's serialiser. */
+  PrimitiveService newService(PrimitiveType type) {
+    return new AbstractPrimitiveService<Object>(type) {
+      @Override
+      protected void configure(ServiceExecutor executor) {
+        executor.handle(
+            APPLY,
+            commit ->
+                applyEntry(commit.index(), commit.wallClockTime().unixTimestamp(), commit.value()));
+        executor.handle(MEMBERS, commit -> applyMembershipChange(commit.index(), commit.value()));
+        executor.handle(BARRIER, commit -> encodeLastAppliedIndex());
+      }
+
+      @Override
+      public void backup(BackupOutput output) {
+        handleSnapshotRequest(output);
+      }
+
+      @Override
+      public void restore(BackupInput input) {
+        restoreSnapshot(input);
+      }
+    };
+  }
+
   /**
    * Applies a committed entry to the state machine. Returns one byte, the numeric code of the
    * resulting {@link Outcome}.
    */
-  byte[] apply(long index, long proposedAtMs, byte[] entry) {
+  private byte[] applyEntry(long index, long proposedAtMs, byte[] entry) {
     halt.throwIfHalted();
     try {
       Outcome outcome = machine.apply(index, proposedAtMs, entry);
@@ -64,7 +110,7 @@ public final class StateMachineAdapter {
   }
 
   /** Applies a committed membership change, and returns an empty result. */
-  byte[] applyMembershipChange(long index, byte[] change) {
+  private byte[] applyMembershipChange(long index, byte[] change) {
     halt.throwIfHalted();
     try {
       membership.apply(index, change);
@@ -85,7 +131,7 @@ public final class StateMachineAdapter {
    * response to a read barrier: the requesting member waits until it has applied that index too, so
    * that its next read is not stale (Raft paper, section 8).
    */
-  byte[] encodeLastAppliedIndex() {
+  private byte[] encodeLastAppliedIndex() {
     halt.throwIfHalted();
     return ByteBuffer.allocate(Long.BYTES).putLong(applied.get()).array();
   }
@@ -96,7 +142,7 @@ public final class StateMachineAdapter {
    * written immediately, which happens when Atomix takes its own snapshot because the disk is
    * almost full.
    */
-  void handleSnapshotRequest(BufferOutput<?> to) {
+  private void handleSnapshotRequest(BufferOutput<?> to) {
     halt.throwIfHalted();
     InMemorySnapshot now = new InMemorySnapshot();
     if (deferWriting) {
@@ -186,7 +232,7 @@ public final class StateMachineAdapter {
     out.close();
   }
 
-  void restore(BufferInput<?> from) {
+  private void restoreSnapshot(BufferInput<?> from) {
     halt.throwIfHalted();
     try {
       SnapshotFrame.Header header = SnapshotFrame.readHeader(from);

@@ -62,7 +62,7 @@ public final class StateMachineServiceType implements PrimitiveType, PrimitiveTy
 
   @Override
   public PrimitiveService newService(ServiceConfig config) {
-    return new StateMachineService(this, replica);
+    return replica.newService(this);
   }
 
   @Override

@@ -89,16 +89,14 @@ class ProposalPipelineTest {
         };
     pipeline =
         new ProposalPipeline(
-            new RaftClientRequestSender(
-                server,
-                MemberId.from("m1"),
-                new StateMachineServiceType(
-                    new StateMachineAdapter(
-                        null,
-                        new AppliedIndexTracker(Runnable::run),
-                        null,
-                        new FatalErrorHandler(why -> {}))),
-                Duration.ofSeconds(60)),
+            server,
+            MemberId.from("m1"),
+            new StateMachineServiceType(
+                new StateMachineAdapter(
+                    null,
+                    new AppliedIndexTracker(Runnable::run),
+                    null,
+                    new FatalErrorHandler(why -> {}))),
             thread,
             () -> true,
             counters,

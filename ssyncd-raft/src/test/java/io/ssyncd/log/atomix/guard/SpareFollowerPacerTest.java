@@ -7,7 +7,7 @@ import io.atomix.primitive.operation.PrimitiveOperation;
 import io.atomix.protocols.raft.protocol.AppendRequest;
 import io.atomix.protocols.raft.storage.log.entry.CommandEntry;
 import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
-import io.ssyncd.log.atomix.statemachine.StateMachineService;
+import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
@@ -24,7 +24,7 @@ class SpareFollowerPacerTest {
             0,
             1,
             index,
-            PrimitiveOperation.operation(StateMachineService.APPLY, new byte[bytes]));
+            PrimitiveOperation.operation(StateMachineAdapter.APPLY, new byte[bytes]));
     AppendRequest request = new AppendRequest(1, "a", index - 1, 1, List.of(entry), 0);
     return pacer.shouldDelay(FOLLOWER, request, commitIndex, TimeUnit.MILLISECONDS.toNanos(atMs));
   }
