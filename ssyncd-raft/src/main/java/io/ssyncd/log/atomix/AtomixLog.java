@@ -36,6 +36,7 @@ import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
+import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.log.tls.CredentialsException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -51,7 +52,6 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -216,8 +216,7 @@ public final class AtomixLog implements ReplicatedLog {
   }
 
   private static LogUnavailableException toUnavailableException(Throwable error) {
-    Throwable cause =
-        error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
+    Throwable cause = FailureCause.unwrap(error);
     return cause instanceof LogUnavailableException known
         ? known
         : new LogUnavailableException(

@@ -35,12 +35,10 @@ import io.ssyncd.log.atomix.guard.RaftStallWatchdog;
 import io.ssyncd.log.atomix.guard.SafetyEnforcingRaftProtocol;
 import io.ssyncd.log.atomix.guard.StaggeredElectionTimer;
 import io.ssyncd.log.atomix.net.Transport;
-import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
 import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import io.ssyncd.log.atomix.server.ClusterJoiner;
 import io.ssyncd.log.atomix.server.LeadershipTransferRequester;
-import io.ssyncd.log.atomix.server.MemberChangeValidator;
 import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.server.RaftMessaging;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
@@ -87,6 +85,10 @@ final class EmbeddedRaftServer {
   private static final Duration MAX_IDLE_TICK_INTERVAL = Duration.ofMillis(250);
 
   final CommittedStateRecovery recovery;
+
+  /** Apart from {@code propose}, its methods must be called through {@link #callOnRaftThread}. */
+  final RaftConfigurationReconciler reconfiguration;
+
   private final ServerContext context;
   private final VoteAndAckFiles ledgers;
   private final DurabilityTrackingLogWriter.LogWriteComponents guards;
@@ -95,8 +97,7 @@ final class EmbeddedRaftServer {
   private final ClusterJoiner joinState;
   private final ElectionEligibility eligibility;
   private final CommitIndexNotifier commitNotifier;
-  private final RaftConfigurationReconciler reconfiguration;
-  private final MemberChangeValidator changeValidator;
+
   private final Consumer<RaftRoleLeaderAndTerm> onViewChanged;
   private final String name;
   private final AdaptiveTicker ticker;
@@ -210,8 +211,7 @@ final class EmbeddedRaftServer {
             dependencies.localRequestHandlers(),
             dependencies.lastContact(),
             dependencies.submitOperation());
-    changeValidator =
-        new MemberChangeValidator(config, membership, reconfiguration, dependencies.lastContact());
+
     snapshots =
         new SnapshotTaker(
             context,
@@ -309,19 +309,6 @@ final class EmbeddedRaftServer {
 
   ClusterJoiner clusterJoiner() {
     return joinState;
-  }
-
-  /**
-   * Returns the validator for membership changes, which must be called through {@link
-   * #callOnRaftThread}.
-   */
-  MemberChangeValidator changeValidator() {
-    return changeValidator;
-  }
-
-  /** Proposes a membership change, and completes when the change is committed. */
-  CompletableFuture<Void> propose(MemberListChange change) {
-    return reconfiguration.propose(change);
   }
 
   /**

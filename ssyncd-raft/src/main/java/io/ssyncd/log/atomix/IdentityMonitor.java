@@ -151,7 +151,8 @@ final class IdentityMonitor implements Runnable {
     restoredStateIsLost = !longest.isAtLeastAsUpToDateAs(origin);
     raftServer.clusterJoiner().lowerCatchUpTarget(restoredStateIsLost ? origin : longest);
     return lacksIdentity && mayCommitIdentity(responses)
-        ? raftServer.propose(new MemberListChange.AdoptIdentity(newIdentity(responses)))
+        ? raftServer.reconfiguration.propose(
+            new MemberListChange.AdoptIdentity(newIdentity(responses)))
         : CompletableFuture.completedFuture(null);
   }
 

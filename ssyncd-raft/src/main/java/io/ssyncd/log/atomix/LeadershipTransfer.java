@@ -4,11 +4,11 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.concurrent.FailureCause;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -74,12 +74,11 @@ final class LeadershipTransfer {
 
   /** Describes a failed transfer for operators, without exception class names where possible. */
   private static String describeFailure(Throwable error, Duration timeout) {
-    Throwable cause =
-        error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
+    Throwable cause = FailureCause.unwrap(error);
     if (cause instanceof TimeoutException) {
       return "a quorum did not accept the new leader within " + timeout.toMillis() + " ms";
     }
-    return cause.getMessage() == null ? cause.toString() : cause.getMessage();
+    return FailureCause.messageOf(cause);
   }
 
   private void pollUntilSuccessorIsLeader(String successor, CompletableFuture<Void> elected) {

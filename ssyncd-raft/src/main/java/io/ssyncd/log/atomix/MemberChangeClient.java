@@ -7,9 +7,9 @@ import io.ssyncd.log.atomix.codec.FieldWriter;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.server.MemberChangeResult;
+import io.ssyncd.log.concurrent.FailureCause;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
@@ -120,18 +120,13 @@ final class MemberChangeClient {
     return new FieldWriter().writeBoolean(force).writeBytes(change.encode()).toByteArray();
   }
 
-  private static String describeError(@Nullable Throwable error) {
-    Throwable cause =
-        error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
-    String message = cause == null ? null : cause.getMessage();
-    return message == null ? String.valueOf(cause) : message;
-  }
-
   private void onResponse(
       PendingChange pending, @Nullable MemberChangeResult result, @Nullable Throwable error) {
     if (result == null) {
       pending.outcomeUnknown().set(true);
-      scheduleRetry(pending, "the leader did not respond: " + describeError(error));
+      scheduleRetry(
+          pending,
+          "the leader did not respond: " + FailureCause.messageOf(FailureCause.unwrap(error)));
       return;
     }
     if (result.code() == MemberChangeResult.ResultCode.REFUSED
@@ -192,13 +187,17 @@ final class MemberChangeClient {
     return member
         .raftServer
         .callOnRaftThread(
-            () -> member.raftServer.changeValidator().findReasonToRejectChange(change, force))
+            () -> member.raftServer.reconfiguration.findReasonToRejectChange(change, force))
         .thenCompose(
             rejection -> {
               if (rejection.isPresent()) {
                 return CompletableFuture.completedFuture(rejection.get());
               }
-              return member.raftServer.propose(change).thenCompose(done -> awaitApplied(change));
+              return member
+                  .raftServer
+                  .reconfiguration
+                  .propose(change)
+                  .thenCompose(done -> awaitApplied(change));
             })
         .exceptionally(
             error ->
@@ -219,7 +218,7 @@ final class MemberChangeClient {
             .raftServer
             .callOnRaftThread(
                 () ->
-                    member.raftServer.changeValidator().hasTakenEffectInRaftConfiguration(change)
+                    member.raftServer.reconfiguration.hasTakenEffectInRaftConfiguration(change)
                         ? MemberChangeResult.DONE
                         : null)
             .whenComplete(

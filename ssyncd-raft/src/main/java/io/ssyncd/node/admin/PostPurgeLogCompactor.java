@@ -3,7 +3,7 @@ package io.ssyncd.node.admin;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.node.base.FailureCause;
+import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.table.TableListener;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;

@@ -1,5 +1,6 @@
 package io.ssyncd.node.base;
 
+import io.ssyncd.log.concurrent.FailureCause;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 import java.util.concurrent.Callable;

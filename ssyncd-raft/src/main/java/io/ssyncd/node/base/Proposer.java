@@ -4,6 +4,7 @@ import io.ssyncd.log.Committed;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
 import java.util.Set;

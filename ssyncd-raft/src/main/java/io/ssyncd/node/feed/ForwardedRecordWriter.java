@@ -1,11 +1,11 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.base.FailureCause;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.FeedIntake;

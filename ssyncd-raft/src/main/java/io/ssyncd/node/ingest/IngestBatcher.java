@@ -7,7 +7,7 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.DeadlineTimer;
-import io.ssyncd.node.base.FailureCause;
+import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;

@@ -174,11 +174,6 @@ public final class SegmentPreallocator implements AutoCloseable {
     }
   }
 
-  /** Returns the byte offset of the next entry in the newest segment. */
-  long nextEntryOffset() {
-    return position;
-  }
-
   @Override
   public void close() {
     FileChannel open = channel;

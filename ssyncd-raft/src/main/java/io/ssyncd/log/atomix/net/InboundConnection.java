@@ -8,11 +8,10 @@ import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.ssyncd.log.SharedKey;
+import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.log.tls.MemberName;
 import java.security.cert.CertificateException;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -331,17 +330,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
                     peer,
                     error == null
                         ? TransportFrame.response(frame.id(), bytes)
-                        : TransportFrame.errorResponse(frame.id(), describeError(error))));
-  }
-
-  /**
-   * Returns the error text to send to the requesting member. Exception class names are omitted
-   * where possible, because operators read the text.
-   */
-  private static String describeError(Throwable error) {
-    Throwable cause =
-        error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
-    return Objects.requireNonNullElse(cause.getMessage(), cause.toString());
+                        : TransportFrame.errorResponse(
+                            frame.id(), FailureCause.messageOf(FailureCause.unwrap(error)))));
   }
 
   private void sendResponse(Channel channel, String requesterName, TransportFrame frame) {

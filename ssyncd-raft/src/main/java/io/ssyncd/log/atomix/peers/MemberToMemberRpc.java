@@ -3,9 +3,9 @@ package io.ssyncd.log.atomix.peers;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.atomix.net.Transport;
+import io.ssyncd.log.concurrent.FailureCause;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 
 /**
  * Carries requests between members that bypass the Raft log, see {@link ReplicatedLog#ask}.
@@ -46,10 +46,9 @@ public final class MemberToMemberRpc {
   }
 
   private static LogUnavailableException toUnavailableException(String member, Throwable error) {
-    Throwable cause =
-        error instanceof CompletionException && error.getCause() != null ? error.getCause() : error;
-    String text = cause.getMessage() == null ? cause.toString() : cause.getMessage();
-    return new LogUnavailableException(member + ": " + text, cause);
+    Throwable cause = FailureCause.unwrap(error);
+
+    return new LogUnavailableException(member + ": " + FailureCause.messageOf(cause), cause);
   }
 
   private static void requireWithinMessageSizeLimit(String description, byte[] bytes) {

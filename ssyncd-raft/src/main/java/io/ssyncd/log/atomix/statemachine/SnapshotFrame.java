@@ -150,10 +150,6 @@ public final class SnapshotFrame {
       to.writeInt((int) checksum.getValue());
       to.writeLong(total);
     }
-
-    long totalBytes() {
-      return total;
-    }
   }
 
   /**

@@ -1,4 +1,4 @@
-package io.ssyncd.node.base;
+package io.ssyncd.log.concurrent;
 
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
