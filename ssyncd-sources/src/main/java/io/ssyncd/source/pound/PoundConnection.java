@@ -13,6 +13,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,13 +52,14 @@ public final class PoundConnection {
    */
   private static final long DUMP_PAUSE_NANOS = 500_000;
 
+  private static final long MAX_QUEUE_POLL_MS = 16;
+
   private final PoundLinkConfig config;
   private final PoundSocket socket;
   private final Peer peer;
   private final FarmFile farm;
   private final PoundFrameHandler frames;
   private final FrameDecoder decoder;
-  private final PoundFrameSender sender;
   private final DumpSocketAdapter wire = new DumpSocketAdapter();
   private final ReentrantLock dumpRequestLock = new ReentrantLock();
 
@@ -78,6 +80,24 @@ public final class PoundConnection {
   private volatile long sendsBeforeDump;
   private volatile long sendsBeforeLastDump;
   private volatile long progressNanos = System.nanoTime();
+  private final int atomicWriteBytes;
+  private final SocketQueueInspector sendQueue;
+  private final ReentrantLock sendLock = new ReentrantLock();
+  private final ByteBuffer controlBuffer = ByteBuffer.allocateDirect(3 * FrameEncoder.MAX_FRAME);
+  private volatile boolean open = true;
+
+  /** Set at a send timeout, and cleared when Pound reads again. */
+  private volatile boolean stoppedReading;
+
+  private volatile boolean frameTruncated;
+  private volatile long sendProgressNanos = System.nanoTime();
+
+  /**
+   * When the last ping was sent. If this equals {@link #sendProgressNanos}, nothing was sent after
+   * the ping, so any data left in the send queue means that Pound has not read the ping. Guarded by
+   * {@link #sendLock}.
+   */
+  private long pingNanos = sendProgressNanos - 1;
 
   PoundConnection(
       PoundLinkConfig config,
@@ -92,7 +112,8 @@ public final class PoundConnection {
     this.farm = farm;
     this.frames = frames;
     this.decoder = new FrameDecoder(config.farm(), farm.farmNameInPoundConfig());
-    this.sender = new PoundFrameSender(config, socket);
+    this.atomicWriteBytes = socket.maxAtomicWriteBytes();
+    this.sendQueue = socket.newQueueInspectorForSenderThread();
   }
 
   /** Returns the connected Pound process. */
@@ -121,11 +142,11 @@ public final class PoundConnection {
 
   /** Returns whether Pound has stopped reading, or a requested dump makes no progress. */
   boolean isStalled() {
-    return sender.hasPoundStoppedReading() || isDumpStalled();
+    return stoppedReading || isDumpStalled();
   }
 
   private boolean isDumpStalled() {
-    long last = Math.max(progressNanos, sender.lastSendProgressNanos());
+    long last = Math.max(progressNanos, sendProgressNanos);
     return dump != null && System.nanoTime() - last > config.answerTimeout().toNanos();
   }
 
@@ -135,7 +156,7 @@ public final class PoundConnection {
    * frame.
    */
   boolean hasPartiallySentFrame() {
-    return sender.hasPartiallySentFrame();
+    return frameTruncated;
   }
 
   /**
@@ -165,7 +186,7 @@ public final class PoundConnection {
    */
   void readLoop(ByteBuffer buffer, DumpHandler onDump) throws IOException {
     EventReadPacer pacer = new EventReadPacer(System.nanoTime());
-    while (!stopRequested && !sender.hasPartiallySentFrame()) {
+    while (!stopRequested && !frameTruncated) {
       SessionDumpEndDetector activeDump = dump;
       int ready =
           socket
@@ -196,9 +217,9 @@ public final class PoundConnection {
       if (activeDump != null && !completeDumpIfEndDetected(activeDump, bytes, onDump)) {
         return;
       }
-      if (sender.hasPoundStoppedReading()
+      if (stoppedReading
           && socket.queueInspectorForReaderThread().sendQueueBytes().orElse(0) == 0) {
-        sender.clearStalledFlag();
+        stoppedReading = false;
       }
     }
   }
@@ -254,7 +275,7 @@ public final class PoundConnection {
 
     @Override
     public boolean trySendEndOfDumpMarker() throws IOException {
-      return sender.trySendControlFrames(to -> FrameEncoder.marker(config.farm(), to));
+      return trySendControlFrames(to -> FrameEncoder.marker(config.farm(), to));
     }
   }
 
@@ -265,7 +286,7 @@ public final class PoundConnection {
    * @return whether the ping was sent
    */
   boolean pingIfIdle(Duration minIdleTime) throws IOException {
-    return dump == null && sender.sendPingIfIdle(minIdleTime);
+    return dump == null && sendPingIfIdle(minIdleTime);
   }
 
   /**
@@ -273,7 +294,14 @@ public final class PoundConnection {
    * thread.
    */
   boolean hasUnreadPing() {
-    return sender.hasUnreadPing();
+    if (!sendLock.tryLock()) {
+      return false;
+    }
+    try {
+      return open && pingNanos == sendProgressNanos && sendQueue.sendQueueBytes().orElse(0) > 0;
+    } finally {
+      sendLock.unlock();
+    }
   }
 
   /** Makes the read loop exit within about 100 ms. */
@@ -283,7 +311,7 @@ public final class PoundConnection {
 
   /** Stops all sending and fails any dump in progress. Called after the read loop has exited. */
   void onReadLoopExit(String reason) {
-    sender.close();
+    stopSending();
     frames.restoredTimestamps().forgetQueuedCommands();
     SessionDumpEndDetector activeDump = dump;
     if (activeDump != null) {
@@ -342,13 +370,13 @@ public final class PoundConnection {
    * @throws IOException in the same cases as {@link #send}
    */
   public void awaitTaken() throws IOException, InterruptedException {
-    if (sender.waitUntilPoundHasReadAllData()) {
+    if (waitUntilPoundHasReadAllData()) {
       // Pound has read all frames, but may still be processing them. Send a marker, a frame that
       // Pound ignores, because Pound reads it only after processing the earlier frames. Pause
       // first, so that Pound does not read the marker and the earlier frames in one recv call.
       TimeUnit.NANOSECONDS.sleep(SessionDumpEndDetector.MARKER_DELAY_NANOS);
-      sender.sendControlFrames(to -> FrameEncoder.marker(config.farm(), to));
-      sender.waitUntilPoundHasReadAllData();
+      sendControlFrames(to -> FrameEncoder.marker(config.farm(), to));
+      waitUntilPoundHasReadAllData();
     }
   }
 
@@ -384,7 +412,7 @@ public final class PoundConnection {
     progressNanos = System.nanoTime();
     boolean requestSent = false;
     try {
-      sender.sendControlFrames(
+      sendControlFrames(
           to -> {
             canary.ifPresent(session -> FrameEncoder.write(session, to));
             FrameEncoder.syncRequest(config.farm(), to);
@@ -399,7 +427,7 @@ public final class PoundConnection {
         dump = null;
       }
     }
-    if (!sender.isOpen()) {
+    if (!open) {
       next.dumpCompletionFuture()
           .completeExceptionally(new IOException("the connection to Pound was closed"));
     }
@@ -439,7 +467,12 @@ public final class PoundConnection {
               + wholeFrames.remaining());
     }
     sends.incrementAndGet();
-    sender.send(wholeFrames);
+    sendLock.lockInterruptibly();
+    try {
+      writeFully(wholeFrames, config.answerTimeout(), InterruptPolicy.THROW);
+    } finally {
+      sendLock.unlock();
+    }
   }
 
   /**
@@ -447,6 +480,155 @@ public final class PoundConnection {
    * such a write.
    */
   public int sendBytes() {
-    return Math.min(MAX_SEND, sender.maxAtomicWriteBytes());
+    return Math.min(MAX_SEND, atomicWriteBytes);
+  }
+
+  // ---- Sending: one thread at a time, in writes that the kernel does not split ----
+
+  /** Stops sending. No data is sent after this method returns. */
+  private void stopSending() {
+    open = false;
+    // Acquire and release the lock to wait for any write in progress. Such a write returns within
+    // the socket timeout.
+    sendLock.lock();
+    sendLock.unlock();
+  }
+
+  private void writeFully(ByteBuffer bytes, Duration timeout, InterruptPolicy onInterrupt)
+      throws IOException, InterruptedException {
+    int from = bytes.position();
+    long waitingSince = System.nanoTime();
+    while (bytes.hasRemaining()) {
+      boolean begun = bytes.position() > from;
+      if (onInterrupt == InterruptPolicy.THROW && !begun && Thread.interrupted()) {
+        throw new InterruptedException();
+      }
+      if (!open) {
+        throw new IOException(config.socket() + ": the connection to Pound was closed");
+      }
+      if (socket.write(bytes) > 0) {
+        waitingSince = System.nanoTime();
+        sendProgressNanos = waitingSince;
+        stoppedReading = false;
+      } else if (System.nanoTime() - waitingSince > timeout.toNanos()) {
+        stoppedReading = true;
+        if (begun) {
+          frameTruncated = true;
+          open = false;
+        }
+        throw new IOException(
+            config.socket() + ": Pound has stopped reading from its session socket");
+      }
+    }
+  }
+
+  /**
+   * Waits until Pound has read all sent data.
+   *
+   * @return false if the kernel does not report the size of the send queue
+   * @throws IOException if the connection closed, or Pound read nothing for {@link
+   *     PoundLinkConfig#answerTimeout}
+   */
+  private boolean waitUntilPoundHasReadAllData() throws IOException, InterruptedException {
+    int minUnsent = Integer.MAX_VALUE;
+    long waitingSince = System.nanoTime();
+    while (true) {
+      OptionalInt unsent = unsentBytes();
+      if (unsent.isEmpty()) {
+        return false;
+      }
+      if (unsent.getAsInt() == 0) {
+        return true;
+      }
+      if (unsent.getAsInt() < minUnsent) {
+        minUnsent = unsent.getAsInt();
+        waitingSince = System.nanoTime();
+      } else if (System.nanoTime() - waitingSince > config.answerTimeout().toNanos()) {
+        stoppedReading = true;
+        throw new IOException(
+            config.socket() + ": Pound has stopped reading from its session socket");
+      }
+      // Poll, because no event signals that the send queue is empty. Pound needs up to 200 ms for
+      // one write, so the interval grows with the wait.
+      long waitedMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - waitingSince);
+      TimeUnit.MILLISECONDS.sleep(Math.min(MAX_QUEUE_POLL_MS, 1 + waitedMs / 4));
+    }
+  }
+
+  private OptionalInt unsentBytes() throws IOException, InterruptedException {
+    sendLock.lockInterruptibly();
+    try {
+      OptionalInt unsent = open ? sendQueue.sendQueueBytes() : OptionalInt.empty();
+      // The kernel also empties the send queue when Pound exits, which would look as if Pound had
+      // read everything. Check that the connection is still open after reading the queue size.
+      if (!open || (sendQueue.awaitReadable(0) & SocketQueueInspector.HUNG_UP) != 0) {
+        throw new IOException(config.socket() + ": the connection to Pound was closed");
+      }
+      return unsent;
+    } finally {
+      sendLock.unlock();
+    }
+  }
+
+  /**
+   * Sends control frames, such as a dump request or a ping. The frames are small, so the call
+   * normally does not block as long as Pound keeps reading.
+   *
+   * @param frameWriter writes at most three frames into the given buffer
+   * @throws IOException if the connection closed, or the socket buffer stayed full for {@link
+   *     PoundLinkConfig#closeTimeout}
+   */
+  private void sendControlFrames(Consumer<ByteBuffer> frameWriter) throws IOException {
+    sendLock.lock();
+    try {
+      frameWriter.accept(controlBuffer.clear());
+      writeFully(controlBuffer.flip(), config.closeTimeout(), InterruptPolicy.CONTINUE);
+    } catch (InterruptedException e) {
+      throw new AssertionError("an uninterruptible send was interrupted", e);
+    } finally {
+      sendLock.unlock();
+    }
+  }
+
+  /**
+   * Sends control frames, such as a ping, without waiting for the send lock. The socket reader
+   * thread must not wait for that lock, because a sending thread may be waiting for Pound while
+   * Pound waits for the reader thread.
+   *
+   * @return false if nothing was sent because another thread is sending
+   */
+  private boolean trySendControlFrames(Consumer<ByteBuffer> frameWriter) throws IOException {
+    if (!sendLock.tryLock()) {
+      return false;
+    }
+    try {
+      sendControlFrames(frameWriter);
+      return true;
+    } finally {
+      sendLock.unlock();
+    }
+  }
+
+  /** Sends a ping if nothing was sent within {@code idle}, and returns whether it did. */
+  private boolean sendPingIfIdle(Duration idle) throws IOException {
+    if (!sendLock.tryLock()) {
+      return false;
+    }
+    try {
+      if (System.nanoTime() - sendProgressNanos < idle.toNanos()) {
+        return false;
+      }
+      sendControlFrames(to -> FrameEncoder.marker(config.farm(), to));
+      pingNanos = sendProgressNanos;
+      return true;
+    } finally {
+      sendLock.unlock();
+    }
+  }
+
+  /** How a send reacts if its thread is interrupted before the first byte is written. */
+  private enum InterruptPolicy {
+    THROW,
+    CONTINUE
   }
 }

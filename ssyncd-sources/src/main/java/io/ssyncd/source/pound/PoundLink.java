@@ -4,15 +4,19 @@ import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.PoundWarning;
+import io.ssyncd.node.warning.WarningField;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
@@ -32,6 +36,9 @@ import org.slf4j.LoggerFactory;
 public final class PoundLink implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(PoundLink.class);
 
+  /** How long the warning about malformed data from Pound stays in the status. */
+  private static final Duration PROTOCOL_ERROR_RETENTION = Duration.ofMinutes(10);
+
   private final PoundLinkConfig config;
   private final FarmFile farm;
   private final Executor executor;
@@ -44,7 +51,6 @@ public final class PoundLink implements AutoCloseable {
   private final ReentrantLock backoffLock = new ReentrantLock();
   private final Condition wake = backoffLock.newCondition();
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(PoundConnection.READ_BYTES);
-  private final PoundLinkHealth health;
   private final SilentPoundRecheckScheduler eventStreamCheck;
   private volatile PoundLinkListener listener = PoundLinkListener.NONE;
   private volatile Path path;
@@ -52,6 +58,10 @@ public final class PoundLink implements AutoCloseable {
   private volatile @Nullable PoundConnection connection;
   private volatile @Nullable PeerProcess lastProcess;
   private volatile @Nullable PeerProcess lastWrittenProcess;
+  private final AtomicLong malformed = new AtomicLong();
+  private final AtomicLong connections = new AtomicLong();
+  private volatile @Nullable Warning problem;
+  private volatile @Nullable ProtocolError lastProtocolError;
 
   /**
    * Creates a link that is not yet open.
@@ -64,7 +74,7 @@ public final class PoundLink implements AutoCloseable {
     this.executor = executor;
     this.path = config.socket();
     this.userCheck = new TrustedPoundUsers(config.user(), farm);
-    this.health = new PoundLinkHealth(config);
+
     this.eventStreamCheck = new SilentPoundRecheckScheduler(config.deafCheck());
     this.mirror = new Mirror(config.farm(), config.maxSessions());
     this.time = new PoundTimestampConverter(config.clock(), farm);
@@ -113,7 +123,7 @@ public final class PoundLink implements AutoCloseable {
   public PoundConnection connection() throws LinkException {
     PoundConnection now = connection;
     if (now == null) {
-      Warning why = health.connectionProblem();
+      Warning why = problem;
       throw why == null
           ? new LinkException(
               PoundWarning.POUND_UNREACHABLE.code(), path + ": not connected to Pound yet")
@@ -133,7 +143,7 @@ public final class PoundLink implements AutoCloseable {
 
   /** Returns why there is no connection; null if there is one, or no attempt has failed yet. */
   @Nullable Warning connectionProblem() {
-    return health.connectionProblem();
+    return problem;
   }
 
   PoundFrameHandler frameHandler() {
@@ -256,7 +266,7 @@ public final class PoundLink implements AutoCloseable {
   public LinkStatus status() {
     PoundConnection now = connection;
     Dump dump = now == null ? null : now.lastDump();
-    List<Warning> warnings = health.warnings(now, mirror);
+    List<Warning> warnings = connectionWarnings(now);
     warnings.addAll(farm.warnings());
     return new LinkStatus(
         now != null,
@@ -265,10 +275,10 @@ public final class PoundLink implements AutoCloseable {
         mirror.bound(),
         mirror.overflows(),
         frames.frameCount(),
-        health.protocolErrorCount(),
+        malformed.get(),
         frames.ignoredExpiredSessionCount(),
         frames.unexpectedFrameCount(),
-        health.connectionCount(),
+        connections.get(),
         warnings);
   }
 
@@ -286,15 +296,15 @@ public final class PoundLink implements AutoCloseable {
         path = config.socket(farm.farmNameInPoundConfig());
         completedDump = readFromPoundUntilDisconnected(PoundSocket.connect(path));
       } catch (LinkException e) {
-        health.onConnectionFailure(e.warning());
+        onConnectionFailure(e.warning());
       } catch (IOException e) {
-        health.onConnectionFailure(createPoundUnreachableWarning(e.getMessage()));
+        onConnectionFailure(createPoundUnreachableWarning(e.getMessage()));
       } catch (RuntimeException | LinkageError e) {
         // Catch LinkageError too, because it is thrown if jnr's native library cannot be unpacked
         // or loaded.
         log.error(
             "Farm {}: unexpected error while reading from Pound. Reconnecting.", config.farm(), e);
-        health.onConnectionFailure(createPoundUnreachableWarning("internal error: " + e));
+        onConnectionFailure(createPoundUnreachableWarning("internal error: " + e));
       }
       if (completedDump) {
         backoff.reset();
@@ -323,13 +333,13 @@ public final class PoundLink implements AutoCloseable {
     } catch (MalformedFrameException e) {
       frames = false;
       end = PoundWarning.POUND_GARBAGE.createWarning(path + ": " + e.getMessage());
-      health.onProtocolError(end);
+      onProtocolError(end);
     } catch (IOException e) {
       end = createPoundUnreachableWarning(e.getMessage());
     } finally {
       connection = null;
       if (!closing) {
-        health.onConnectionFailure(end);
+        onConnectionFailure(end);
       }
       now.onReadLoopExit(end.text());
       new GracefulPoundDisconnect(path, now.peer(), config, buffer)
@@ -351,7 +361,7 @@ public final class PoundLink implements AutoCloseable {
       farm.onConnected(peer);
       PoundConnection now = new PoundConnection(config, socket, peer, farm, frames);
       now.requestInitialDump();
-      health.onConnected(peer.process());
+      onConnected(peer.process());
       connection = now;
       if (closing) {
         now.requestStop();
@@ -471,5 +481,99 @@ public final class PoundLink implements AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  // ---- Problems for the status; each is logged once ----
+
+  private record ProtocolError(Warning warning, long atNanos) {}
+
+  private void onConnected(PeerProcess process) {
+    connections.incrementAndGet();
+    problem = null;
+    log.info("Farm {}: connected to Pound (pid {}).", config.farm(), process.pid());
+  }
+
+  /** Records why there is no connection to Pound, and logs the reason if it has changed. */
+  private void onConnectionFailure(Warning reason) {
+    if (!Objects.equals(problem, reason)) {
+      log.warn("Farm {}: {}", config.farm(), reason.text());
+    }
+    problem = reason;
+  }
+
+  /** Records that Pound sent data that is not a valid frame. */
+  private void onProtocolError(Warning warning) {
+    malformed.incrementAndGet();
+    lastProtocolError = new ProtocolError(warning, System.nanoTime());
+    log.warn("Farm {}: {}", config.farm(), warning.text());
+  }
+
+  /** Returns the current warnings about the connection to Pound. */
+  private List<Warning> connectionWarnings(@Nullable PoundConnection now) {
+    List<Warning> all = new ArrayList<>();
+    Warning current = problem;
+    if (current != null) {
+      all.add(current);
+    }
+    if (now != null) {
+      addConnectionWarnings(now, all);
+    }
+    if (mirror.size() >= mirror.bound() || mirror.isMissingSessions()) {
+      all.add(
+          PoundWarning.POUND_SESSIONS_LIMIT.createWarning(
+              config.socket()
+                  + ": Pound has reached the limit of "
+                  + mirror.bound()
+                  + " sessions (http.max-sessions). Further sessions are not replicated."));
+    }
+    ProtocolError seen = lastProtocolError;
+    if (seen != null
+        && !seen.warning().equals(current)
+        && System.nanoTime() - seen.atNanos() < PROTOCOL_ERROR_RETENTION.toNanos()) {
+      all.add(seen.warning());
+    }
+    return all;
+  }
+
+  private void addConnectionWarnings(PoundConnection now, List<Warning> warnings) {
+    if (now.isStalled()) {
+      warnings.add(
+          PoundWarning.POUND_STALLED.createWarning(
+              config.socket()
+                  + ": Pound does not respond on its session socket. Check whether the Pound"
+                  + " process is stopped or hung."));
+    }
+    Dump dump = now.lastDump();
+    if (dump != null && dump.liveness() == Dump.Liveness.DEAF) {
+      warnings.add(noEventsWarning(config.socket(), now.peer().process()));
+    }
+  }
+
+  /**
+   * Builds the warning for a Pound that sends no session events.
+   *
+   * <p>If the worker has a monitor (parent) process that will restart it, the warning advises
+   * {@code kill -9}. Any other signal would make the worker delete Pound's control socket.
+   *
+   * <p>The warning advises restarting Pound if there is no monitor, or if the monitor is not
+   * visible because Pound runs in another PID namespace.
+   */
+  static Warning noEventsWarning(Path socket, PeerProcess worker) {
+    String event = socket + ": Pound sends no session events, so its sessions are not replicated.";
+    PeerProcess monitor = worker.findPoundParentProcess().orElse(null);
+    if (monitor == null) {
+      return PoundWarning.POUND_DEAF.createWarning(event + " Restart this Pound.");
+    }
+    boolean monitored = !monitor.equals(worker);
+    String action =
+        monitored
+            ? " Kill Pound's worker process, so that its monitor process starts a new one. To do"
+                + " so, run: kill -9 "
+                + worker.pid()
+            : " Restart this Pound, which has no monitor process.";
+    return PoundWarning.POUND_DEAF.createWarning(
+        event + action,
+        WarningField.PID.withValue(worker.pid()),
+        WarningField.MONITOR.withValue(monitored));
   }
 }

@@ -6,10 +6,12 @@ import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.polled.LocalRecordCreationTimes;
 import io.ssyncd.table.TableView;
+import java.util.Collection;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -38,13 +40,11 @@ public final class PoundSource implements SessionSource {
   private final PoundLinkConfig config;
   private final Object lock = new Object();
   private final PoundRestartDetector binding = new PoundRestartDetector();
-  private final SessionChangePublisher publisher;
   private final LocalRecordCreationTimes created = new LocalRecordCreationTimes();
 
   /**
    * Publishes session changes while this member is a standby. When the member becomes leader, this
-   * object keeps handling events until the leader's {@link #publisher} has started, so that no
-   * event is lost.
+   * object keeps handling events until publishing has started, so that no event is lost.
    */
   private @Nullable StandbyPoundSessionCollector standby;
 
@@ -55,6 +55,21 @@ public final class PoundSource implements SessionSource {
    * thread uses this field.
    */
   private OptionalLong rewriteRequestedAtError = OptionalLong.empty();
+
+  private final PoundPendingDeletions delayedDeletes;
+  private PoundKeyScheme publishedKeyScheme = new PoundKeyScheme.PositionBasedKeyScheme();
+  private final PoundDeletionPolicy deletes;
+  private @Nullable Intake intake;
+  private @Nullable Intake lastIntake;
+  private boolean skippingExistingSessions;
+  private PublisherState state = PublisherState.STOPPED;
+  private long runId;
+  private long publishedCount;
+  private long throttledCount;
+  private long overflows;
+  private long expired;
+  private long notAdopted;
+  private long unknownServiceCount;
 
   /**
    * Creates a source in the stopped state.
@@ -67,7 +82,8 @@ public final class PoundSource implements SessionSource {
     this.config = link.config();
     this.feed = Feed.farm(config.farm());
     this.scope = Scope.farm(config.farm());
-    this.publisher = new SessionChangePublisher(link);
+    this.delayedDeletes = new PoundPendingDeletions(config.maxSessions());
+    this.deletes = new PoundDeletionPolicy(link, delayedDeletes);
     link.setListener(new PoundEventListener());
   }
 
@@ -80,7 +96,7 @@ public final class PoundSource implements SessionSource {
   public void start(Intake to) {
     PoundConnection now = link.currentConnection();
     synchronized (lock) {
-      publisher.resetPublishing(to);
+      resetPublishing(to);
       binding.chooseExpectedPoundProcess(now == null ? null : now.peer().process(), link.written());
     }
     runOnWorker(this::publishNewerLocalSessions);
@@ -89,7 +105,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public void stop() {
     synchronized (lock) {
-      publisher.resetPublishing(null);
+      resetPublishing(null);
       standby = null;
     }
   }
@@ -110,7 +126,7 @@ public final class PoundSource implements SessionSource {
         new StandbyPoundSessionCollector(
             link, to, sinceMs, selectKeyScheme(to.allMembersSupportPoundServiceLabels()), created);
     synchronized (lock) {
-      publisher.resetPublishing(null);
+      resetPublishing(null);
       standby = next;
     }
   }
@@ -154,7 +170,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public void resync() {
     synchronized (lock) {
-      publisher.onIngestQueueCapacityAvailable();
+      onIngestQueueCapacityAvailable();
     }
     runOnWorker(this::publishNewerLocalSessions);
   }
@@ -178,15 +194,14 @@ public final class PoundSource implements SessionSource {
   private boolean verifyCanPublishSessionsFrom(PeerProcess poundProcess) {
     Intake to;
     synchronized (lock) {
-      to = publisher.currentIngestQueue();
-      if (to == null
-          || publisher.publishingState() == SessionChangePublisher.PublisherState.REPLACED) {
+      to = intake;
+      if (to == null || state == PublisherState.REPLACED) {
         return false;
       }
       if (binding.checkIsExpectedProcess(poundProcess)) {
         return true;
       }
-      publisher.onPoundRestarted();
+      onPoundRestarted();
     }
     log.warn(
         "Farm {}: Pound was restarted (new pid {}). Replication of the farm's changes is paused"
@@ -225,7 +240,7 @@ public final class PoundSource implements SessionSource {
   private PoundKeyScheme selectKeyScheme() {
     Intake to;
     synchronized (lock) {
-      to = publisher.currentIngestQueue();
+      to = intake;
     }
     return selectKeyScheme(to != null && to.readsLabels());
   }
@@ -248,19 +263,34 @@ public final class PoundSource implements SessionSource {
     }
     PoundKeyScheme keyScheme;
     synchronized (lock) {
-      keyScheme = publisher.keyScheme();
+      keyScheme = publishedKeyScheme;
     }
-    if (keyScheme instanceof PoundKeyScheme.StableIdKeyScheme labels) {
-      OutdatedSessionKeyUpdater.migrateToCurrentStableServiceIds(
-          labels.farm(),
-          to.table(),
-          scope,
-          (from, here, now, isKnown) -> {
-            synchronized (lock) {
-              return publisher.publishingState() == SessionChangePublisher.PublisherState.REPORTING
-                  && publisher.tryMoveReplicatedSessionToNewKey(from, here, now, isKnown);
-            }
-          });
+    if (!(keyScheme instanceof PoundKeyScheme.StableIdKeyScheme labels)) {
+      return;
+    }
+    PoundFarm farm = labels.farm();
+    TableView table = to.table();
+    // Read no session unless at least one can be moved.
+    if (table.countsByTarget(scope).keySet().stream()
+        .noneMatch(template -> needsNewKey(farm, (HttpSession) template))) {
+      return;
+    }
+    for (SessionRecord record : table.records(scope)) {
+      HttpSession session = (HttpSession) record;
+      HttpSession placed =
+          farm.isSessionKeyUpToDate(session.key()) ? null : farm.place(session).session();
+      HttpSession moved = placed == null ? null : farm.labelled(placed).orElse(null);
+      if (placed == null || moved == null) {
+        continue;
+      }
+      HttpSession known = (HttpSession) table.get(moved.key());
+      boolean alreadyReplicated = known != null && known.lastAccessMs() >= moved.lastAccessMs();
+      synchronized (lock) {
+        if (state != PublisherState.REPORTING
+            || !tryMoveReplicatedSessionToNewKey(session, placed, moved, alreadyReplicated)) {
+          return;
+        }
+      }
     }
   }
 
@@ -280,8 +310,8 @@ public final class PoundSource implements SessionSource {
     synchronized (lock) {
       // Enable the publishing of live session events before comparing Pound's sessions with the
       // replicated state, so that no change during the comparison is missed.
-      run = publisher.startPublishingRun(keyScheme);
-      to = publisher.currentIngestQueue();
+      run = startPublishingRun(keyScheme);
+      to = intake;
     }
     if (run == null || to == null) {
       return;
@@ -301,7 +331,7 @@ public final class PoundSource implements SessionSource {
                   .filter(table::isStaleCopyOfDeletedRecord)
                   .isPresent();
       synchronized (lock) {
-        if (!publisher.isPublishingRunActive(run)) {
+        if (!isPublishingRunActive(run)) {
           return;
         }
         Mirrored session = link.mirror().find(key);
@@ -314,14 +344,13 @@ public final class PoundSource implements SessionSource {
           // event for the session is always published.
           session.setLastSubmittedVersion(null);
         } else {
-          publisher.publishIfNewerThanReplicated(
-              session, known, leftover && session.session().equals(found));
+          publishIfNewerThanReplicated(session, known, leftover && session.session().equals(found));
         }
       }
     }
     synchronized (lock) {
-      if (publisher.isPublishingRunActive(run)) {
-        publisher.onSessionComparisonFinished();
+      if (isPublishingRunActive(run)) {
+        onSessionComparisonFinished();
       }
     }
   }
@@ -341,15 +370,15 @@ public final class PoundSource implements SessionSource {
     List<HttpKey> unconfirmed;
     PoundKeyScheme keyScheme;
     synchronized (lock) {
-      publisher.publishDueDeletions();
-      keyScheme = publisher.keyScheme();
-      unconfirmed = publisher.pendingDeletions().submittedButUncommittedKeys();
+      publishDueDeletions();
+      keyScheme = publishedKeyScheme;
+      unconfirmed = delayedDeletes.submittedButUncommittedKeys();
     }
     TableView table = to.table();
     for (HttpKey key : unconfirmed) {
       if (keyScheme.toReplicatedKey(key).map(table::get).isEmpty()) {
         synchronized (lock) {
-          publisher.pendingDeletions().forgetCommittedDeletion(key);
+          delayedDeletes.forgetCommittedDeletion(key);
         }
       }
     }
@@ -372,10 +401,10 @@ public final class PoundSource implements SessionSource {
     }
     rewriteRequestedAtError = error;
     synchronized (lock) {
-      if (publisher.currentIngestQueue() == null) {
+      if (intake == null) {
         return;
       }
-      publisher.onPoundRestarted();
+      onPoundRestarted();
     }
     log.warn(
         "Farm {}: this host's clock stepped forward, so Pound would expire its sessions early."
@@ -394,9 +423,7 @@ public final class PoundSource implements SessionSource {
     PoundKeyScheme now = selectKeyScheme();
     boolean changed;
     synchronized (lock) {
-      changed =
-          publisher.publishingState() == SessionChangePublisher.PublisherState.REPORTING
-              && !publisher.keyScheme().equals(now);
+      changed = state == PublisherState.REPORTING && !publishedKeyScheme.equals(now);
     }
     if (changed) {
       publishNewerLocalSessions();
@@ -424,11 +451,11 @@ public final class PoundSource implements SessionSource {
     }
     for (HttpKey key : expiredKeys) {
       synchronized (lock) {
-        if (publisher.publishingState() != SessionChangePublisher.PublisherState.REPORTING) {
+        if (state != PublisherState.REPORTING) {
           return;
         }
         if (sweep.isExpiredOrAbsentInLocalPound(key)) {
-          publisher.publishExpiry(key, sweep.toPoundKey(key));
+          publishExpiry(key, sweep.toPoundKey(key));
         }
       }
     }
@@ -447,9 +474,7 @@ public final class PoundSource implements SessionSource {
       return null;
     }
     synchronized (lock) {
-      return publisher.publishingState() == SessionChangePublisher.PublisherState.REPORTING
-          ? publisher.currentIngestQueue()
-          : null;
+      return state == PublisherState.REPORTING ? intake : null;
     }
   }
 
@@ -471,7 +496,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public long notAdopted() {
     synchronized (lock) {
-      return publisher.skippedPreexistingSessionCount();
+      return intake == null ? 0 : notAdopted;
     }
   }
 
@@ -486,7 +511,7 @@ public final class PoundSource implements SessionSource {
    */
   public boolean reporting() {
     synchronized (lock) {
-      return publisher.publishingState() == SessionChangePublisher.PublisherState.REPORTING;
+      return state == PublisherState.REPORTING;
     }
   }
 
@@ -496,14 +521,23 @@ public final class PoundSource implements SessionSource {
    */
   public long untold() {
     synchronized (lock) {
-      return publisher.unknownServiceOrBackendEventCount() + link.ignoredGlobalServiceEventCount();
+      return unknownServiceCount + link.ignoredGlobalServiceEventCount();
     }
   }
 
   /** Returns the counters that are exported as metrics. */
   public SourceCounters counters() {
     synchronized (lock) {
-      return publisher.counters();
+      return new SourceCounters(
+          publishedCount,
+          throttledCount,
+          overflows,
+          expired,
+          delayedDeletes.size(),
+          config.maxSessions(),
+          delayedDeletes.droppedDeletionCount(),
+          delayedDeletes.cancelledDeletionCount(),
+          delayedDeletes.discardedDeletionCount());
     }
   }
 
@@ -518,7 +552,7 @@ public final class PoundSource implements SessionSource {
     @Override
     public void onSessionReportedByPound(Mirrored session, boolean dumping) {
       synchronized (lock) {
-        if (!publisher.onSessionAddedOrUpdated(session, dumping) && standby != null) {
+        if (!onSessionAddedOrUpdated(session, dumping) && standby != null) {
           standby.onSessionReportedByPound(session, dumping);
         }
       }
@@ -527,7 +561,7 @@ public final class PoundSource implements SessionSource {
     @Override
     public void onSessionDeleted(HttpKey key, @Nullable Mirrored last) {
       synchronized (lock) {
-        publisher.onSessionDeleted(key, last);
+        onPoundDeletedSession(key, last);
         if (standby != null && last != null) {
           standby.onSessionDeleted(last.session());
         }
@@ -538,8 +572,347 @@ public final class PoundSource implements SessionSource {
     public void onDumpComplete(Dump dump, List<Mirrored> absent) {
       publishNewerLocalSessions();
       synchronized (lock) {
-        publisher.onSessionsMissingFromDump(absent);
+        onSessionsMissingFromDump(absent);
       }
     }
+  }
+
+  private static boolean needsNewKey(PoundFarm farm, HttpSession session) {
+    HttpSession placed =
+        farm.isSessionKeyUpToDate(session.key()) ? null : farm.place(session).session();
+    return placed != null && farm.labelled(placed).isPresent();
+  }
+
+  // ---- Publishing to the ingest queue; the caller must hold the lock ----
+
+  /** The publisher's lifecycle state. */
+  private enum PublisherState {
+    /** The source is stopped, so no session changes are published. */
+    STOPPED,
+    /** Publishing is paused until Pound has sent a dump of all its sessions. */
+    WAITING,
+    /** Each session change is published. */
+    REPORTING,
+    /** The ingest queue was full. Nothing is published until it has space again. */
+    OVERFLOWED,
+    /**
+     * Pound was restarted and has lost its sessions. No changes are published until the source is
+     * started again.
+     */
+    REPLACED
+  }
+
+  /**
+   * Restarts or stops the publishing of session changes.
+   *
+   * <p>An ingest queue that differs from the previous one means that this member has just become
+   * leader. The setting {@code http.adopt} then decides whether the sessions that Pound already
+   * holds are replicated.
+   *
+   * @param ingestQueue the ingest queue to publish to, or null to stop
+   */
+  private void resetPublishing(@Nullable Intake ingestQueue) {
+    runId++;
+    if (ingestQueue != null && ingestQueue != lastIntake) {
+      skippingExistingSessions = config.adopt() == Adopt.NEVER;
+      notAdopted = 0;
+      lastIntake = ingestQueue;
+    }
+    intake = ingestQueue;
+    state = ingestQueue == null ? PublisherState.STOPPED : PublisherState.WAITING;
+    delayedDeletes.clear();
+  }
+
+  /** Suspends publishing because Pound was restarted. */
+  private void onPoundRestarted() {
+    state = PublisherState.REPLACED;
+    delayedDeletes.clear();
+  }
+
+  /**
+   * Called when the ingest queue, which feeds the Raft log, has space again after an overflow. The
+   * overflow may have dropped session deletions, so all uncommitted deletions are marked for
+   * resubmission.
+   */
+  private void onIngestQueueCapacityAvailable() {
+    if (state == PublisherState.OVERFLOWED) {
+      state = PublisherState.WAITING;
+    }
+    delayedDeletes.markSubmittedDeletionsForRetry();
+  }
+
+  /**
+   * Starts submitting Pound's session changes for replication. Call this method before comparing
+   * all of Pound's sessions with the replicated state, so that no change during the comparison is
+   * missed.
+   *
+   * @param newKeyScheme converts Pound's session keys to the keys of replicated sessions
+   * @return an ID with which {@link #isPublishingRunActive} detects that publishing was restarted
+   *     or stopped. Null if publishing cannot start, because replication is stopped, the ingest
+   *     queue is full or Pound was restarted.
+   */
+  private @Nullable Long startPublishingRun(PoundKeyScheme newKeyScheme) {
+    if (state != PublisherState.WAITING && state != PublisherState.REPORTING) {
+      return null;
+    }
+    publishedKeyScheme = newKeyScheme;
+    state = PublisherState.REPORTING;
+    return runId;
+  }
+
+  /**
+   * Returns whether the publishing that the caller started is still active. Returns false once
+   * {@link #resetPublishing} has been called, even if publishing has started again since.
+   *
+   * @param expectedRunId the ID that {@link #startPublishingRun} returned to the caller
+   */
+  private boolean isPublishingRunActive(long expectedRunId) {
+    return runId == expectedRunId && state == PublisherState.REPORTING;
+  }
+
+  /**
+   * Publishes a session from the local Pound if it is newer than the replicated version.
+   *
+   * <p>These sessions are skipped until they next change:
+   *
+   * <ul>
+   *   <li>With the setting {@code http.adopt = never}, sessions that Pound already held when this
+   *       member became leader.
+   *   <li>Sessions that the cluster has already deleted.
+   * </ul>
+   *
+   * @param replicatedVersion the replicated version, or null if there is none
+   * @param deletedByCluster whether the cluster has deleted the session although Pound still holds
+   *     it; see {@link io.ssyncd.table.TableView#isStaleCopyOfDeletedRecord}
+   */
+  private void publishIfNewerThanReplicated(
+      Mirrored session, @Nullable HttpSession replicatedVersion, boolean deletedByCluster) {
+    HttpSession now = session.session();
+    if (deletedByCluster) {
+      session.setVersionExcludedFromReplication(now);
+    }
+    boolean newer =
+        replicatedVersion == null || now.lastAccessMs() > replicatedVersion.lastAccessMs();
+    if (!newer) {
+      session.setLastSubmittedVersion(replicatedVersion);
+    } else if (!link.farm().isExpired(now, config.clock())) {
+      publishUnlessExcluded(session, replicatedVersion);
+    }
+  }
+
+  private void publishUnlessExcluded(Mirrored session, @Nullable HttpSession replicatedVersion) {
+    if (skippingExistingSessions) {
+      session.setVersionExcludedFromReplication(session.session());
+      notAdopted++;
+    }
+    if (session.session().equals(session.versionExcludedFromReplication())) {
+      session.setLastSubmittedVersion(replicatedVersion);
+    } else {
+      publishSession(session);
+    }
+  }
+
+  /** Called after all of Pound's sessions have been compared with the replicated state. */
+  private void onSessionComparisonFinished() {
+    if (skippingExistingSessions && notAdopted > 0) {
+      log.warn(
+          "Farm {}: Pound already had {} sessions when this member became leader. Because"
+              + " http.adopt = never, each is replicated only when its client sends another"
+              + " request.",
+          config.farm(),
+          notAdopted);
+    }
+    skippingExistingSessions = false;
+  }
+
+  /**
+   * Handles a new or updated session that Pound reported. The session is published unless its
+   * updates are rate-limited or publishing is suspended.
+   *
+   * @param duringSessionDump whether Pound is sending a dump of all its sessions, so that the
+   *     report may not be a live event
+   * @return false if the session was deferred until all of Pound's sessions are next compared with
+   *     the replicated state. A deferred session is not published if this member loses leadership
+   *     first.
+   */
+  private boolean onSessionAddedOrUpdated(Mirrored session, boolean duringSessionDump) {
+    delayedDeletes.cancelDeletionIfPending(session.session().key());
+    if (state != PublisherState.REPORTING) {
+      return state == PublisherState.OVERFLOWED;
+    }
+    // Pound is sending a dump, and no version of this session is known to have been replicated. Do
+    // not publish the session yet, because the cluster may hold a newer version. After the dump,
+    // all of Pound's sessions are compared with the replicated state.
+    if (duringSessionDump && session.lastSubmittedVersion() == null) {
+      return false;
+    }
+    if (shouldPublish(session, duringSessionDump)) {
+      publishSession(session);
+    } else {
+      throttledCount++;
+    }
+    return true;
+  }
+
+  private boolean shouldPublish(Mirrored session, boolean duringSessionDump) {
+    HttpSession before = session.lastSubmittedVersion();
+    HttpSession now = session.session();
+    if (before == null) {
+      return true;
+    }
+    long moved = now.lastAccessMs() - before.lastAccessMs();
+    if (before.backend() != now.backend()) {
+      // The session now has a different backend than its last replicated version. If Pound reported
+      // this as a live event, always publish it. If the session comes from a dump of all sessions,
+      // publish it only if its last-access time is later. Equal times do not show which version is
+      // newer, because their resolution is one second.
+      return !duringSessionDump || moved > 0;
+    }
+    long interval = config.thinning().intervalMs(link.farm().ttlMs(now.key()));
+    // Throttle updates: publish only if the last-access time is at least one interval later than in
+    // the version last submitted. Outside a session dump, a time that is at least one interval
+    // earlier counts too, because the submitted time may have come from a clock that was ahead.
+    return moved >= interval || !duringSessionDump && moved <= -interval;
+  }
+
+  /** Handles Pound's report that it deleted a session. */
+  private void onPoundDeletedSession(HttpKey key, @Nullable Mirrored lastKnownSession) {
+    if (publishOrDelayDeletion(key, lastKnownSession)) {
+      deletes.cancelPendingDeletionsIfServiceEmptied(key);
+    }
+  }
+
+  /** Handles sessions that a dump showed to be no longer in Pound. */
+  private void onSessionsMissingFromDump(Collection<Mirrored> sessions) {
+    List<Mirrored> early =
+        sessions.stream()
+            .filter(session -> publishOrDelayDeletion(session.session().key(), session))
+            .toList();
+    early.forEach(
+        session -> deletes.cancelPendingDeletionsIfServiceEmptied(session.session().key()));
+  }
+
+  /**
+   * Handles a session that Pound deleted. The deletion is either published now or delayed, as
+   * {@link PoundDeletionPolicy} decides.
+   *
+   * <p>Does nothing if replication is stopped, Pound was restarted, or Pound has re-created the
+   * session.
+   *
+   * @return true if the deletion was delayed
+   */
+  private boolean publishOrDelayDeletion(HttpKey key, @Nullable Mirrored lastKnownSession) {
+    if (intake == null || state == PublisherState.REPLACED || link.mirror().containsSession(key)) {
+      return false;
+    }
+    if (deletes.onSessionDeletedByPound(
+        key, lastKnownSession == null ? null : lastKnownSession.session())) {
+      publishDeletion(key);
+      return false;
+    }
+    return true;
+  }
+
+  /** Publishes the delayed deletions that are now due. */
+  private void publishDueDeletions() {
+    delayedDeletes.keysDueForDeletion(config.clock().steadyMillis()).forEach(this::publishDeletion);
+  }
+
+  /**
+   * Submits the deletion of an expired session for replication. Does nothing if Pound has already
+   * deleted the session and that deletion is not yet committed.
+   *
+   * @param localPoundKey the session's key in the local Pound, or null if the local Pound has no
+   *     matching service
+   */
+  private void publishExpiry(HttpKey keyInReplicatedState, @Nullable HttpKey localPoundKey) {
+    if (localPoundKey == null || !delayedDeletes.hasUncommittedDeletion(localPoundKey)) {
+      expired++;
+      offerToIngestQueue(new Mutation.Delete(keyInReplicatedState));
+    }
+  }
+
+  /**
+   * Moves a replicated session to a new key, by publishing it under the new key and deleting the
+   * old key.
+   *
+   * <p>If an update of the session was submitted but is not yet committed, the updated version is
+   * moved. If its deletion was submitted, the old key is deleted and nothing is published under the
+   * new key. A deletion that {@link PoundDeletionPolicy} is still delaying does not prevent the
+   * move.
+   *
+   * @param sessionInLocalPound the session to move, with the service and backend indexes of the
+   *     local Pound
+   * @param alreadyReplicated whether the replicated state already has an equally recent or newer
+   *     session under the new key
+   * @return false if the ingest queue is full
+   */
+  private boolean tryMoveReplicatedSessionToNewKey(
+      HttpSession sessionWithOldKey,
+      HttpSession sessionInLocalPound,
+      HttpSession sessionWithNewKey,
+      boolean alreadyReplicated) {
+    Mirrored mirrored = link.mirror().find(sessionInLocalPound.key());
+    HttpSession lastReplicated = mirrored == null ? null : mirrored.lastSubmittedVersion();
+    HttpSession newest =
+        lastReplicated != null && isLocalSessionOutdated(lastReplicated, sessionInLocalPound)
+            ? publishedKeyScheme.toReplicatedSession(lastReplicated).orElse(sessionWithNewKey)
+            : sessionWithNewKey;
+    boolean done =
+        alreadyReplicated || delayedDeletes.isDeletionSubmittedToCluster(sessionInLocalPound.key());
+    return (done || offerToIngestQueue(new Mutation.Put(newest)))
+        && offerToIngestQueue(new Mutation.Delete(sessionWithOldKey.key()));
+  }
+
+  private static boolean isLocalSessionOutdated(HttpSession lastReplicated, HttpSession local) {
+    long ahead = lastReplicated.lastAccessMs() - local.lastAccessMs();
+    return ahead > 0 || ahead == 0 && lastReplicated.backend() != local.backend();
+  }
+
+  private void publishSession(Mirrored session) {
+    HttpSession now = session.session();
+    HttpSession replicatedForm =
+        publishedKeyScheme
+            .toReplicatedSession(link.timestampConverter().capLastAccessAtCurrentTime(now))
+            .orElse(null);
+    if (replicatedForm == null) {
+      // Skip and count the session, because its service or backend is not in pound.cfg.
+      unknownServiceCount++;
+    } else if (offerToIngestQueue(new Mutation.Put(replicatedForm))) {
+      session.setLastSubmittedVersion(now);
+    }
+  }
+
+  private void publishDeletion(HttpKey key) {
+    if (state != PublisherState.REPORTING) {
+      return;
+    }
+    if (link.mirror().containsSession(key)) {
+      delayedDeletes.cancelDeletionIfPending(key);
+    } else {
+      publishedKeyScheme
+          .toReplicatedKey(key)
+          .filter(replicatedKey -> offerToIngestQueue(new Mutation.Delete(replicatedKey)))
+          .ifPresentOrElse(
+              replicatedKey -> delayedDeletes.markDeletionSubmittedToCluster(key),
+              () -> delayedDeletes.cancelDeletionIfPending(key));
+    }
+  }
+
+  private boolean offerToIngestQueue(Mutation mutation) {
+    if (intake == null) {
+      return false;
+    }
+    if (intake.offer(mutation)) {
+      publishedCount++;
+      return true;
+    }
+    overflows++;
+    state = PublisherState.OVERFLOWED;
+    log.warn(
+        "Farm {}: the queue of session changes waiting for the Raft log is full. A full resync will"
+            + " follow when the queue drains.",
+        config.farm());
+    return false;
   }
 }

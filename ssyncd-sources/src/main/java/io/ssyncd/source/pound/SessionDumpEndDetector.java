@@ -107,10 +107,6 @@ final class SessionDumpEndDetector {
     this.lastBytesNanos = nowNanos;
   }
 
-  long dumpSequenceNumber() {
-    return generation;
-  }
-
   /**
    * Returns a future that completes when the dump ends, or fails with the reason why the dump was
    * aborted.

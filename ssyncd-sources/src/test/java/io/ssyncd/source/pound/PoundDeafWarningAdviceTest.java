@@ -43,13 +43,13 @@ class PoundDeafWarningAdviceTest {
    */
   @Test
   void doesNotSuggestKillingPoundIfItsPidIsUnknown() {
-    Warning warning = PoundLinkHealth.noEventsWarning(SOCKET, new PeerProcess(0, 1));
+    Warning warning = PoundLink.noEventsWarning(SOCKET, new PeerProcess(0, 1));
 
     assertThat(warning.fields()).isEmpty();
     assertThat(warning.text()).contains("Restart this Pound").doesNotContain("kill");
   }
 
   private static Warning noEventsWarningFor(long pid) {
-    return PoundLinkHealth.noEventsWarning(SOCKET, PeerProcess.findRunning(pid).orElseThrow());
+    return PoundLink.noEventsWarning(SOCKET, PeerProcess.findRunning(pid).orElseThrow());
   }
 }
