@@ -11,6 +11,7 @@ import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.log.Committed;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.concurrent.FailureCause;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Path;
@@ -364,7 +365,7 @@ final class FileSetPublisher {
     FileSetVersion next =
         context.table().historyOf(name).firstVersionAfter(proposedEntry.precedingVersion());
     if (committed == null) {
-      done.completeExceptionally(SharedFileSetDependencies.unwrapCause(error));
+      done.completeExceptionally(FailureCause.unwrap(error));
     } else if (next == null) {
       done.completeExceptionally(
           new FileSetRefusedException(

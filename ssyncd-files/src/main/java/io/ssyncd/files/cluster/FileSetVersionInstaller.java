@@ -1,29 +1,51 @@
 package io.ssyncd.files.cluster;
 
+import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalFileSetDirectory;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
+import io.ssyncd.files.ReloadBlockedByLocalEditsException;
+import io.ssyncd.files.TreeEntry;
 import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.session.Bytes;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides this member's next step towards the cluster's version of a file set, and retries after a
- * failure. {@link VersionInstaller} puts the files in place, and {@link ServiceReloader} reloads
- * the service. Runs on the file set's thread, unless a method says otherwise.
+ * Brings this member to the cluster's version of a file set: fetches, stages and checks the files,
+ * has {@link FileSetVersionActivator} move them into the live directory, and reloads the service.
+ * It retries after a failure, and keeps a copy of the installed version for a rollback. Runs on the
+ * file set's thread, unless a method says otherwise.
  */
 final class FileSetVersionInstaller {
   private static final Logger log = LoggerFactory.getLogger(FileSetVersionInstaller.class);
+
+  /**
+   * After this many consecutive write failures, this member rejects the version, so that the other
+   * members stop waiting.
+   */
+  private static final int MAX_WRITE_FAILURES = 3;
+
+  /**
+   * This member refuses a version after this many consecutive failures to move its files into the
+   * live directory. A single failure may only mean that a user is editing the files.
+   */
+  private static final int MAX_SWITCH_FAILURES = 3;
 
   private final String name;
   private final LocalFileSetDirectory tree;
@@ -32,14 +54,39 @@ final class FileSetVersionInstaller {
   private final FileSetContentStore contents;
   private final LocallyProposedVersions proposals;
   private final LocallyPublishedVersionTracker ownVersions;
-  private final LoadedFileSetVersionTracker reloadState;
-  private final VersionInstaller installer;
-  private final ServiceReloader reloader;
   private final Backoff refusalBackoff;
 
   private String lagReason = "";
   private long failedVersion;
   private long retryAtNanos;
+  private final Runnable reportState;
+
+  private MemberRolloutProgress preparationProgress = MemberRolloutProgress.NONE;
+  private int writeFailures;
+  private long reportedNanos;
+
+  /** The last version that this member staged and checked successfully. */
+  private long acceptedVersion;
+
+  private final FileSetVersionActivator activator;
+
+  private int switchFailures;
+
+  /** The version whose reload is blocked by local edits, or 0 if there is none. */
+  private long blockedVersion;
+
+  private long blockedSinceNanos;
+
+  /** Reported to the leader, which rolls the version back if this reports a failure. */
+  private MemberRolloutProgress reloadProgress;
+
+  /**
+   * During a rollout, the leader lets the members reload their services one at a time. This is the
+   * number of the version for which this member last received that permission.
+   */
+  private volatile long permittedVersion;
+
+  private long repairRetryAtNanos = System.nanoTime();
 
   /**
    * Creates the installer.
@@ -62,22 +109,19 @@ final class FileSetVersionInstaller {
     this.refusalBackoff = context.timings().newRefusalBackoff();
     this.proposals = proposals;
     this.ownVersions = ownVersions;
-    this.reloadState = new LoadedFileSetVersionTracker(stateFile);
-    this.installer =
-        new VersionInstaller(
-            tree, stateFile, context, proposals, ownVersions, reloadState, reportState);
-    this.reloader =
-        new ServiceReloader(tree, stateFile, context, installer, reloadState, reportState);
+    this.reportState = reportState;
+    this.activator = new FileSetVersionActivator(tree, stateFile, context, proposals, ownVersions);
+    this.reloadProgress = MemberRolloutProgress.ofCompletedStep(stateFile.lastReloadedVersion());
   }
 
   /** Returns the progress of the newest version that this member had to stage and check. */
   MemberRolloutProgress preparationProgress() {
-    return installer.preparationProgress();
+    return preparationProgress;
   }
 
   /** Returns the progress of the latest reload of the service that uses the file set. */
   MemberRolloutProgress reloadProgress() {
-    return reloadState.progress();
+    return reloadProgress;
   }
 
   /**
@@ -95,7 +139,9 @@ final class FileSetVersionInstaller {
    * @return false if the permission had already been granted
    */
   boolean allowServiceReload(long version) {
-    return reloadState.grantReloadPermission(version);
+    boolean changed = permittedVersion != version;
+    permittedVersion = version;
+    return changed;
   }
 
   /**
@@ -116,7 +162,7 @@ final class FileSetVersionInstaller {
    * retry delay has passed.
    */
   void runNextInstallStep() {
-    installer.repairBlobStoreIfManifestMissing();
+    repairBlobStoreIfManifestMissing();
     FileSetVersion wanted = targetVersion();
     long number = wanted == null ? 0 : wanted.number();
     if (number != 0 && failedVersion == number && System.nanoTime() - retryAtNanos < 0) {
@@ -133,18 +179,18 @@ final class FileSetVersionInstaller {
         }
         advanceTowardTargetVersion(wanted);
       }
-      installer.discardStagedVersionsExcept(number);
+      discardStagedVersionsExcept(number);
       ownVersions.resolvePendingProposals();
       FileSetVersion own =
           context.table().historyOf(name).find(stateFile.unconfirmedVersionWithLocalEdits());
       if (own != null && own.state() == RolloutState.PROVEN) {
         stateFile.setUnconfirmedVersionWithLocalEdits(0);
       }
-      MemberRolloutProgress reloaded = reloadState.progress();
+      MemberRolloutProgress reloaded = reloadProgress;
       if (reloaded.version() != number && reloaded.version() != tree.installedVersion()) {
         // Discard the result of the last service reload. It refers to a version that is neither
         // installed nor about to be installed, such as one that was rolled back.
-        reloadState.resetReloadProgress();
+        resetReloadProgress();
       }
       failedVersion = 0;
       lagReason = wanted == null ? explainWhyRollbackIsImpossible() : "";
@@ -159,14 +205,6 @@ final class FileSetVersionInstaller {
     } catch (IOException e) {
       recordInstallFailureAndDelayRetry(number, context.timings().retryDelay(), e);
     }
-  }
-
-  /**
-   * Verifies the blob store's copy of the installed version, which a rollback needs. Damaged parts
-   * are rebuilt from the live directory.
-   */
-  void verifyAndRepairBlobs() {
-    installer.verifyAndRepairBlobs();
   }
 
   /**
@@ -201,40 +239,23 @@ final class FileSetVersionInstaller {
 
   private boolean hasPendingWorkForVersion(FileSetVersion targetVersion) {
     return targetVersion.state() == RolloutState.STAGED
-        ? !preparationProgress()
-            .hasVersionAndState(targetVersion.number(), MemberRolloutProgress.StepState.READY)
-        : targetVersion.number() != tree.installedVersion()
-            || reloadState.isReloadDue(targetVersion);
+        ? !preparationProgress.hasVersionAndState(
+            targetVersion.number(), MemberRolloutProgress.StepState.READY)
+        : targetVersion.number() != tree.installedVersion() || isReloadDue(targetVersion);
   }
 
   private void advanceTowardTargetVersion(FileSetVersion targetVersion)
       throws IOException, FileSetRefusedException {
     if (targetVersion.number() != tree.installedVersion()) {
-      installer.prepareVersionForInstall(targetVersion);
+      prepareVersionForInstall(targetVersion);
       if (targetVersion.state() == RolloutState.STAGED) {
         return;
       }
-      installer.installOrReportFailure(targetVersion);
+      installOrReportFailure(targetVersion);
     }
-    if (reloadState.isReloadDue(targetVersion)) {
-      reloader.reloadServiceAndRecordOutcome(targetVersion);
+    if (isReloadDue(targetVersion)) {
+      reloadServiceAndRecordOutcome(targetVersion);
     }
-  }
-
-  /**
-   * Interrupts the given thread, but waits for a running version switch to finish first. Any thread
-   * may call this method.
-   */
-  void interruptOnceInstallFinishes(Thread thread) {
-    installer.interruptOnceInstallFinishes(thread);
-  }
-
-  /**
-   * Returns the manifest hash of a version that is or was installed on this member, or null if it
-   * is unknown.
-   */
-  @Nullable Hash manifestHashOf(long version) {
-    return installer.manifestHashOf(version);
   }
 
   /**
@@ -251,15 +272,398 @@ final class FileSetVersionInstaller {
     for (FileSetVersion each : all) {
       if (each.state() == RolloutState.PROVEN
           && contents.hasManifestAndAllItsBlobs(each.manifest())) {
-        installer.discardStagedVersionsExcept(0);
-        installer.prepareVersionForInstall(each);
+        discardStagedVersionsExcept(0);
+        prepareVersionForInstall(each);
         proposals.markLocalEditProposalsWithdrawn();
-        installer.switchTo(each, OverwriteCause.LAST_KNOWN);
-        reloader.reloadServiceAndRecordOutcome(each);
+        switchTo(each, OverwriteCause.LAST_KNOWN);
+        reloadServiceAndRecordOutcome(each);
         return each;
       }
     }
     throw new IOException(
         "this member has no complete version of file set " + name + " to restore");
+  }
+
+  // ---- Fetching, staging and checking ----
+
+  /**
+   * Downloads a version, writes it to a staging directory and runs the check command, unless this
+   * was already done.
+   */
+  private void prepareVersionForInstall(FileSetVersion version)
+      throws IOException, FileSetRefusedException {
+    long number = version.number();
+    if (preparationProgress.hasVersionAndState(number, MemberRolloutProgress.StepState.READY)) {
+      return;
+    }
+    discardStagedVersionsExcept(number);
+    reportProgress(number, 0);
+    try {
+      if (version.state() == RolloutState.STAGED
+          && proposals.wasCreatedByWithdrawnProposal(context.table().historyOf(name), version)) {
+        throw new FileSetRefusedException(
+            FileSetRefusedException.RefusalReason.CONFLICT,
+            "ssyncdctl files restore --last-known cancelled this version before it was"
+                + " installed");
+      }
+      stage(
+          number, contents.runWithGarbageCollectionSuspended(() -> fetchManifestAndBlobs(version)));
+      acceptedVersion = number;
+      preparationProgress = MemberRolloutProgress.ofCompletedStep(number);
+    } catch (FileSetRefusedException e) {
+      preparationProgress =
+          MemberRolloutProgress.ofRefusedStep(number, SharedFileSetDependencies.errorMessage(e));
+      throw e;
+    } catch (IOException e) {
+      // After an I/O error, report the version as still in progress rather than refused. The caller
+      // retries, because a member that has the file contents may become reachable before the
+      // rollout times out.
+      preparationProgress =
+          MemberRolloutProgress.ofRunningStep(
+              number,
+              preparationProgress.completedWorkUnits(),
+              SharedFileSetDependencies.errorMessage(e));
+      throw e;
+    }
+  }
+
+  private Manifest fetchManifestAndBlobs(FileSetVersion version)
+      throws IOException, FileSetRefusedException {
+    Hash hash = version.manifest();
+    FileSetContentStore.LoadedManifest named =
+        context.blobFetcher().fetchManifest(name, hash, version.author());
+    throwIfOlderReleaseDeletesVimProbeName(version, named.manifest());
+    // A rollback needs the installed files that this version replaces.
+    verifyAndRepairBlobs(content -> !named.contentHashes().contains(content));
+    int total = named.manifest().entries().size() + 1;
+    context
+        .blobFetcher()
+        .fetchBlobs(
+            name,
+            hash,
+            named.contentHashes(),
+            version.author(),
+            left -> reportProgress(version.number(), total - left));
+    return named.manifest();
+  }
+
+  /**
+   * Refuses the deletion that a member publishes if it was downgraded or added with release 1.1.0
+   * or older, because that member's scans overlook every path named {@code 4913}.
+   */
+  private void throwIfOlderReleaseDeletesVimProbeName(FileSetVersion version, Manifest next)
+      throws IOException, FileSetRefusedException {
+    Bytes notice = context.link().notices().get(version.author());
+    FileSetVersion current = context.table().historyOf(name).current();
+    if (version.state() != RolloutState.STAGED
+        || current == null
+        || notice == null
+        || !FileSetPeerStates.isFromReleaseThatIgnoresVimProbeName(notice)) {
+      return;
+    }
+    Set<String> kept = next.byPath().keySet();
+    for (TreeEntry entry :
+        context
+            .blobFetcher()
+            .fetchManifest(name, current.manifest(), current.author())
+            .manifest()
+            .entries()) {
+      if (FileSetContentValidator.hasVimProbeName(entry.path()) && !kept.contains(entry.path())) {
+        throw new FileSetRefusedException(
+            FileSetRefusedException.RefusalReason.UNSAFE,
+            "the version would delete "
+                + entry.path()
+                + ", because the release on "
+                + version.author()
+                + " ignores that name. Upgrade "
+                + version.author());
+      }
+    }
+  }
+
+  private void reportProgress(long version, int completedWorkUnits) {
+    // Keep the error text of an earlier failed attempt to prepare this version, so that the leader
+    // can report it if the preparation times out.
+    preparationProgress =
+        MemberRolloutProgress.ofRunningStep(
+            version,
+            completedWorkUnits,
+            preparationProgress.version() == version ? preparationProgress.reason() : "");
+    // Report progress at most once per polling interval of the leader, because each report reads
+    // the disk.
+    if (completedWorkUnits == 0
+        || System.nanoTime() - reportedNanos > context.timings().rolloutPollInterval().toNanos()) {
+      reportedNanos = System.nanoTime();
+      reportState.run();
+    }
+  }
+
+  private void stage(long version, Manifest manifest) throws IOException, FileSetRefusedException {
+    try {
+      int fetched = manifest.entries().size() + 1;
+      tree.stageAndCheckVersion(
+          version, manifest, written -> reportProgress(version, fetched + written));
+      writeFailures = 0;
+    } catch (InterruptedIOException e) {
+      throw e;
+    } catch (IOException e) {
+      if (++writeFailures >= MAX_WRITE_FAILURES) {
+        writeFailures = 0;
+        String why =
+            "the new files cannot be written: " + SharedFileSetDependencies.errorMessage(e);
+        if (acceptedVersion == version) {
+          reloadProgress = MemberRolloutProgress.ofRefusedStep(version, why);
+        }
+        throw new FileSetRefusedException(FileSetRefusedException.RefusalReason.BOUND, why);
+      }
+      throw e;
+    }
+  }
+
+  /** Deletes the staged version unless its number is {@code versionToKeep}. */
+  private void discardStagedVersionsExcept(long versionToKeep) throws IOException {
+    long last = preparationProgress.version();
+    if (last != 0 && last != versionToKeep) {
+      if (last != tree.installedVersion()) {
+        tree.discardStagedVersion(last);
+      }
+      preparationProgress = MemberRolloutProgress.NONE;
+    }
+  }
+
+  // ---- Switching the live directory ----
+
+  /**
+   * Installs a version that this member has staged and checked. Repeated failures are reported to
+   * the leader as a failed reload, so that the leader rolls the version back on all members.
+   */
+  private void installOrReportFailure(FileSetVersion next) throws IOException {
+    try {
+      boolean replaces =
+          proposals.wasProposedFromImportedFiles(context.table().historyOf(name), next);
+      switchTo(next, replaces ? OverwriteCause.REPLACED : OverwriteCause.CONFLICT);
+      switchFailures = 0;
+    } catch (InterruptedIOException e) {
+      throw e;
+    } catch (IOException e) {
+      // Stage the version again at the next attempt, because the failed switch may have damaged the
+      // staged files.
+      preparationProgress = MemberRolloutProgress.NONE;
+      if (++switchFailures >= MAX_SWITCH_FAILURES) {
+        String why =
+            "the new files cannot be moved into place: "
+                + SharedFileSetDependencies.errorMessage(e);
+        reloadProgress = MemberRolloutProgress.ofRefusedStep(next.number(), why);
+        switchFailures = 0;
+      }
+      throw e;
+    }
+  }
+
+  /**
+   * Installs a version that is already staged and checked.
+   *
+   * @param cause the reason for the installation; it is recorded with each backup of an overwritten
+   *     local edit
+   */
+  private void switchTo(FileSetVersion next, OverwriteCause cause) throws IOException {
+    activator.switchTo(next, cause);
+    preparationProgress = MemberRolloutProgress.NONE;
+    resetReloadProgress();
+  }
+
+  /**
+   * Verifies the blob store's copy of the installed version, which a rollback needs. Damaged parts
+   * are rebuilt from the live directory.
+   */
+  void verifyAndRepairBlobs() {
+    verifyAndRepairBlobs(hash -> true);
+  }
+
+  /**
+   * Waits until no version is being installed, and then interrupts the given thread. Any thread may
+   * call this method.
+   */
+  void interruptOnceInstallFinishes(Thread thread) {
+    activator.interruptOnceInstallFinishes(thread);
+  }
+
+  /**
+   * Returns the manifest hash of a version that is or was installed on this member, or null if it
+   * is unknown.
+   */
+  @Nullable Hash manifestHashOf(long version) {
+    return activator.manifestHashOf(version);
+  }
+
+  private @Nullable Hash installedManifestHash() {
+    long live = tree.installedVersion();
+    return live == 0 ? null : manifestHashOf(live);
+  }
+
+  // ---- Reloading the service ----
+
+  /** Reloads the service and records the outcome. The version must already be live. */
+  private void reloadServiceAndRecordOutcome(FileSetVersion current)
+      throws IOException, FileSetRefusedException {
+    long number = current.number();
+    boolean retry =
+        reloadProgress.hasVersionAndState(number, MemberRolloutProgress.StepState.REFUSED);
+    reloadProgress = MemberRolloutProgress.ofRunningStep(number, 0, "");
+    reportState.run();
+    // Save 0 (unknown) as the service's loaded version before reloading. If the reload fails or is
+    // interrupted, the state file then does not name a version that the service may no longer have.
+    stateFile.saveLastReloadedVersion(0);
+    try {
+      reloadService(current, retry);
+    } catch (FileSetRefusedException e) {
+      reloadProgress =
+          MemberRolloutProgress.ofRefusedStep(number, SharedFileSetDependencies.errorMessage(e));
+      throw e;
+    }
+    stateFile.saveLastReloadedVersion(number);
+    reloadProgress = MemberRolloutProgress.ofCompletedStep(number);
+  }
+
+  /**
+   * Reloads the service that reads the file set. If local edits prevent the reload, moves them to
+   * conflict copies and reloads again. The edits are moved in two cases:
+   *
+   * <ul>
+   *   <li>The edited files fail the check command.
+   *   <li>The reload command fails on the first attempt, although the version has worked before.
+   * </ul>
+   *
+   * @param earlierAttemptFailed whether this call is a retry. On a retry, a failed reload command
+   *     leaves the edits in place, because an operator may have made them to fix the earlier
+   *     failure
+   */
+  private void reloadService(FileSetVersion current, boolean earlierAttemptFailed)
+      throws IOException, FileSetRefusedException {
+    try {
+      tree.runReloadCommand();
+    } catch (ReloadBlockedByLocalEditsException e) {
+      if (blockedVersion != current.number()) {
+        blockedVersion = current.number();
+        blockedSinceNanos = System.nanoTime();
+      }
+      // Locally edited files block the reload and must become conflict copies. Wait first, because
+      // a program may still be writing them. Wait at most a quarter of the reload timeout, because
+      // the leader rolls the version back when the full timeout expires.
+      long timeoutNanos = context.timings().reloadTimeout().toNanos() / 4;
+      if ((e.isFileStillBeingWritten() || !tree.haveFilesStoppedChanging())
+          && System.nanoTime() - blockedSinceNanos < timeoutNanos) {
+        throw e;
+      }
+      retryReloadWithoutLocalEdits(current, OverwriteCause.CHECK_FAILED, e);
+    } catch (FileSetRefusedException e) {
+      if (earlierAttemptFailed
+          || current.state() != RolloutState.PROVEN
+          || Thread.currentThread().isInterrupted()
+          || contents
+              .loadManifest(current.manifest())
+              .digestIgnoringTimes()
+              .equals(liveDirectoryDigestOrNull())) {
+        throw e;
+      }
+      retryReloadWithoutLocalEdits(current, OverwriteCause.RELOAD_FAILED, e);
+    }
+    blockedVersion = 0;
+  }
+
+  private @Nullable Hash liveDirectoryDigestOrNull() throws IOException {
+    try {
+      return ManifestCodec.digestIgnoringTimes(tree.readManifestOfLiveDirectory());
+    } catch (FileSetRefusedException e) {
+      // The directory has no digest, because it contains a file that is not allowed in a version.
+      return null;
+    }
+  }
+
+  private void retryReloadWithoutLocalEdits(
+      FileSetVersion current, OverwriteCause cause, Exception failure)
+      throws IOException, FileSetRefusedException {
+    log.warn(
+        "File set {}: the service failed to reload version {} together with the local edits, so the"
+            + " edits are moved to conflict copies: {}",
+        name,
+        current.number(),
+        SharedFileSetDependencies.errorMessage(failure));
+    prepareVersionForInstall(current);
+    switchTo(current, cause);
+    tree.runReloadCommand();
+  }
+
+  /**
+   * Resets the reload progress that this member reports to the leader. The progress then names the
+   * last version that the service reloaded successfully, as recorded on disk.
+   */
+  private void resetReloadProgress() {
+    reloadProgress = MemberRolloutProgress.ofCompletedStep(stateFile.lastReloadedVersion());
+  }
+
+  /**
+   * Returns whether the service must load the version now. During a rollout, a member waits for the
+   * leader's permission, so that members reload one at a time. A version whose rollout has already
+   * succeeded is reloaded at once.
+   */
+  private boolean isReloadDue(FileSetVersion current) {
+    return stateFile.lastReloadedVersion() != current.number()
+        && (current.state() == RolloutState.PROVEN || permittedVersion == current.number());
+  }
+
+  // ---- Repairing the copy that a rollback needs ----
+
+  /**
+   * Rebuilds the blob store's copy of the installed version if that version's manifest is missing.
+   * Publishing needs the manifest. The call is cheap if the manifest exists.
+   */
+  private void repairBlobStoreIfManifestMissing() {
+    Hash installedManifestHash = installedManifestHash();
+    if (installedManifestHash != null
+        && System.nanoTime() - repairRetryAtNanos >= 0
+        && !contents.blobs().has(installedManifestHash)) {
+      verifyAndRepairBlobs(hash -> false);
+    }
+  }
+
+  /**
+   * Checks that the blob store has the manifest and all file contents of the installed version, and
+   * rebuilds missing ones.
+   *
+   * @param needsVerification selects the stored contents that are also checked for corruption, such
+   *     as those of files that the next version will replace
+   */
+  private void verifyAndRepairBlobs(Predicate<Hash> needsVerification) {
+    Hash installedManifestHash = installedManifestHash();
+    if (installedManifestHash == null) {
+      return;
+    }
+
+    try {
+      contents.blobs().markUnverified(List.of(installedManifestHash));
+      if (contents.blobs().has(installedManifestHash)) {
+        contents
+            .blobs()
+            .markUnverified(
+                contents.loadManifest(installedManifestHash).contentHashes().stream()
+                    .filter(needsVerification)
+                    .toList());
+      }
+      if (!contents.hasManifestAndAllItsBlobs(installedManifestHash)) {
+        log.debug(
+            "File set {}: rebuilding the rollback copy of the installed version from the files in"
+                + " the directory.",
+            name);
+        Hash unused =
+            contents.storeAndPinManifest(name, "held", tree::copyInstalledVersionToBlobStore);
+      }
+    } catch (IOException | FileSetRefusedException e) {
+      repairRetryAtNanos = System.nanoTime() + context.timings().refusedRetryDelay().toNanos();
+      log.warn(
+          "File set {}: cannot store a copy of the installed version, so a rollback may fail: {}",
+          name,
+          SharedFileSetDependencies.errorMessage(e));
+    }
   }
 }

@@ -1,15 +1,23 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSet;
+import io.ssyncd.files.Hash;
 import io.ssyncd.files.LocalFileSetDirectory;
+import io.ssyncd.files.ScanDepth;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.ClusterLink;
+import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -18,8 +26,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds a {@link FileSetWorker} for each file set on this host, and the cluster connection that the
- * workers share. Thread-safe.
+ * Holds a {@link FileSetWorker} for each file set on this host, and serves other members' requests
+ * about them. Thread-safe.
  */
 final class LocalFileSets implements AutoCloseable {
   /**
@@ -41,7 +49,6 @@ final class LocalFileSets implements AutoCloseable {
           TimeUnit.SECONDS,
           new ArrayBlockingQueue<>(MAX_QUEUED_READS),
           Threads.daemonFactory("files-disk"));
-  private final FileSetRequestHandler requestHandler;
   private final FileSetPeerStates peers;
 
   LocalFileSets(
@@ -62,8 +69,8 @@ final class LocalFileSets implements AutoCloseable {
             .orElseThrow();
     FileSetBlobFetcher fetch = new FileSetBlobFetcher(link, contents, counters);
     shared = new SharedFileSetDependencies(link, self, table, contents, fetch, counters, timings);
-    requestHandler = new FileSetRequestHandler(sets, shared, disk);
-    peers = new FileSetPeerStates(link, requestHandler::localFileSetStates, timings);
+
+    peers = new FileSetPeerStates(link, this::localFileSetStates, timings);
   }
 
   /** Adds a file set. Must be called before {@link #start}. */
@@ -133,10 +140,6 @@ final class LocalFileSets implements AutoCloseable {
     return sets.get(fileSetName);
   }
 
-  FileSetRequestHandler requestHandler() {
-    return requestHandler;
-  }
-
   FileSetPeerStates peerStates() {
     return peers;
   }
@@ -161,5 +164,118 @@ final class LocalFileSets implements AutoCloseable {
     disk.shutdownNow();
     sets.values().forEach(FileSetWorker::requestStop);
     sets.values().forEach(FileSetWorker::close);
+  }
+
+  // ---- Other members' requests; disk reads run on their own executor, so nothing blocks ----
+
+  /** Returns the current state of each of this host's file sets, by name. */
+  private SortedMap<String, FileSetMemberState> localFileSetStates() {
+    SortedMap<String, FileSetMemberState> states = new TreeMap<>();
+    sets.forEach((name, set) -> states.put(name, set.stateReportedToPeers()));
+    return states;
+  }
+
+  /**
+   * Handles an encoded request from another member; see {@link
+   * io.ssyncd.log.ReplicatedLog.Questions}. The future fails if the request is refused.
+   */
+  CompletableFuture<byte[]> handleRequest(String senderName, byte[] encodedRequest) {
+    try {
+      FileSetPeerRequest request = FileSetPeerRequest.decode(encodedRequest);
+      if (request.kind() == FileSetPeerRequest.FileSetRequestType.STATES) {
+        return CompletableFuture.completedFuture(FileSetMemberState.encode(localFileSetStates()));
+      }
+      FileSetWorker set = sets.get(request.set());
+      if (set == null) {
+        throw new IOException("file set " + request.set() + " is not configured on this member");
+      }
+      return switch (request.kind()) {
+        case CHUNK, WHOLE -> {
+          CompletableFuture<byte[]> response = new CompletableFuture<>();
+          disk.execute(
+              () ->
+                  respondWithRequestedBlobs(
+                      senderName, set.localDirectory().fileSetConfig(), request, response));
+          yield response;
+        }
+        case RELOAD -> {
+          set.requestReload(request.offsetOrVersion());
+          yield CompletableFuture.completedFuture(new byte[0]);
+        }
+        case VERIFY -> {
+          long before = System.currentTimeMillis();
+          set.execute(() -> set.scan(ScanDepth.ALL_FILES));
+          yield CompletableFuture.completedFuture(
+              ByteBuffer.allocate(Long.BYTES).putLong(before).array());
+        }
+        case DISMISS ->
+            set.dismissConflictCopies()
+                .thenApply(count -> ByteBuffer.allocate(Integer.BYTES).putInt(count).array());
+        case STATES ->
+            throw new IllegalStateException(
+                "internal error: a request for member states reached the handler for a single file"
+                    + " set");
+      };
+    } catch (IOException | RuntimeException e) {
+      return CompletableFuture.failedFuture(e);
+    }
+  }
+
+  /**
+   * Reads the requested file contents and completes the response future. A failure completes the
+   * future with the original, unwrapped exception, because its message is shown to operators on the
+   * requesting member.
+   */
+  private void respondWithRequestedBlobs(
+      String from, FileSet set, FileSetPeerRequest request, CompletableFuture<byte[]> response) {
+    try {
+      response.complete(readBlobsForAuthorizedMember(from, set, request));
+    } catch (IOException | RuntimeException e) {
+      response.completeExceptionally(e);
+    }
+  }
+
+  /**
+   * Returns the requested file contents, but only to a member that is configured to hold the file
+   * set.
+   */
+  private byte[] readBlobsForAuthorizedMember(
+      String requestingMember, FileSet set, FileSetPeerRequest request) throws IOException {
+    if (FileSetPeerStates.membersAssignedToFileSet(shared.link(), set).stream()
+        .noneMatch(to -> to.name().equals(requestingMember))) {
+      throw new IOException(requestingMember + " is not a member of file set " + set.name());
+    }
+    if (!shared
+        .contents()
+        .areBlobsPartOfFileSet(set.name(), request.manifest(), request.hashes())) {
+      throw new IOException(
+          "no version of file set "
+              + set.name()
+              + " contains the requested hashes "
+              + request.hashes());
+    }
+    return request.kind() == FileSetPeerRequest.FileSetRequestType.WHOLE
+        ? readSmallBlobs(request.hashes())
+        : shared
+            .contents()
+            .blobs()
+            .read(
+                request.hashes().get(0), request.offsetOrVersion(), FileSetPeerRequest.CHUNK_BYTES);
+  }
+
+  private byte[] readSmallBlobs(List<Hash> wanted) throws IOException {
+    ByteBuffer response = ByteBuffer.allocate(FileSetPeerRequest.CHUNK_BYTES);
+    for (Hash hash : wanted) {
+      int maxBytes = response.remaining() - Short.BYTES;
+      long size = shared.contents().blobs().size(hash);
+      if (size > maxBytes || size < 0 && response.position() > 0) {
+        // Return what was read so far. The requester fetches the rest later, possibly from another
+        // member.
+        break;
+      }
+      byte[] blob = shared.contents().blobs().read(hash, 0, maxBytes);
+      response.putShort((short) blob.length).put(blob);
+    }
+    return Arrays.copyOf(response.array(), response.position());
   }
 }

@@ -1,11 +1,11 @@
 package io.ssyncd.files.cluster;
 
+import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.ClusterLink;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -55,24 +55,9 @@ record SharedFileSetDependencies(
     }
   }
 
-  /**
-   * Returns the cause of a future's failure, without the {@code CompletionException} or {@code
-   * ExecutionException} wrapper.
-   */
-  static Throwable unwrapCause(@Nullable Throwable error) {
-    Throwable cause = error == null ? null : error.getCause();
-    if (cause != null
-        && (error instanceof CompletionException || error instanceof ExecutionException)) {
-      return cause;
-    }
-    return error == null
-        ? new IllegalStateException("the operation failed for an unknown reason")
-        : error;
-  }
-
   /** Returns the error message for a failure, after unwrapping the exceptions that futures add. */
   static String errorMessage(@Nullable Throwable error) {
-    Throwable cause = unwrapCause(error);
+    Throwable cause = FailureCause.unwrap(error);
     return cause.getMessage() == null ? cause.toString() : ErrorText.describe(cause);
   }
 

@@ -13,31 +13,48 @@ import java.io.InputStream;
 import java.io.SequenceInputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stores file contents (blobs) by hash in a directory. A blob of 64 KiB or more gets its own file;
- * smaller blobs are combined into packs. Blobs are durable only after {@link #sync}.
+ * Stores file contents (blobs) by hash in a directory. A blob of 64 KiB or more gets its own file,
+ * named after its hash; smaller blobs are combined into a {@link BlobPack}. Blobs are durable only
+ * after {@link #sync}. A power failure may damage files, so blobs written by an earlier process are
+ * verified before their first use, and damaged blobs count as missing. Thread-safe.
  */
 public final class DiskBlobStore implements BlobStore {
   private static final Logger log = LoggerFactory.getLogger(DiskBlobStore.class);
 
+  private static final String TEMP_SUFFIX = ".new";
+  private static final Pattern HASH = Pattern.compile("[0-9a-f]{64}");
+
   final FileProcessingThrottle throttle = new FileProcessingThrottle();
   private final Path directory;
-  private final BlobFileIndex files;
   private final long minFreeBytes;
+  private final Map<Hash, BlobLocation> locations = new HashMap<>();
+  private final Set<Hash> unverified = new HashSet<>();
+  private final Set<Path> indexedFiles = new HashSet<>();
+  private boolean listed;
+  private long tempFileCounter;
 
   /** Thrown when a blob's content does not match its expected hash. */
   static final class HashMismatchException extends IOException {
@@ -56,7 +73,7 @@ public final class DiskBlobStore implements BlobStore {
    */
   public DiskBlobStore(Path directory, long minFreeBytes) {
     this.directory = directory;
-    this.files = new BlobFileIndex(directory);
+
     this.minFreeBytes = minFreeBytes;
   }
 
@@ -87,7 +104,7 @@ public final class DiskBlobStore implements BlobStore {
 
   private @Nullable BlobLocation find(Hash hash) {
     try {
-      return files.find(hash);
+      return findVerified(hash);
     } catch (IOException e) {
       log.warn("Cannot read the stored file content {} in {}: {}", hash, directory, e.toString());
       return null;
@@ -95,16 +112,16 @@ public final class DiskBlobStore implements BlobStore {
   }
 
   @Override
-  public void markUnverified(Collection<Hash> hashes) {
-    files.markUnverified(hashes);
+  public synchronized void markUnverified(Collection<Hash> hashes) {
+    hashes.stream().filter(locations::containsKey).forEach(unverified::add);
   }
 
   /**
    * Forces all blobs to be verified before their next use. Call this after finding a damaged blob,
    * because others are probably damaged too.
    */
-  void markAllBlobsUnverified() {
-    files.markAllUnverified();
+  synchronized void markAllBlobsUnverified() {
+    unverified.addAll(locations.keySet());
   }
 
   @Override
@@ -125,7 +142,7 @@ public final class DiskBlobStore implements BlobStore {
       byte[] first = Arrays.copyOf(buffer, from.readNBytes(buffer, 0, buffer.length));
       if (first.length == buffer.length) {
         InputStream all = new SequenceInputStream(new ByteArrayInputStream(first), from);
-        files.writeBlobFileAtomically(expected.toString(), to -> write(to, expected, all));
+        writeBlobFileAtomically(expected.toString(), to -> write(to, expected, all));
         return;
       }
       if (!Hash.of(first).equals(expected)) {
@@ -147,7 +164,7 @@ public final class DiskBlobStore implements BlobStore {
 
     private void flush() throws IOException {
       requireFreeSpace(pack.sizeBytes());
-      files.writeBlobFileAtomically(pack.fileName(), pack::write);
+      writeBlobFileAtomically(pack.fileName(), pack::write);
       throttle.throttleAfterWrite(directory, pack.sizeBytes());
       pack = new BlobPack();
     }
@@ -217,7 +234,7 @@ public final class DiskBlobStore implements BlobStore {
     throttle.yieldCpuToSessionReplication();
     BlobLocation location = find(hash);
     byte[] buffer = new byte[location == null ? 0 : (int) Math.min(maxBytes, location.length())];
-    try (InputStream from = files.open(hash, offset)) {
+    try (InputStream from = open(hash, offset)) {
       int length = from.readNBytes(buffer, 0, buffer.length);
       return length == buffer.length ? buffer : Arrays.copyOf(buffer, length);
     }
@@ -225,15 +242,15 @@ public final class DiskBlobStore implements BlobStore {
 
   /** Opens a stored blob from its first byte. */
   InputStream open(Hash hash) throws IOException {
-    return files.open(hash, 0);
+    return open(hash, 0);
   }
 
   @Override
   public void retainOnly(Collection<Hash> referenced) throws IOException {
     IOException failure = null;
-    for (Path each : files.beginGarbageCollection(referenced)) {
+    for (Path each : beginGarbageCollection(referenced)) {
       try {
-        files.removeUnreferencedBlobsFrom(each);
+        removeUnreferencedBlobsFrom(each);
       } catch (IOException e) {
         // Continue with the other blob files. If the disk is full, compacting the other files frees
         // space, so that a later attempt to compact this file can succeed.
@@ -249,5 +266,196 @@ public final class DiskBlobStore implements BlobStore {
   /** Flushes all stored blobs to disk. */
   void sync() throws IOException {
     NativeFiles.syncFileSystem(ensureBlobDirectoryExists());
+  }
+
+  // ---- The index of the blob files, which this object's lock guards ----
+
+  /** Writes the content of a new blob file. */
+  @FunctionalInterface
+  private interface BlobWriter {
+    void writeTo(FileChannel file) throws IOException;
+  }
+
+  /**
+   * Returns the location of a blob, or null if it is unknown or damaged. The file may have been
+   * deleted since it was indexed.
+   */
+  private synchronized @Nullable BlobLocation findVerified(Hash hash) throws IOException {
+    loadIndexOnce();
+    BlobLocation location = locations.get(hash);
+    if (location != null && unverified.contains(hash) && !location.storedContentMatchesHash(hash)) {
+      log.warn(
+          "The stored file content {} in {} is damaged. It will be fetched again when it is"
+              + " needed.",
+          hash,
+          location.file());
+      locations.remove(hash);
+      location = null;
+    }
+    unverified.remove(hash);
+    return location;
+  }
+
+  /** Opens a blob at a byte offset. The stream stays valid if compaction moves the blob. */
+  private synchronized InputStream open(Hash hash, long offset) throws IOException {
+    BlobLocation location = findVerified(hash);
+    if (location == null) {
+      throw new NoSuchFileException(
+          directory.toString(), null, "no stored file content has the hash " + hash);
+    }
+    return location.open(offset);
+  }
+
+  private void loadIndexOnce() throws IOException {
+    if (!listed) {
+      listFiles().forEach(this::indexFile);
+      listed = true;
+    }
+  }
+
+  /** Adds a file's blobs to the index. An unreadable file is logged and skipped. */
+  private void indexFile(Path file) {
+    try {
+      for (Map.Entry<Hash, BlobLocation> each : readLocations(file).entrySet()) {
+        // If the index already has an intact copy of this blob, keep that location, because the
+        // copy in the file being indexed may be damaged.
+        BlobLocation other = locations.get(each.getKey());
+        if (other == null || !other.storedContentMatchesHash(each.getKey())) {
+          locations.put(each.getKey(), each.getValue());
+          unverified.add(each.getKey());
+        }
+      }
+      indexedFiles.add(file);
+    } catch (IOException e) {
+      log.warn("Cannot read the stored file contents in {}: {}", file, e.toString());
+    }
+  }
+
+  private List<Path> listFiles() throws IOException {
+    List<Path> files = new ArrayList<>();
+    try (DirectoryStream<Path> all = Files.newDirectoryStream(directory)) {
+      all.forEach(files::add);
+    } catch (NoSuchFileException e) {
+      return List.of();
+    }
+    files.removeIf(file -> file.toString().endsWith(TEMP_SUFFIX));
+    return files;
+  }
+
+  private static Map<Hash, BlobLocation> readLocations(Path file) throws IOException {
+    String name = file.getFileName().toString();
+    if (HASH.matcher(name).matches()) {
+      Hash hash = Hash.read(ByteBuffer.wrap(HexFormat.of().parseHex(name)));
+      return Map.of(hash, new BlobLocation(file, 0, Files.size(file)));
+    }
+    return name.endsWith(BlobPack.SUFFIX) ? BlobPack.readIndex(file) : Map.of();
+  }
+
+  /**
+   * Writes a new file with mode 0600. The file appears under its name only if it was written
+   * completely.
+   */
+  private void writeBlobFileAtomically(String name, BlobWriter writer) throws IOException {
+    Path next = nextTempFile();
+    try {
+      try (FileChannel to = OwnFiles.create(next)) {
+        writer.writeTo(to);
+      }
+      commitTempFile(next, directory.resolve(name));
+    } catch (IOException | RuntimeException e) {
+      Files.deleteIfExists(next);
+      throw e;
+    }
+  }
+
+  private synchronized Path nextTempFile() throws IOException {
+    OwnFiles.makeDirectory(directory);
+    deleteStaleTempFiles();
+    return directory.resolve(++tempFileCounter + TEMP_SUFFIX);
+  }
+
+  /**
+   * Deletes the temporary files that an earlier daemon process left behind. This happens just
+   * before this process first writes to the blob directory. It must not happen at startup, because
+   * another daemon may then still be using the directory.
+   */
+  private void deleteStaleTempFiles() throws IOException {
+    if (tempFileCounter == 0 && Files.isDirectory(directory)) {
+      try (DirectoryStream<Path> left = Files.newDirectoryStream(directory, "*" + TEMP_SUFFIX)) {
+        for (Path each : left) {
+          Files.delete(each);
+        }
+      }
+    }
+  }
+
+  private synchronized void commitTempFile(Path tempFile, Path targetFile) throws IOException {
+    loadIndexOnce();
+    Files.move(tempFile, targetFile, StandardCopyOption.ATOMIC_MOVE);
+    Map<Hash, BlobLocation> locationsInFile = readLocations(targetFile);
+    indexedFiles.add(targetFile);
+    locations.putAll(locationsInFile);
+    unverified.removeAll(locationsInFile.keySet());
+  }
+
+  /**
+   * Removes all unreferenced blobs from the index, and returns the blob files to pass to {@link
+   * #removeUnreferencedBlobsFrom}.
+   *
+   * <p>A blob file that this call finds for the first time is indexed, but is not collected until
+   * the next call. The file may be newer than {@code referenced}, so its blobs may be in use
+   * without being listed there.
+   */
+  private synchronized List<Path> beginGarbageCollection(Collection<Hash> referenced)
+      throws IOException {
+    deleteStaleTempFiles();
+    loadIndexOnce();
+    locations.keySet().retainAll(new HashSet<>(referenced));
+    unverified.retainAll(locations.keySet());
+    List<Path> existingFiles = listFiles();
+    indexedFiles.retainAll(new HashSet<>(existingFiles));
+    List<Path> toSweep = List.copyOf(indexedFiles);
+    existingFiles.stream().filter(file -> !indexedFiles.contains(file)).forEach(this::indexFile);
+    return toSweep;
+  }
+
+  /**
+   * Rewrites or deletes a file so that no unreferenced blob stays on disk, because a blob may be a
+   * private key.
+   */
+  private synchronized void removeUnreferencedBlobsFrom(Path file) throws IOException {
+    Map<Hash, BlobLocation> all = readLocations(file);
+    List<Hash> used =
+        all.keySet().stream()
+            .filter(hash -> Objects.equals(all.get(hash), locations.get(hash)))
+            .toList();
+    if (!used.isEmpty() && used.size() == all.size()) {
+      return;
+    }
+    BlobPack rest = new BlobPack();
+    for (Hash hash : used) {
+      if (findVerified(hash) != null) {
+        try (InputStream from = open(hash, 0)) {
+          rest.add(hash, from.readAllBytes());
+        }
+      }
+    }
+    if (!rest.isEmpty()) {
+      writePackFileAndFsync(rest);
+    }
+    Files.deleteIfExists(file);
+    indexedFiles.remove(file);
+  }
+
+  private void writePackFileAndFsync(BlobPack pack) throws IOException {
+    writeBlobFileAtomically(
+        pack.fileName(),
+        to -> {
+          pack.write(to);
+          to.force(true);
+        });
+    try (FileChannel names = FileChannel.open(directory)) {
+      names.force(true);
+    }
   }
 }

@@ -9,16 +9,24 @@ import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.OverwrittenLocalEdit;
 import io.ssyncd.files.ReloadBlockedByLocalEditsException;
 import io.ssyncd.files.ScanDepth;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.files.UnpublishablePath;
+import io.ssyncd.files.UnpublishablePath.UnpublishableReason;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -63,7 +71,6 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   private final FileSetExcludeRules excludes;
   private final FileSetScanner scanner;
   private final FileSetWatcher watch;
-  private final PublishableTreeBuilder treeBuilder;
   private final FileSetCommandRunner commandRunner;
   private final ConflictCopies conflictCopies;
   private final FileSetVersionMarkerStore markers;
@@ -80,6 +87,10 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   /** The result of the last scan; null once this process has changed the directory. */
   private @Nullable FileSetScanResult lastScan;
 
+  private final FileToBlobStoreCopier collector;
+  private @Nullable PublishableTree scanned;
+  private volatile List<UnpublishablePath> withheld = List.of();
+
   /** Creates the tree for a file set whose directory need not exist yet. */
   public DiskFileSetTree(FileSet set, DiskBlobStore blobs) {
     this(set, blobs, BeforeDiskWriteHook.NONE, System::nanoTime);
@@ -94,8 +105,8 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
     this.excludes = new FileSetExcludeRules(set.exclude(), set.only());
     this.scanner = new FileSetScanner(set.path(), set.path(), excludes, blobs.throttle);
     this.watch = new FileSetWatcher(set.path(), excludes, set.settle(), nanoClock);
-    this.treeBuilder =
-        new PublishableTreeBuilder(set.path(), watch, new FileToBlobStoreCopier(blobs));
+
+    this.collector = new FileToBlobStoreCopier(blobs);
     this.commandRunner = new FileSetCommandRunner(set);
     this.conflictCopies = new ConflictCopies(set.path(), writeObserver);
     this.markers = new FileSetVersionMarkerStore(set.path(), metadataDirectory, writeObserver);
@@ -111,7 +122,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
 
   @Override
   public void bindToCluster(Supplier<Optional<String>> identity, BooleanSupplier formedFromBackup) {
-    markers.bindToCluster(new ClusterStamp(metadataDirectory, identity, formedFromBackup));
+    markers.bindToCluster(identity, formedFromBackup);
   }
 
   @Override
@@ -146,11 +157,11 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
 
   /**
    * Returns when a path last changed, so that tests can wait for inotify events. See {@link
-   * LocalEditDebouncer#lastChangeNanos}.
+   * FileSetWatcher#lastChangeNanos}.
    */
   long lastChangeNanos(String path) {
     watch.processEvents();
-    return watch.debouncer().lastChangeNanos(path);
+    return watch.lastChangeNanos(path);
   }
 
   @Override
@@ -160,13 +171,13 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
 
   private PublishableTree scanAndBuildPublishableTree()
       throws IOException, FileSetRefusedException {
-    return treeBuilder.buildTreeWithoutDebouncing(
+    return buildTreeWithoutDebouncing(
         scanDirectory(ScanDepth.CHANGED_FILES), markers.installedVersionMarker());
   }
 
   @Override
   public List<UnpublishablePath> pathsWithheldFromPublishing() {
-    return treeBuilder.pathsLeftUnpublished();
+    return withheld;
   }
 
   @Override
@@ -200,9 +211,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
 
   @Override
   public Manifest scan(ScanDepth depth) throws IOException, FileSetRefusedException {
-    return treeBuilder
-        .scanForAutomaticPublishing(() -> scanDirectory(depth), markers::installedVersionMarker)
-        .manifest();
+    return scanForAutomaticPublishing(depth).manifest();
   }
 
   @Override
@@ -217,7 +226,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   @Override
   public Manifest prepareScannedFilesForPublishing(Manifest before)
       throws IOException, FileSetRefusedException {
-    PublishableTree last = treeBuilder.lastScannedTreeIfUpToDate(installedVersion());
+    PublishableTree last = lastScannedTreeIfUpToDate(installedVersion());
     return prepareScannedTreeForPublishing(
             last == null ? scanAndBuildPublishableTree() : last,
             before,
@@ -241,7 +250,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
       FileToBlobStoreCopier.throwIfMostFilesWereDeleted(
           excludes.filterManifestByIncludePatterns(previousVersion), scannedTree.manifest());
     }
-    PublishableTree stored = treeBuilder.copyFilesToBlobStore(scannedTree);
+    PublishableTree stored = copyFilesToBlobStore(scannedTree);
     runCheckCommand(stored.manifest(), Set.of());
     lastCheckedManifest = stored.manifest();
     return stored;
@@ -257,7 +266,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
       FileToBlobStoreCopier.throwIfMostFilesWereDeleted(
           excludes.filterManifestByIncludePatterns(before), next);
     }
-    List<String> changed = new FileToBlobStoreCopier(blobs).storeScannedFiles(from, next);
+    List<String> changed = collector.storeScannedFiles(from, next);
     if (!changed.isEmpty()) {
       throw FileToBlobStoreCopier.changedWhileReadingException(changed.get(0));
     }
@@ -284,7 +293,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   public Manifest copyInstalledVersionToBlobStore() throws IOException, FileSetRefusedException {
     FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
     Manifest version = markers.installedVersionMarker().manifest();
-    new FileToBlobStoreCopier(blobs).copyMissingFilesToBlobStore(set.path(), version, now);
+    collector.copyMissingFilesToBlobStore(set.path(), version, now);
     return version;
   }
 
@@ -411,11 +420,11 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
       for (int checks = 0; ; checks++) {
         FileSetScanResult now = scanDirectory(ScanDepth.CHANGED_FILES);
         PublishableTree snapshot =
-            treeBuilder.buildTreeWithoutDebouncing(now, markers.installedVersionMarker());
+            buildTreeWithoutDebouncing(now, markers.installedVersionMarker());
         if (!commandRunner.hasCheckCommand()
             || (now.undescribedPaths().isEmpty()
                 && !differsFromInstalledVersion(Manifest.of(now.entries.values())))
-            || (passed != null && !treeBuilder.hasEditsBetweenScans(passed, now))) {
+            || (passed != null && !hasEditsBetweenScans(passed, now))) {
           return;
         }
         if (checks == MAX_CHECKS) {
@@ -426,8 +435,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
           return;
         }
         runCheckCommand(
-            treeBuilder.copyAllScannedFilesToBlobStore(
-                snapshot, now, markers.installedVersionMarker()),
+            copyAllScannedFilesToBlobStore(snapshot, now, markers.installedVersionMarker()),
             now.undescribedPaths());
         passed = now;
       }
@@ -496,5 +504,166 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   @Override
   public void close() {
     watch.close();
+  }
+
+  // ---- Deciding whether to wait for a changing file or to publish without it ----
+
+  /** Scans the live directory for automatic publication, and updates the inotify watches. */
+  private PublishableTree scanForAutomaticPublishing(ScanDepth depth)
+      throws IOException, FileSetRefusedException {
+    watch.onScanStart();
+    scanned = null;
+    List<UnpublishablePath> awaited = List.of();
+    try {
+      FileSetScanResult found = scanDirectory(depth);
+      watch.watchDirectories(directoriesToWatch(found));
+      watch.processEventsDuringScan();
+      InstalledVersionMarker live = markers.installedVersionMarker();
+      Set<String> unstablePaths =
+          new HashSet<>(watch.findPathsStillChanging(found, live.manifest()));
+      PublishableTree snapshot = new PublishableTree(found, live, unstablePaths);
+      awaited = findOpenFilesToWaitFor(found, watch::maySkipFileThatKeepsChanging);
+      List<UnpublishablePath> report = new ArrayList<>(snapshot.pathsLeftUnpublished());
+      report.removeAll(new HashSet<>(awaited));
+      report.stream()
+          .filter(each -> each.cause() == UnpublishableReason.OPEN)
+          .forEach(each -> unstablePaths.add(each.path()));
+      watch.setContinuouslyChangingPaths(unstablePaths);
+      withheld = List.copyOf(report);
+      scanned = snapshot;
+      return snapshot;
+    } finally {
+      if (scanned == null) {
+        withheld = List.of();
+        watch.setContinuouslyChangingPaths(Set.of());
+      }
+      if (awaited.isEmpty()) {
+        watch.onScanEnd(scanned != null);
+      } else {
+        watch.scheduleRescanOfOpenFiles();
+      }
+    }
+  }
+
+  private static List<String> directoriesToWatch(FileSetScanResult found) {
+    List<String> all = new ArrayList<>(List.of(""));
+    all.addAll(found.abandoned);
+    for (TreeEntry entry : found.entries.values()) {
+      if (entry.type() == Type.DIRECTORY) {
+        all.add(entry.path());
+      }
+    }
+    return all;
+  }
+
+  /**
+   * Returns the files that are open for writing and that publishing must still wait for.
+   *
+   * @param hasWaitedLongEnough tests whether publishing has already waited long enough for a path
+   */
+  private static List<UnpublishablePath> findOpenFilesToWaitFor(
+      FileSetScanResult found, Predicate<String> hasWaitedLongEnough) {
+    return found.withheld.entrySet().stream()
+        .filter(
+            each ->
+                each.getValue() == UnpublishableReason.OPEN
+                    && !hasWaitedLongEnough.test(each.getKey()))
+        .map(each -> new UnpublishablePath(each.getKey(), UnpublishableReason.OPEN))
+        .toList();
+  }
+
+  /**
+   * Returns the file tree that the last directory scan prepared for publishing. Returns null if
+   * that tree is outdated, because files have changed or another version has been installed since.
+   */
+  private @Nullable PublishableTree lastScannedTreeIfUpToDate(long installedVersion) {
+    PublishableTree last = scanned;
+    return last != null
+            && last.baseVersion() == installedVersion
+            && watch.isLastScanStillPublishable()
+        ? last
+        : null;
+  }
+
+  /**
+   * Builds the file list to publish from a directory scan, without waiting for files to stop
+   * changing.
+   *
+   * @throws FileSetRefusedException if a file is open for writing, unless publishing has already
+   *     waited the maximum time for that file
+   */
+  private PublishableTree buildTreeWithoutDebouncing(
+      FileSetScanResult found, InstalledVersionMarker base) throws FileSetRefusedException {
+    watch.processEvents();
+    PublishableTree snapshot =
+        new PublishableTree(
+            found, base, watch.findDeletionsTooRecentToPublish(found, base.manifest()));
+    List<UnpublishablePath> awaited =
+        findOpenFilesToWaitFor(found, watch::hasWaitForStableFileTimedOut);
+    if (!awaited.isEmpty()) {
+      throw UnpublishablePath.toException("", awaited);
+    }
+    return snapshot;
+  }
+
+  /**
+   * Copies the scanned files into the blob store, and returns the tree to publish. A file that is
+   * known to change continuously, and has changed again since the scan, is left unpublished.
+   *
+   * @throws FileSetRefusedException if any other file has changed since the scan
+   */
+  private PublishableTree copyFilesToBlobStore(PublishableTree scannedTree)
+      throws IOException, FileSetRefusedException {
+    List<String> changed = collector.storeScannedFiles(set.path(), scannedTree.readableEntries());
+    for (String path : changed) {
+      if (!watch.hasWaitForStableFileTimedOut(path)
+          && !scannedTree.isWithheldFromPublishing(path)) {
+        throw FileToBlobStoreCopier.changedWhileReadingException(path);
+      }
+    }
+    return changed.isEmpty() ? scannedTree : scannedTree.withPathsLeftUnpublished(changed);
+  }
+
+  /**
+   * Copies all scanned files into the blob store, including those that cannot be published.
+   *
+   * @return a manifest of the files that the service would read at a reload. If an unpublishable
+   *     file has changed since the scan, the manifest contains the installed version's file
+   *     instead, or omits the path if that version has no such file
+   */
+  private Manifest copyAllScannedFilesToBlobStore(
+      PublishableTree scannedTree,
+      FileSetScanResult scanResult,
+      InstalledVersionMarker installedVersion)
+      throws IOException, FileSetRefusedException {
+    PublishableTree unused = copyFilesToBlobStore(scannedTree);
+    Map<String, TreeEntry> entries = new HashMap<>(scanResult.entries);
+    Map<String, TreeEntry> before = installedVersion.manifest().byPath();
+    for (String path : collector.storeScannedFiles(set.path(), Manifest.of(entries.values()))) {
+      TreeEntry published = before.get(path);
+      if (published != null && published.type() == Type.FILE) {
+        entries.put(path, published);
+      } else {
+        entries.remove(path);
+      }
+    }
+    return Manifest.of(entries.values());
+  }
+
+  /**
+   * Returns whether any file changed between two scans. A continuously changing file is ignored
+   * once the time limit for waiting for it has expired.
+   */
+  private boolean hasEditsBetweenScans(FileSetScanResult earlier, FileSetScanResult later) {
+    Set<String> edited = new HashSet<>(earlier.entries.keySet());
+    later.entries.forEach(
+        (path, entry) -> {
+          if (entry.equalsIgnoringTime(earlier.entries.get(path))) {
+            edited.remove(path);
+          } else {
+            edited.add(path);
+          }
+        });
+    return !edited.stream().allMatch(watch::hasWaitForStableFileTimedOut);
   }
 }

@@ -9,6 +9,8 @@ import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
 import java.io.IOException;
 import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -38,7 +40,6 @@ final class FileSetDirectoryUpdater {
   private final long version;
   private final VersionStagingDirectory staged;
   private final ConflictCopies conflictCopies;
-  private final ConcurrentWritePreserver replacedFileGuard;
   private final SecureDirectoryTree tree;
   private final SecureDirectoryTree metadataTree;
   private final Set<String> abandoned = new TreeSet<>();
@@ -51,6 +52,15 @@ final class FileSetDirectoryUpdater {
   private final List<TreeEntry> directoriesGainingPermissions = new ArrayList<>();
 
   private boolean savedConflictCopy;
+
+  /**
+   * The temporary name of a file that has just been replaced. It is checked there for late writes
+   * before it is deleted. {@link #originalPathLink} records its path for crash recovery.
+   */
+  private final Path outgoing;
+
+  private final Path originalPathLink;
+  private final BeforeDiskWriteHook writeObserver;
 
   /**
    * The file lists that are compared to install a version.
@@ -83,7 +93,7 @@ final class FileSetDirectoryUpdater {
       InstallationManifests trees,
       VersionStagingDirectory staged,
       ConflictCopies conflictCopies,
-      ConcurrentWritePreserver replacedFileGuard,
+      BeforeDiskWriteHook writeObserver,
       SecureDirectoryTree tree,
       SecureDirectoryTree metadataTree) {
     this.root = root;
@@ -97,7 +107,11 @@ final class FileSetDirectoryUpdater {
     this.version = plan.version();
     this.staged = staged;
     this.conflictCopies = conflictCopies;
-    this.replacedFileGuard = replacedFileGuard;
+    this.writeObserver = writeObserver;
+    this.outgoing =
+        root.resolve(FileSetContentValidator.METADATA_DIRECTORY)
+            .resolve(SecureDirectoryTree.OUTGOING);
+    this.originalPathLink = outgoing.resolveSibling(SecureDirectoryTree.OUTGOING + ".path");
     this.tree = tree;
     this.metadataTree = metadataTree;
   }
@@ -112,7 +126,7 @@ final class FileSetDirectoryUpdater {
     existingPaths.addAll(live.entries.keySet());
     existingPaths.addAll(live.unsupported);
     existingPaths.addAll(live.abandoned);
-    replacedFileGuard.cleanUpAfterCrash(List.of(base, incoming, unfinished, wanted));
+    cleanUpAfterCrash(List.of(base, incoming, unfinished, wanted));
     saveLocalEditsAsConflictCopies(existingPaths);
     for (String path : List.copyOf(existingPaths)) {
       if (hasFileTypeConflict(path)) {
@@ -177,7 +191,7 @@ final class FileSetDirectoryUpdater {
 
   /** Returns whether the update saved any local edit as a conflict copy. */
   boolean hasSavedConflictCopies() {
-    return savedConflictCopy || replacedFileGuard.hasSavedConflictCopies();
+    return savedConflictCopy;
   }
 
   /**
@@ -216,9 +230,9 @@ final class FileSetDirectoryUpdater {
     }
     if (current.fileType() != FileStat.DIRECTORY) {
       saveConflictCopyIfEdited(path, current);
-      replacedFileGuard.recordPathAboutToBeReplaced(path);
+      recordPathAboutToBeReplaced(path);
       tree.moveFileToMetadataDirectory(path, metadataTree);
-      replacedFileGuard.cleanUpReplacedFile(path, current, live.stats.get(path));
+      cleanUpReplacedFile(path, current, live.stats.get(path));
     } else if (live.unsupported.contains(path)) {
       moveToConflictCopy(path);
     } else {
@@ -332,9 +346,9 @@ final class FileSetDirectoryUpdater {
           version);
       conflictCopies.syncCopiesAndIndexToDisk();
     }
-    replacedFileGuard.recordPathAboutToBeReplaced(path);
+    recordPathAboutToBeReplaced(path);
     tree.replaceWithStagedFile(metadataTree, source, path);
-    replacedFileGuard.cleanUpReplacedFile(path, current, seen);
+    cleanUpReplacedFile(path, current, seen);
   }
 
   /**
@@ -387,5 +401,114 @@ final class FileSetDirectoryUpdater {
     } catch (NoSuchFileException e) {
       return null;
     }
+  }
+
+  // ---- Writes that happen just before a file is replaced ----
+
+  /**
+   * Records the path that is about to be replaced or deleted, for crash recovery. The caller must
+   * call {@link #cleanUpReplacedFile} afterwards.
+   */
+  private void recordPathAboutToBeReplaced(String path) throws IOException {
+    Path unused = Files.createSymbolicLink(originalPathLink, Path.of(path));
+  }
+
+  /**
+   * Deletes the old file that an installation has just replaced or removed. If a user wrote to the
+   * file after {@code statJustBeforeReplacement} was read, first saves the file as a conflict copy.
+   *
+   * @param statJustBeforeReplacement the file's attributes just before it was replaced, used to
+   *     detect a late write; null if the file did not exist
+   * @param statFromScan the file's attributes in the scan before the installation, used to detect a
+   *     late change of owner or mode; null if the file did not exist
+   */
+  private void cleanUpReplacedFile(
+      String path, @Nullable FileStat statJustBeforeReplacement, @Nullable FileStat statFromScan)
+      throws IOException {
+    writeObserver.beforeWrite("discard " + path);
+    if (Files.exists(outgoing, LinkOption.NOFOLLOW_LINKS)) {
+      // Test whether the file is open for writing before reading its attributes. In this order no
+      // write is missed: a writer that has already closed the file has also changed its
+      // modification time.
+      boolean open = isReplacedFileOpenForWriting();
+      FileStat current = FileStat.of(outgoing);
+      if (statFromScan != null
+          && current.fileType() == statFromScan.fileType()
+          && (current.mode() != statFromScan.mode()
+              || current.uid() != statFromScan.uid()
+              || current.gid() != statFromScan.gid())) {
+        recordOwnerOrModeConflict(path);
+      }
+      deleteOrPreserveReplacedFile(
+          path,
+          open
+              || statJustBeforeReplacement == null
+              || current.inode() != statJustBeforeReplacement.inode()
+              || current.size() != statJustBeforeReplacement.size()
+              || current.modifiedNanos() != statJustBeforeReplacement.modifiedNanos());
+    }
+    Files.deleteIfExists(originalPathLink);
+  }
+
+  /**
+   * Deletes a replaced file that a crash during an installation has left under its temporary name.
+   * First saves the file as a conflict copy, unless a version in {@code entriesOfKnownVersions} has
+   * the same content.
+   */
+  private void cleanUpAfterCrash(List<Map<String, TreeEntry>> entriesOfKnownVersions)
+      throws IOException {
+    if (Files.exists(outgoing, LinkOption.NOFOLLOW_LINKS)) {
+      String path =
+          Files.isSymbolicLink(originalPathLink)
+              ? Files.readSymbolicLink(originalPathLink).toString()
+              : SecureDirectoryTree.OUTGOING;
+      boolean open = isReplacedFileOpenForWriting();
+      boolean sameContent = false;
+      boolean sameAccess = false;
+      for (Map<String, TreeEntry> entries : entriesOfKnownVersions) {
+        TreeEntry entry = entries.get(path);
+        if (entry != null && ConflictCopies.hasSameContentAsEntry(outgoing, entry)) {
+          sameContent = true;
+          sameAccess |=
+              RevertedLocalChanges.describeOwnerAndMode(entry)
+                  .equals(ConflictCopies.describeOwnerAndMode(outgoing));
+        }
+      }
+      if (sameContent && !sameAccess) {
+        recordOwnerOrModeConflict(path);
+      }
+      deleteOrPreserveReplacedFile(path, open || !sameContent);
+    }
+    Files.deleteIfExists(originalPathLink);
+  }
+
+  private boolean isReplacedFileOpenForWriting() throws IOException {
+    return FileStat.of(outgoing).fileType() == FileStat.FILE
+        && NativeFiles.isBeingWritten(outgoing);
+  }
+
+  private void recordOwnerOrModeConflict(String path) throws IOException {
+    conflictCopies.recordRevertedChangesWithoutContent(
+        Map.of(path, ConflictCopies.describeOwnerAndMode(outgoing)),
+        OverwriteCause.BEING_WRITTEN,
+        baseVersion,
+        version);
+    conflictCopies.syncCopiesAndIndexToDisk();
+  }
+
+  private void deleteOrPreserveReplacedFile(String path, boolean wasModified) throws IOException {
+    if (FileStat.of(outgoing).fileType() == FileStat.DIRECTORY) {
+      conflictCopies.moveToConflictCopy(
+          outgoing, path, OverwriteCause.BEING_WRITTEN, baseVersion, version);
+      savedConflictCopy = true;
+      return;
+    }
+    if (wasModified) {
+      conflictCopies.hardLinkAsConflictCopy(
+          outgoing, path, OverwriteCause.BEING_WRITTEN, baseVersion, version);
+      conflictCopies.syncCopiesAndIndexToDisk();
+      savedConflictCopy = true;
+    }
+    Files.delete(outgoing);
   }
 }

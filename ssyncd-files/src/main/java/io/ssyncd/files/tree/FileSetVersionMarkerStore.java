@@ -1,13 +1,19 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.log.file.AtomicFile;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Manages the two marker files in a file set's directory: {@code live} names the installed version,
@@ -19,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  * stays the same and the changed files count as local edits. Not thread-safe.
  */
 final class FileSetVersionMarkerStore {
+  private static final Logger log = LoggerFactory.getLogger(FileSetVersionMarkerStore.class);
   private final Path root;
   private final Path liveFile;
   private final Path journalFile;
@@ -34,18 +41,31 @@ final class FileSetVersionMarkerStore {
   private Map<String, Object> lastDirectoryId = Map.of();
 
   private String cachedMountId = "";
-  private ClusterStamp stamp;
+
+  /**
+   * Names the cluster that wrote the markers. A version number is a log index, so it means nothing
+   * in another cluster. Trusting it there would overwrite files without conflict copies, or publish
+   * old files as edits.
+   */
+  private final Path stampFile;
+
+  private Supplier<Optional<String>> identity = Optional::empty;
+  private BooleanSupplier formedFromBackup = () -> false;
+  private boolean stampChecked;
 
   FileSetVersionMarkerStore(Path root, Path metadataDirectory, BeforeDiskWriteHook writeObserver) {
     this.root = root;
     this.liveFile = metadataDirectory.resolve("live");
     this.journalFile = metadataDirectory.resolve("journal");
     this.writeObserver = writeObserver;
-    this.stamp = new ClusterStamp(metadataDirectory, Optional::empty, () -> false);
+    this.stampFile = metadataDirectory.resolve("cluster");
   }
 
-  void bindToCluster(ClusterStamp clusterStamp) {
-    stamp = clusterStamp;
+  void bindToCluster(
+      Supplier<Optional<String>> clusterIdentity, BooleanSupplier isFormedFromBackup) {
+    identity = clusterIdentity;
+    formedFromBackup = isFormedFromBackup;
+    stampChecked = false;
   }
 
   /**
@@ -57,9 +77,9 @@ final class FileSetVersionMarkerStore {
     Object now = currentMountId();
     boolean same = now == null || now.equals(lastMountId);
     if (!same
-        || now != null && stamp.isUnchecked()
+        || now != null && isStampUnchecked()
         || live.version() == 0 && hasMarkerFileChanged()) {
-      stamp.discardMarkersOfOtherCluster(journalFile, liveFile);
+      discardMarkersOfOtherCluster();
       liveStat = statInstalledVersionFile();
       live =
           liveStat == null
@@ -120,7 +140,7 @@ final class FileSetVersionMarkerStore {
   }
 
   private void writeInstalledVersionFile(InstalledVersionMarker next) throws IOException {
-    stamp.write();
+    writeStamp();
     next.write(liveFile, writeObserver);
     live = next;
     liveStat = statInstalledVersionFile();
@@ -156,7 +176,7 @@ final class FileSetVersionMarkerStore {
   }
 
   void recordVersionInstallStarted(InstalledVersionMarker next) throws IOException {
-    stamp.write();
+    writeStamp();
     next.write(journalFile, writeObserver);
   }
 
@@ -164,5 +184,46 @@ final class FileSetVersionMarkerStore {
     writeInstalledVersionFile(next);
     writeObserver.beforeWrite("end the journal");
     Files.deleteIfExists(journalFile);
+  }
+
+  /** Returns whether the cluster's identity has become known since the markers were read. */
+  private boolean isStampUnchecked() {
+    return !stampChecked && identity.get().isPresent();
+  }
+
+  /**
+   * Deletes the markers if another cluster wrote them. Markers without a stamp come from a release
+   * without identities. They stay valid, unless this cluster was formed from a backup.
+   */
+  private void discardMarkersOfOtherCluster() throws IOException {
+    Optional<String> own = identity.get();
+    if (own.isPresent() && (Files.exists(journalFile) || Files.exists(liveFile))) {
+      Optional<String> found = readStamp();
+      if (found.isPresent() ? !found.equals(own) : formedFromBackup.getAsBoolean()) {
+        log.info("{} comes from another cluster. The files now count as unpublished.", liveFile);
+        Files.deleteIfExists(journalFile);
+        Files.deleteIfExists(liveFile);
+      }
+      writeStamp();
+    }
+    stampChecked = own.isPresent();
+  }
+
+  /** Stores the cluster's identity, if it is known. Call this before a marker is written. */
+  private void writeStamp() throws IOException {
+    Optional<String> own = identity.get();
+    if (own.isPresent() && !own.equals(readStamp())) {
+      AtomicFile.replace(
+          stampFile,
+          stampFile.resolveSibling("cluster.new"),
+          own.get().getBytes(StandardCharsets.ISO_8859_1),
+          AtomicFile.FsyncMode.CONTENT_AND_DIRECTORY);
+    }
+  }
+
+  private Optional<String> readStamp() throws IOException {
+    return Files.exists(stampFile)
+        ? Optional.of(Files.readString(stampFile, StandardCharsets.ISO_8859_1))
+        : Optional.empty();
   }
 }

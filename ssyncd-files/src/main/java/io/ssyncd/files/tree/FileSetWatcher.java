@@ -6,6 +6,9 @@ import static java.nio.file.StandardWatchEventKinds.ENTRY_MODIFY;
 import static java.nio.file.StandardWatchEventKinds.OVERFLOW;
 
 import io.ssyncd.files.FileSetContentValidator;
+import io.ssyncd.files.Manifest;
+import io.ssyncd.files.TreeEntry;
+import io.ssyncd.files.TreeEntry.Type;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.Threads;
 import java.io.Closeable;
@@ -22,7 +25,9 @@ import java.nio.file.WatchService;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
@@ -34,9 +39,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides when a file set's directory must be scanned. inotify events can be lost, so scans are
- * also due periodically. Used by one thread, but other threads may call {@link
- * #areAllDirectoriesWatched} and read the count of inotify queue overflows.
+ * Decides when a file set's directory is scanned, and when its edits may be published. inotify
+ * events can be lost, so scans are also due periodically.
+ *
+ * <ol>
+ *   <li>Normally, edits are published once no file has changed for the quiet period (the setting
+ *       {@code settle}).
+ *   <li>If files keep changing until a maximum delay is reached, a scan is forced. It publishes
+ *       everything except the paths that are open or have just changed.
+ *   <li>Those paths are marked as unstable. Their later changes are ignored when measuring the
+ *       quiet period, so they no longer delay other edits.
+ * </ol>
+ *
+ * <p>A program that keeps creating files under new names causes one forced scan each time the
+ * maximum delay is reached.
+ *
+ * <p>Used by the file set's thread, but other threads may call {@link #areAllDirectoriesWatched}
+ * and {@link #overflowCount}.
  */
 final class FileSetWatcher implements Closeable {
   private static final Logger log = LoggerFactory.getLogger(FileSetWatcher.class);
@@ -45,6 +64,14 @@ final class FileSetWatcher implements Closeable {
   private static final Duration UNWATCHED_SCAN_INTERVAL = Duration.ofSeconds(10);
 
   private static final Duration EVENT_PAUSE = Duration.ofMillis(50);
+  private static final Duration MIN_HOLD_LIMIT = Duration.ofSeconds(10);
+  private static final int SETTLES_PER_LIMIT = 10;
+
+  /**
+   * The maximum number of recently changed paths that are tracked: twice a file set's file limit.
+   * If more paths change, the watcher assumes that any path may have changed.
+   */
+  private static final int MAX_RECENT_PATHS = 20_000;
 
   private final Path root;
   private final FileSetExcludeRules excludes;
@@ -59,7 +86,6 @@ final class FileSetWatcher implements Closeable {
   private long changedNanos;
   private long scannedNanos;
   private final Backoff scanDelay;
-  private final LocalEditDebouncer debouncer;
 
   /**
    * Whether a file that is known to change continuously has changed again since the last scan. Such
@@ -75,6 +101,30 @@ final class FileSetWatcher implements Closeable {
 
   private boolean scanBeganQuiet;
   private final AtomicLong overflows = new AtomicLong();
+  private final long limitNanos;
+
+  /**
+   * The time at which each path last changed. A scan removes the paths whose quiet period has
+   * passed.
+   */
+  private final Map<String, Long> lastChangeNanos = new HashMap<>();
+
+  private Set<String> unstablePaths = Set.of();
+  private boolean eventsLost;
+  private long lostNanos;
+  private boolean holding;
+  private long holdStartNanos;
+
+  /**
+   * Whether the maximum publishing delay started the last scan, whose result is published at once.
+   */
+  private boolean forced;
+
+  /**
+   * Whether files have kept changing for longer than publishing may be delayed. It becomes false
+   * again after a quiet period without changes.
+   */
+  private boolean continuouslyChanging;
 
   /**
    * Creates a watcher for a directory that need not exist yet.
@@ -88,7 +138,7 @@ final class FileSetWatcher implements Closeable {
     this.settle = settle;
     this.nanoClock = nanoClock;
     this.scanDelay = new Backoff(settle, WATCHED_SCAN_INTERVAL, Duration.ofMillis(100));
-    this.debouncer = new LocalEditDebouncer(settle, nanoClock);
+    this.limitNanos = Math.max(MIN_HOLD_LIMIT.toNanos(), SETTLES_PER_LIMIT * settle.toNanos());
     this.service = open(root);
     this.directoryKey = readRootDeviceAndInode();
     this.scannedNanos = nanoClock.getAsLong();
@@ -133,7 +183,7 @@ final class FileSetWatcher implements Closeable {
    */
   boolean isPublishDelayOver() {
     processEvents();
-    return debouncer.wasLastScanForcedByTimeout() || (!awaitsOpenFile && hasQuietPeriodElapsed());
+    return forced || (!awaitsOpenFile && hasQuietPeriodElapsed());
   }
 
   private boolean hasQuietPeriodElapsed() {
@@ -147,18 +197,14 @@ final class FileSetWatcher implements Closeable {
    */
   boolean isLastScanStillPublishable() {
     processEvents();
-    return debouncer.wasLastScanForcedByTimeout() || (!changed && fullyWatched);
-  }
-
-  LocalEditDebouncer debouncer() {
-    return debouncer;
+    return forced || (!changed && fullyWatched);
   }
 
   /** Processes the pending inotify events. */
   void processEvents() {
     processEventsDuringScan();
     if (!changed && hasQuietPeriodElapsed()) {
-      debouncer.stopMaxPublishDelayTimer();
+      holding = false;
     }
   }
 
@@ -180,7 +226,7 @@ final class FileSetWatcher implements Closeable {
     long periodic =
         (fullyWatched ? WATCHED_SCAN_INTERVAL : UNWATCHED_SCAN_INTERVAL).toNanos()
             - (now - scannedNanos);
-    long unconditionalNanos = Math.min(periodic, debouncer.nanosUntilScanDue(now));
+    long unconditionalNanos = Math.min(periodic, nanosUntilScanForChangingFiles(now));
     return changed
         ? Math.min(unconditionalNanos, scanDelay.currentDelay().toNanos() - (now - changedNanos))
         : unconditionalNanos;
@@ -239,7 +285,7 @@ final class FileSetWatcher implements Closeable {
       for (WatchEvent<?> event : key.pollEvents()) {
         if (event.kind() == OVERFLOW) {
           long unused = overflows.incrementAndGet();
-          debouncer.recordLostInotifyEvents();
+          recordLostInotifyEvents();
           any = true;
         } else {
           any |= recordFileChange(((Path) key.watchable()).resolve((Path) event.context()));
@@ -268,7 +314,7 @@ final class FileSetWatcher implements Closeable {
     if (file.endsWith(FileSetContentValidator.METADATA_DIRECTORY) || excludes.isExcluded(path)) {
       return false;
     }
-    boolean delays = debouncer.recordFileChange(path);
+    boolean delays = recordPathChange(path);
     unstablePathChanged |= !delays;
     return delays;
   }
@@ -277,12 +323,16 @@ final class FileSetWatcher implements Closeable {
   void onScanStart() {
     processEvents();
     scanBeganQuiet = hasQuietPeriodElapsed();
-    debouncer.onScanStart(scanBeganQuiet);
+    scannedNanos = nanoClock.getAsLong();
+    lastChangeNanos.values().removeIf(at -> scannedNanos - at >= settle.toNanos());
+    eventsLost &= scannedNanos - lostNanos < settle.toNanos();
+    forced = holding && scannedNanos - holdStartNanos >= limitNanos;
+    continuouslyChanging = forced || (continuouslyChanging && !scanBeganQuiet);
+    holding &= !forced;
     // Files that keep changing are left out of publishing. If there are such files, keep the
     // "changed" flag set, so that a later scan publishes them once they stop changing.
-    changed = debouncer.isContinuouslyChanging() && !scanBeganQuiet;
+    changed = continuouslyChanging && !scanBeganQuiet;
     unstablePathChanged = false;
-    scannedNanos = nanoClock.getAsLong();
   }
 
   /**
@@ -334,7 +384,10 @@ final class FileSetWatcher implements Closeable {
   private void recordChangeAndRestartQuietPeriod() {
     changed = true;
     changedNanos = nanoClock.getAsLong();
-    debouncer.startPublishDeadlineTimer();
+    if (!holding) {
+      holding = true;
+      holdStartNanos = nanoClock.getAsLong();
+    }
   }
 
   /**
@@ -350,7 +403,7 @@ final class FileSetWatcher implements Closeable {
       scheduleRescanWithBackoff();
     }
     if (!succeeded || (scanBeganQuiet && !changed)) {
-      debouncer.stopMaxPublishDelayTimer();
+      holding = false;
     }
   }
 
@@ -385,5 +438,118 @@ final class FileSetWatcher implements Closeable {
     } catch (IOException e) {
       log.warn("Cannot close the inotify watch on {}: {}", root, e.toString());
     }
+  }
+
+  // ---- Files that keep changing ----
+
+  /**
+   * Records that a path has changed. Returns whether the change restarts the quiet period, which is
+   * the time without changes that must pass before edits are published.
+   */
+  private boolean recordPathChange(String path) {
+    if (lastChangeNanos.size() >= MAX_RECENT_PATHS) {
+      lastChangeNanos.clear();
+      recordLostInotifyEvents();
+    }
+    lastChangeNanos.put(path, nanoClock.getAsLong());
+    return !isPathOrAncestorContinuouslyChanging(path);
+  }
+
+  /** Returns when a path last changed, or {@link Long#MIN_VALUE} if it has not changed recently. */
+  long lastChangeNanos(String path) {
+    return lastChangeNanos.getOrDefault(path, Long.MIN_VALUE);
+  }
+
+  /** Records that inotify events were lost, so that any path may have changed. */
+  private void recordLostInotifyEvents() {
+    eventsLost = true;
+    lostNanos = nanoClock.getAsLong();
+  }
+
+  private boolean isPathOrAncestorContinuouslyChanging(String path) {
+    return PublishableTree.isAtOrBelow(unstablePaths, path);
+  }
+
+  /**
+   * Returns whether a file that keeps being modified has delayed the other edits for long enough.
+   * Those edits may then be published without that file.
+   */
+  boolean maySkipFileThatKeepsChanging(String path) {
+    return continuouslyChanging || isPathOrAncestorContinuouslyChanging(path);
+  }
+
+  /**
+   * Returns whether a service reload or a manual publish ({@code ssyncdctl files write}) may stop
+   * waiting for a path that keeps changing.
+   *
+   * <p>These operations wait at most {@link #MIN_HOLD_LIMIT}, regardless of the {@code settle}
+   * setting. A long {@code settle} time could otherwise delay a reload beyond the leader's timeout,
+   * and the leader would roll the version back.
+   */
+  boolean hasWaitForStableFileTimedOut(String path) {
+    return maySkipFileThatKeepsChanging(path)
+        || (holding && nanoClock.getAsLong() - holdStartNanos >= MIN_HOLD_LIMIT.toNanos());
+  }
+
+  /** Returns the paths that a scan leaves unpublished because they have just changed. */
+  Set<String> findPathsStillChanging(FileSetScanResult scanResult, Manifest base) {
+    Set<String> changing = findDeletionsTooRecentToPublish(scanResult, base);
+    if (continuouslyChanging || !unstablePaths.isEmpty()) {
+      Set<String> published = base.byPath().keySet();
+      for (TreeEntry entry : scanResult.entries.values()) {
+        String path = entry.path();
+        // A directory counts as changing only if it is new. In an already published directory, each
+        // file is tracked on its own.
+        boolean changed =
+            entry.type() == Type.DIRECTORY
+                ? lastChangeNanos.containsKey(path) && !published.contains(path)
+                : lastChangeNanos.containsKey(path) || scanResult.hasChangedRecently(path, settle);
+        if (changed && maySkipFileThatKeepsChanging(path)) {
+          changing.add(path);
+        }
+      }
+    }
+    return changing;
+  }
+
+  /**
+   * Returns the published paths that have just been deleted locally while files keep changing.
+   * These deletions must not be published yet, because a program may be about to create the files
+   * again.
+   */
+  Set<String> findDeletionsTooRecentToPublish(
+      FileSetScanResult scanResult, Manifest publishedManifest) {
+    Set<String> deleted = new HashSet<>();
+    if (continuouslyChanging || !unstablePaths.isEmpty()) {
+      for (TreeEntry entry : publishedManifest.entries()) {
+        String path = entry.path();
+        if (!scanResult.entries.containsKey(path)
+            && maySkipFileThatKeepsChanging(path)
+            && (eventsLost || PublishableTree.isAtOrBelow(lastChangeNanos.keySet(), path))) {
+          deleted.add(path);
+        }
+      }
+    }
+    return deleted;
+  }
+
+  /**
+   * Sets the paths that count as continuously changing: those that the last scan left unpublished
+   * because they were open or had just changed.
+   */
+  void setContinuouslyChangingPaths(Set<String> paths) {
+    unstablePaths = Set.copyOf(paths);
+  }
+
+  /**
+   * Returns the time until the next scan that no inotify event triggers, or {@link Long#MAX_VALUE}
+   * if none is needed. One such scan is due when the maximum publishing delay expires. Others poll
+   * the files that were left unpublished, because the watcher gets no event when a file is closed.
+   */
+  private long nanosUntilScanForChangingFiles(long now) {
+    if (holding) {
+      return limitNanos - (now - holdStartNanos);
+    }
+    return unstablePaths.isEmpty() ? Long.MAX_VALUE : limitNanos / 2 - (now - scannedNanos);
   }
 }

@@ -234,9 +234,7 @@ final class JournaledVersionInstaller {
             installed, interruptedInstallTarget, selected, merged);
     VersionStagingDirectory staged =
         new VersionStagingDirectory(metadataDirectory, next.version(), blobs, writeObserver);
-    ConcurrentWritePreserver outgoing =
-        new ConcurrentWritePreserver(
-            set.path(), conflictCopies, writeObserver, installed.version(), next.version());
+
     recordEditsAboutToBeReverted(plan, trees, liveDirectoryScan);
     FileSetDirectoryUpdater update;
     try (SecureDirectoryTree tree = new SecureDirectoryTree(set.path(), writeObserver);
@@ -250,7 +248,7 @@ final class JournaledVersionInstaller {
               trees,
               staged,
               conflictCopies,
-              outgoing,
+              writeObserver,
               tree,
               metadataTree);
       update.run();

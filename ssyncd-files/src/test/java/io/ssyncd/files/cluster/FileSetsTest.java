@@ -11,6 +11,7 @@ import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.FileSetVersion.RolloutState;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.UnpublishablePath;
+import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
@@ -137,8 +138,7 @@ class FileSetsTest {
 
   private static FileSetRefusedException awaitRefusal(CompletableFuture<?> of) {
     assertThat(of).failsWithin(AWAIT_TIMEOUT);
-    return (FileSetRefusedException)
-        of.handle((done, error) -> SharedFileSetDependencies.unwrapCause(error)).join();
+    return (FileSetRefusedException) of.handle((done, error) -> FailureCause.unwrap(error)).join();
   }
 
   @Test

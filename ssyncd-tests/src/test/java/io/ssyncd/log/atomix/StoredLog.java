@@ -11,7 +11,7 @@ import io.atomix.storage.journal.Indexed;
 import io.atomix.storage.journal.JournalReader;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.atomix.statemachine.SnapshotFrame;
-import io.ssyncd.log.atomix.statemachine.StateMachineService;
+import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.table.SessionTable;
 import java.io.DataInputStream;
@@ -60,7 +60,7 @@ record StoredLog(LogConfig config) {
         Indexed<RaftLogEntry> next = reader.next();
         if (next.index() > table.appliedIndex()
             && next.entry() instanceof CommandEntry command
-            && command.operation().id().id().equals(StateMachineService.APPLY.id())) {
+            && command.operation().id().id().equals(StateMachineAdapter.APPLY.id())) {
           table.apply(next.index(), command.timestamp(), command.operation().value());
           digests.add(table.digest());
         }

@@ -136,7 +136,7 @@ final class CodingRules {
         .containsExactlyInAnyOrder(
             AtomicFile.class.getSimpleName(),
             "ConflictCopies",
-            "BlobFileIndex",
+            "DiskBlobStore",
             "BtrfsPreservedCopies",
             "BtrfsDriver",
             "DelayedSubvolumeDeleter",
