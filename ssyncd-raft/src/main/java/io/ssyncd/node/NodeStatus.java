@@ -175,6 +175,9 @@ public record NodeStatus(
    * @param moves how often the VIP has arrived at or left this host
    * @param lines the number of valid notification lines from keepalived
    * @param malformed the number of invalid notification lines
+   * @param rule the leadership rule that decides now, such as {@code standby};
+   *     docs/operations/leadership-rules.md lists the rules
+   * @param ruleWhy why that rule applies
    */
   public record AddressStatus(
       @Nullable Integer track,
@@ -183,7 +186,22 @@ public record NodeStatus(
       SortedMap<String, String> instances,
       long moves,
       long lines,
-      long malformed) {}
+      long malformed,
+      @Nullable String rule,
+      @Nullable String ruleWhy) {
+
+    /** Creates a status that names no leadership rule. */
+    public AddressStatus(
+        @Nullable Integer track,
+        @Nullable String trackWhy,
+        String vip,
+        SortedMap<String, String> instances,
+        long moves,
+        long lines,
+        long malformed) {
+      this(track, trackWhy, vip, instances, moves, lines, malformed, null, null);
+    }
+  }
 
   /**
    * The replication status of one farm, or group of tables or maps, on this host.

@@ -488,7 +488,7 @@ public final class SyncNode implements AutoCloseable {
    *     eligible.
    */
   public CompletableFuture<Void> transfer(@Nullable String member) {
-    return requireStartedComponents().leadershipControl.transferTo(member);
+    return requireStartedComponents().plannedHandovers.transferTo(member);
   }
 
   /**
@@ -499,7 +499,8 @@ public final class SyncNode implements AutoCloseable {
    * @param member the successor; null selects the best other member
    */
   public LeadershipTransferDecision checkLeadershipTransfer(@Nullable String member) {
-    return requireStartedComponents().transferChecks.check(member);
+    NodeComponents components = requireStartedComponents();
+    return components.plannedHandovers.check(member, components.feeds.hasRecentClientTraffic());
   }
 
   /**
@@ -508,7 +509,7 @@ public final class SyncNode implements AutoCloseable {
    * would stay leader. Never blocks.
    */
   public Optional<String> betterLeader() {
-    return Optional.ofNullable(requireStartedComponents().transfers.preferredHandoverTarget());
+    return Optional.ofNullable(requireStartedComponents().leadership.lastDecision().betterLeader());
   }
 
   /**
@@ -529,7 +530,7 @@ public final class SyncNode implements AutoCloseable {
    * @throws IOException if the mode could not be saved; the mode is then unchanged
    */
   public void takeOutOfService(boolean out) throws IOException {
-    requireStartedComponents().leadershipControl.setMaintenanceMode(out);
+    requireStartedComponents().setMaintenanceMode(out);
   }
 
   /** Adds a member to the cluster, or changes its address; see {@link ReplicatedLog#addMember}. */

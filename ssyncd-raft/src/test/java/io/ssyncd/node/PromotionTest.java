@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
-import io.ssyncd.node.leader.PromotionState;
+import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.lifecycle.NodeEventDispatcher;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -198,17 +198,21 @@ class PromotionTest extends PromotionFixture {
   }
 
   /**
-   * Returns whether the caller runs within the periodic tick. Other callers also read the log
-   * status, but do not react to a lost quorum.
+   * Returns whether the periodic tick itself is reading the log status. Other callers also read it,
+   * but do not react to a lost quorum.
    */
   private static boolean isCalledFromTick() {
     return StackWalker.getInstance()
         .walk(
             frames ->
-                frames.anyMatch(
-                    frame ->
-                        frame.getClassName().equals(NodeEventDispatcher.class.getName())
-                            && frame.getMethodName().equals("tick")));
+                frames
+                    .dropWhile(frame -> !frame.getMethodName().equals("status"))
+                    .skip(1)
+                    .limit(1)
+                    .anyMatch(
+                        frame ->
+                            frame.getClassName().equals(NodeEventDispatcher.class.getName())
+                                && frame.getMethodName().equals("tick")));
   }
 
   @Test
@@ -354,7 +358,7 @@ class PromotionTest extends PromotionFixture {
                 || from == NodeState.WRITING && to == NodeState.INGESTING
                 || from == NodeState.DRAINING
                     && (to == NodeState.FOLLOWER || to == NodeState.ELECTED);
-        assertThat(PromotionState.isValidTransition(from, to))
+        assertThat(LeaderPromotion.isValidTransition(from, to))
             .as("%s -> %s", from, to)
             .isEqualTo(forward || draining || back);
       }

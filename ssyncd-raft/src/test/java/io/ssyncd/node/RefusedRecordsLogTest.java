@@ -8,7 +8,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.CapturedLog;
 import io.ssyncd.node.feed.SinkWriteHealthTracker;
-import io.ssyncd.node.leader.PromotionState;
+import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.session.Kind;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -51,7 +51,7 @@ class RefusedRecordsLogTest extends PromotionFixture {
   void newLeaderLogsNumberOfRecordsItCouldNotRestore() throws Exception {
     startWithSessionsOnLeaderA(3);
     cluster.farmEndpoint("b").refusals = 2;
-    try (CapturedLog log = CapturedLog.startCapturing(PromotionState.class)) {
+    try (CapturedLog log = CapturedLog.startCapturing(LeaderPromotion.class)) {
       cluster.electAndAwaitIngest("b");
       await()
           .atMost(AWAIT_TIMEOUT)

@@ -22,6 +22,13 @@ public final class StatusResponse extends ClusterView {
     return Optional.ofNullable(field("clusterIdentity").textValue());
   }
 
+  /** Returns the deciding rule and its reason. Daemons before 1.2.0 do not report them. */
+  public Optional<String> leadershipRule() {
+    JsonNode leadership = field("leadership");
+    return Optional.ofNullable(leadership.path("rule").textValue())
+        .map(rule -> rule + ": " + leadership.path("why").asText());
+  }
+
   public String raftRole() {
     return stringField("role");
   }

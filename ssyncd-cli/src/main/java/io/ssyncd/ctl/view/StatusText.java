@@ -108,6 +108,7 @@ public final class StatusText {
             + ", applied index "
             + status.appliedIndex());
     status.clusterIdentity().ifPresent(id -> appendLabeledLine("Cluster ", "identity " + id));
+    status.leadershipRule().ifPresent(rule -> appendLabeledLine("Rule    ", rule));
     KeepalivedStatus keepalived = status.keepalived();
     for (Map.Entry<String, String> each : keepalived.vrrpInstanceStates().entrySet()) {
       appendLabeledLine("VRRP    ", "instance " + each.getKey() + " is " + each.getValue());

@@ -14,12 +14,14 @@ import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * The state machine that takes a member from winning an election to replicating its local changes,
@@ -44,7 +46,7 @@ import org.slf4j.LoggerFactory;
  * </ul>
  *
  * <p>Confined to the node thread, except for {@link #abortWritesIfLeadershipEnded} and {@link
- * #stateSnapshot}.
+ * #snapshot}.
  */
 public final class LeaderPromotion {
   private static final Logger log = LoggerFactory.getLogger(LeaderPromotion.class);
@@ -55,16 +57,12 @@ public final class LeaderPromotion {
    */
   private static final Duration STABLE_EPOCH_DURATION = Duration.ofSeconds(30);
 
-  /** A leader whose first entry takes longer than this may hand over without waiting for it. */
-  private static final Duration FIRST_ENTRY_WAIT = Duration.ofSeconds(1);
-
   private final NodeConfig config;
   private final NodeLoop loop;
   private final Proposer proposer;
   private final SessionTable table;
-  private final PromotionState state;
-  private final PromotionActions delegate;
-  private final IngestPreconditions gate;
+  private final LeaderTermComponentFactory factory;
+  private final Runnable onChange;
   private final Backoff restartBackoff;
   private final BooleanSupplier mustNotLead;
 
@@ -75,12 +73,34 @@ public final class LeaderPromotion {
   private long term;
   private boolean drained = true;
   private boolean verified;
+  private boolean quorum = true;
+  private boolean vipMayBeHere = true;
+  private boolean shuttingDown;
+  private volatile Snapshot snapshot =
+      new Snapshot(NodeState.FOLLOWER, Instant.now(), false, 0, false, 0);
+
+  /**
+   * The promotion state at one moment.
+   *
+   * @param since when that state was entered
+   * @param leads whether this member is the Raft leader
+   * @param electedNanos the {@link System#nanoTime} at which the promotion began
+   * @param allRecordsRestored whether the records were restored to all proxies and kernel tables in
+   *     this term; stays true until the term ends
+   * @param epoch the log index of this leader's first entry (OPEN); 0 until that entry is applied
+   */
+  public record Snapshot(
+      NodeState state,
+      Instant since,
+      boolean leads,
+      long electedNanos,
+      boolean allRecordsRestored,
+      long epoch) {}
 
   /**
    * @param mustNotLead whether this member must not lead, because it is a witness or in maintenance
    *     mode
-   * @param delegate creates the components of a leader term
-   * @param changed called on the node thread when the state has changed
+   * @param onChange called on the node thread when the state has changed
    */
   public LeaderPromotion(
       NodeConfig config,
@@ -89,21 +109,20 @@ public final class LeaderPromotion {
       Proposer proposer,
       SessionTable table,
       BooleanSupplier mustNotLead,
-      PromotionActions delegate,
-      Runnable changed) {
+      LeaderTermComponentFactory factory,
+      Runnable onChange) {
     this.config = config;
     this.loop = loop;
     this.proposer = proposer;
     this.table = table;
-    this.state = new PromotionState(changed);
-    this.gate = new IngestPreconditions(config.promotion().deadline());
+    this.onChange = onChange;
     this.mustNotLead = mustNotLead;
-    this.delegate = delegate;
+    this.factory = factory;
     this.restartBackoff = new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax());
   }
 
-  public PromotionState.PromotionSnapshot stateSnapshot() {
-    return state.snapshot();
+  public Snapshot snapshot() {
+    return snapshot;
   }
 
   /**
@@ -113,17 +132,6 @@ public final class LeaderPromotion {
    */
   public @Nullable LeaderFeeds leaderFeedsOfCurrentTerm() {
     return feeds;
-  }
-
-  /**
-   * Returns whether a handover should wait for this leader's first log entry (OPEN). That entry
-   * could otherwise commit after the successor's, which would have to repeat its promotion.
-   */
-  public boolean shouldPostponeHandover() {
-    LeaderTerm now = leaderTerm;
-    return now != null
-        && isWaitingForFirstEntryOfTerm(now)
-        && System.nanoTime() - now.electedAtNanos() < FIRST_ENTRY_WAIT.toNanos();
   }
 
   /** Returns whether this member is the Raft leader. */
@@ -154,10 +162,10 @@ public final class LeaderPromotion {
     boolean newlyElected = now && (!leads || inTerm != term);
     leads = now;
     term = inTerm;
-    if (newlyElected && !gate.isShuttingDown()) {
+    if (newlyElected && !shuttingDown) {
       startPromotion();
-    } else if (!now && stateSnapshot().leads()) {
-      publishState(wasPromotionSkipped() ? NodeState.FOLLOWER : state.currentState());
+    } else if (!now && snapshot.leads()) {
+      publishState(wasPromotionSkipped() ? NodeState.FOLLOWER : snapshot.state());
       finishSteppingDown();
     }
   }
@@ -167,7 +175,7 @@ public final class LeaderPromotion {
    * was in maintenance mode.
    */
   private boolean wasPromotionSkipped() {
-    return leaderTerm == null && state.currentState() == NodeState.ELECTED;
+    return leaderTerm == null && snapshot.state() == NodeState.ELECTED;
   }
 
   private void startPromotion() {
@@ -177,13 +185,12 @@ public final class LeaderPromotion {
           term,
           config.witness() ? "a witness" : "in maintenance mode");
       publishState(NodeState.ELECTED);
-      delegate.transferLeadership();
       return;
     }
     LeaderTerm now =
         new LeaderTerm(term, System.nanoTime() + config.log().electionTimeout().toNanos());
     leaderTerm = now;
-    gate.onElected();
+    quorum = true;
     verified = false;
     transitionTo(NodeState.ELECTED, "This member is taking over as leader for term " + term + ".");
     byte[] open = EntryCodec.encode(new Entry.Open(config.name(), now.firstEntryRequestId()));
@@ -212,7 +219,7 @@ public final class LeaderPromotion {
   private boolean isWaitingForFirstEntryOfTerm(LeaderTerm proposingTerm) {
     return proposingTerm == leaderTerm
         && !proposingTerm.hasEnded()
-        && state.currentState() == NodeState.ELECTED;
+        && snapshot.state() == NodeState.ELECTED;
   }
 
   /**
@@ -266,7 +273,7 @@ public final class LeaderPromotion {
     transitionTo(
         NodeState.CAUGHT_UP,
         "This member has applied the Raft log up to entry " + firstEntryIndex + ".");
-    feeds = delegate.createLeaderFeeds(activeTerm, this);
+    feeds = factory.createLeaderFeeds(activeTerm, this);
     transitionTo(
         NodeState.WRITING,
         config
@@ -297,7 +304,7 @@ public final class LeaderPromotion {
     }
     long electedAt = leaderTerm.electedAtNanos();
     endTerm(why);
-    if (!leads || gate.isShuttingDown()) {
+    if (!leads || shuttingDown) {
       return;
     }
     if (System.nanoTime() - electedAt > STABLE_EPOCH_DURATION.toNanos()) {
@@ -307,7 +314,7 @@ public final class LeaderPromotion {
     loop.schedule(
         restartBackoff.nextDelay(),
         () -> {
-          if (leads && term == inTerm && leaderTerm == null && !gate.isShuttingDown()) {
+          if (leads && term == inTerm && leaderTerm == null && !shuttingDown) {
             startPromotion();
           }
         });
@@ -360,9 +367,9 @@ public final class LeaderPromotion {
    */
   private void finishSteppingDown() {
     if (leaderTerm == null
-        && state.currentState() == NodeState.DRAINING
+        && snapshot.state() == NodeState.DRAINING
         && drained
-        && (!leads || gate.isShuttingDown())) {
+        && (!leads || shuttingDown)) {
       transitionTo(NodeState.FOLLOWER, "This member has finished stepping down.");
     }
   }
@@ -372,13 +379,13 @@ public final class LeaderPromotion {
    * committed before {@link #close}.
    */
   public void stopIngest() {
-    gate.close();
+    shuttingDown = true;
     advancePromotion();
   }
 
   /** Ends the current leader term and prevents further promotions. */
   public void close() {
-    gate.close();
+    shuttingDown = true;
     endTerm("this member is shutting down");
   }
 
@@ -389,13 +396,14 @@ public final class LeaderPromotion {
    * @param vipMayBeOnThisHost false only if the VIP is known to be absent from this host
    */
   public void tick(LogStatus status, boolean vipMayBeOnThisHost) {
-    if (leads && wasPromotionSkipped() && !mustNotLead.getAsBoolean() && !gate.isShuttingDown()) {
+    if (leads && wasPromotionSkipped() && !mustNotLead.getAsBoolean() && !shuttingDown) {
       // This member won the election while in maintenance mode and skipped the promotion.
       // Maintenance mode ended before another member took over, so start the promotion now.
       publishState(NodeState.FOLLOWER);
       startPromotion();
     }
-    gate.updateQuorumAndVipConditions(status, vipMayBeOnThisHost);
+    quorum = status.quorum();
+    vipMayBeHere = vipMayBeOnThisHost;
     advancePromotion();
   }
 
@@ -410,25 +418,27 @@ public final class LeaderPromotion {
     if (!verified && ensureReplicatedServicesAreReady(now) && sinks.areAllRecordsRestored()) {
       verified = true;
       String outcome = describePromotionOutcome(sinks.countUnrestoredRecords());
-      if (state.currentState() == NodeState.WRITING) {
+      if (snapshot.state() == NodeState.WRITING) {
         transitionTo(NodeState.VERIFIED, outcome);
       } else {
         log.info("{}", outcome);
-        publishState(state.currentState());
+        publishState(snapshot.state());
       }
     }
-    boolean mayIngest = gate.mayIngest(now, verified);
+    boolean late =
+        System.nanoTime() - now.electedAtNanos() >= config.promotion().deadline().toNanos();
+    boolean mayIngest = quorum && vipMayBeHere && !shuttingDown && (verified || late);
     sinks.setIngesting(mayIngest);
     NodeState rest = verified ? NodeState.VERIFIED : NodeState.WRITING;
     boolean ingests = mayIngest && (verified || sinks.isAnyIngesting());
     NodeState next = ingests ? NodeState.INGESTING : rest;
-    if (next != state.currentState()) {
+    if (next != snapshot.state()) {
       transitionTo(
           next,
           ingests
               ? "This leader is now replicating its local changes."
               : "This leader has paused the replication of its local changes, because "
-                  + gate.explainWhyIngestIsBlocked()
+                  + explainWhyIngestIsBlocked()
                   + ".");
     }
   }
@@ -452,7 +462,7 @@ public final class LeaderPromotion {
   private boolean ensureReplicatedServicesAreReady(LeaderTerm activeTerm) {
     CompletableFuture<Void> begun = services;
     if (begun == null) {
-      begun = delegate.startServices(activeTerm);
+      begun = factory.startServices(activeTerm);
       services = begun;
       var unused = begun.whenComplete((done, error) -> loop.execute(this::advancePromotion));
     }
@@ -464,15 +474,49 @@ public final class LeaderPromotion {
     return leaderTerm;
   }
 
+  private String explainWhyIngestIsBlocked() {
+    if (shuttingDown) {
+      return "this member is shutting down";
+    }
+    return quorum ? "this host does not hold the VIP" : "there is no quorum";
+  }
+
   private void transitionTo(NodeState next, String why) {
-    state.transitionTo(next, why, leadershipInfo());
+    if (!isValidTransition(snapshot.state(), next)) {
+      throw new IllegalStateException(
+          "invalid promotion state change from " + snapshot.state() + " to " + next);
+    }
+    // An adjacent log line already tells the operator about these states.
+    boolean minor =
+        next == NodeState.ELECTED || next == NodeState.CAUGHT_UP || next == NodeState.FOLLOWER;
+    log.atLevel(minor ? Level.DEBUG : Level.INFO).log("{} ({})", why, next);
+    publishState(next);
   }
 
   private void publishState(NodeState next) {
-    state.setStateAndNotifyListener(next, leadershipInfo());
+    LeaderTerm now = leaderTerm;
+    snapshot =
+        new Snapshot(
+            next,
+            next == snapshot.state() ? snapshot.since() : Instant.now(),
+            leads,
+            now == null ? System.nanoTime() : now.electedAtNanos(),
+            now != null && verified,
+            now == null ? 0 : now.firstEntryIndex());
+    onChange.run();
   }
 
-  private PromotionState.LeadershipInfo leadershipInfo() {
-    return new PromotionState.LeadershipInfo(leads, leaderTerm, verified);
+  public static boolean isValidTransition(NodeState from, NodeState to) {
+    return switch (from) {
+      case FOLLOWER -> to == NodeState.ELECTED;
+      case ELECTED -> to == NodeState.CAUGHT_UP || to == NodeState.DRAINING;
+      case CAUGHT_UP -> to == NodeState.WRITING || to == NodeState.DRAINING;
+      case WRITING ->
+          to == NodeState.VERIFIED || to == NodeState.INGESTING || to == NodeState.DRAINING;
+      case VERIFIED -> to == NodeState.INGESTING || to == NodeState.DRAINING;
+      case INGESTING ->
+          to == NodeState.VERIFIED || to == NodeState.WRITING || to == NodeState.DRAINING;
+      case DRAINING -> to == NodeState.FOLLOWER || to == NodeState.ELECTED;
+    };
   }
 }

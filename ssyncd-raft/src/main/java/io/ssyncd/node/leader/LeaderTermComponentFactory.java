@@ -26,7 +26,7 @@ import java.util.concurrent.CompletableFuture;
  * Creates the components of one leader term: the batcher that proposes changes, and the per-term
  * state of each replicated farm and record kind.
  */
-public final class LeaderTermComponentFactory implements PromotionActions {
+public final class LeaderTermComponentFactory {
   private final NodeConfig config;
   private final NodeTuning tuning;
   private final NodeLoop loop;
@@ -37,7 +37,6 @@ public final class LeaderTermComponentFactory implements PromotionActions {
   private final RollingUpgradeGate gate;
   private final LocalFeedRegistry feeds;
   private final ClusterServiceRegistry services;
-  private final LeadershipTransferCoordinator transfers;
   private final LeaderClockOffset clock;
   private final IngestCounters ingested = new IngestCounters();
 
@@ -58,7 +57,6 @@ public final class LeaderTermComponentFactory implements PromotionActions {
       RollingUpgradeGate gate,
       LocalFeedRegistry feeds,
       ClusterServiceRegistry services,
-      LeadershipTransferCoordinator transfers,
       LeaderClockOffset clock) {
     this.config = config;
     this.tuning = tuning;
@@ -70,7 +68,6 @@ public final class LeaderTermComponentFactory implements PromotionActions {
     this.gate = gate;
     this.feeds = feeds;
     this.services = services;
-    this.transfers = transfers;
     this.clock = clock;
   }
 
@@ -79,8 +76,8 @@ public final class LeaderTermComponentFactory implements PromotionActions {
     return ingested;
   }
 
-  @Override
-  public LeaderFeeds createLeaderFeeds(LeaderTerm leaderTerm, LeaderPromotion promotion) {
+  /** Creates the sources and sinks without starting them. Call after the first entry is applied. */
+  LeaderFeeds createLeaderFeeds(LeaderTerm leaderTerm, LeaderPromotion promotion) {
     feeds.reconcileEndpointsWithReplicationState();
     IngestBatcher ingest =
         new IngestBatcher(
@@ -128,8 +125,8 @@ public final class LeaderTermComponentFactory implements PromotionActions {
         feeds.allFeeds());
   }
 
-  @Override
-  public CompletableFuture<Void> startServices(LeaderTerm leaderTerm) {
+  /** The future completes when the cluster services, such as file sets, are ready. */
+  CompletableFuture<Void> startServices(LeaderTerm leaderTerm) {
     return services.notifyAllServicesOfPromotion(leaderTerm);
   }
 
@@ -138,10 +135,5 @@ public final class LeaderTermComponentFactory implements PromotionActions {
     if (leading != null) {
       leading.resyncAfterQueueOverflow(intake);
     }
-  }
-
-  @Override
-  public void transferLeadership() {
-    transfers.transferToBestSuccessor();
   }
 }

@@ -8,6 +8,7 @@ import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.policy.PolicySettings;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -16,6 +17,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -48,6 +50,7 @@ public final class LocalReplicaRestorer {
   private @Nullable Outage outage;
 
   private int writesInFlight;
+  private boolean restored;
 
   /** Writes the local replica on another thread. */
   public interface ReplicaWriter {
@@ -78,7 +81,8 @@ public final class LocalReplicaRestorer {
       ReplicaWriter writes) {
     NodeConfig.Promotion promotion = config.promotion();
     this.deadlineNanos = promotion.deadline().toNanos();
-    this.minOutageNanos = QuorumLossDelays.minOutage(config.log().electionTimeout()).toNanos();
+    this.minOutageNanos =
+        TimeUnit.MILLISECONDS.toNanos(PolicySettings.of(config, tuning).minOutage());
     this.hasStrictGate =
         promotion.gate() == NodeConfig.Gate.STRICT && promotion.trackFile().isPresent();
     this.kinds = promotion.write();
@@ -88,16 +92,21 @@ public final class LocalReplicaRestorer {
     this.retry = new Backoff(tuning.transferPause(), MAX_RETRY_DELAY);
   }
 
+  /** Returns whether a write has ended or failed in this outage. */
+  boolean hasWriteEnded() {
+    return outage != null && outage.writesEnded > 0;
+  }
+
+  boolean isRestored() {
+    return restored;
+  }
+
   /**
-   * Returns whether the strict gate must wait for this outage's first write. A failed write ends
-   * the wait, and so does twice the deadline, because no other member may be left to serve.
+   * Records that this member has written all records as the leader or the VIP holder, or at an
+   * operator's request. They become outdated when it follows another leader.
    */
-  public boolean mustKeepGateClosed() {
-    Outage current = outage;
-    return hasStrictGate
-        && (current == null
-            || (current.writesEnded == 0
-                && System.nanoTime() - current.startNanos < 2 * deadlineNanos));
+  public void setRestored(boolean restored) {
+    this.restored = restored;
   }
 
   /** Ends the outage. Call while there is a quorum, or while this member must not serve. */
@@ -106,13 +115,8 @@ public final class LocalReplicaRestorer {
     retry.reset();
   }
 
-  /**
-   * Starts the writes that are due. Call several times a second while there is no quorum.
-   *
-   * @param restored whether this member has written all records as the leader or the VIP holder, or
-   *     at an operator's request
-   */
-  public void tick(boolean holdsVip, boolean restored) {
+  /** Starts the writes that are due. Call several times a second while there is no quorum. */
+  public void tick(boolean holdsVip) {
     Outage current = outage == null ? new Outage() : outage;
     outage = current;
     long now = System.nanoTime();

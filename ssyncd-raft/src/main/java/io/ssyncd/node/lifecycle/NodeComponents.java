@@ -39,25 +39,21 @@ import io.ssyncd.node.feed.StandbySyncScheduler;
 import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.ingest.RecordLimiter;
-import io.ssyncd.node.leader.EmptyClusterCheck;
-import io.ssyncd.node.leader.HandoverPrecheck;
+import io.ssyncd.node.leader.FactCollector;
 import io.ssyncd.node.leader.HandoverPreparation;
-import io.ssyncd.node.leader.HandoverToVipHolder;
 import io.ssyncd.node.leader.LeaderLeaseRenewer;
 import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.leader.LeaderTermComponentFactory;
-import io.ssyncd.node.leader.LeadershipTransferCoordinator;
-import io.ssyncd.node.leader.LeadershipTransferDelayer;
+import io.ssyncd.node.leader.LeadershipController;
 import io.ssyncd.node.leader.LocalReplicaRestorer;
-import io.ssyncd.node.leader.QuorumLossDelays;
-import io.ssyncd.node.leader.QuorumLossRecovery;
-import io.ssyncd.node.leader.VipHolderLeadershipRequester;
+import io.ssyncd.node.leader.PlannedHandovers;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MembershipMismatchCheck;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.RollingUpgradeGate;
-import io.ssyncd.node.members.SuccessorSelector;
 import io.ssyncd.node.merge.RecordMergeCoordinator;
+import io.ssyncd.node.policy.Decision;
+import io.ssyncd.node.policy.PolicySettings;
 import io.ssyncd.node.readiness.ReadinessChangeLogger;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.status.LeaderChangeHistory;
@@ -65,25 +61,32 @@ import io.ssyncd.node.status.MemberStatusPublisher;
 import io.ssyncd.node.status.NodeStateChangeNotifier;
 import io.ssyncd.node.status.NodeStatusAssembler;
 import io.ssyncd.node.status.ReadinessMonitor;
-import io.ssyncd.node.status.TrackFileUpdater;
-import io.ssyncd.node.status.TrackFileValuePolicy;
 import io.ssyncd.node.vip.LocalVipMonitor;
+import io.ssyncd.node.vip.TrackFile;
+import io.ssyncd.node.vip.TrackFileUpdater;
+import io.ssyncd.node.vip.VipFlapDetector;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.Feed;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Creates and wires together all components of a member. {@link NodeEventDispatcher} drives them,
  * and {@link NodeShutdown} shuts them down.
  */
 public final class NodeComponents {
+  private static final Logger log = LoggerFactory.getLogger("io.ssyncd.node.SyncNode");
+
   final NodeConfig config;
   final NodeTuning tuning;
   final ReplicatedLog raft;
@@ -101,20 +104,16 @@ public final class NodeComponents {
   final MemberStatusPublisher statusPublisher;
   final TrackFileUpdater track;
   public final ClusterMemberView members;
-  final SuccessorSelector successors;
   final ReadinessMonitor readiness;
   final ReadinessChangeLogger readinessLog = new ReadinessChangeLogger();
-  public final HandoverPrecheck transferChecks;
   final RollingUpgradeGate gate;
   final ClusterServiceRegistry services;
   public final ReplicaConsistencyChecker digests;
   public final ReplicatedStateBackupAndRestore snapshots;
-  public final LeadershipTransferCoordinator transfers;
-  public final HandoverAndMaintenanceCommands leadershipControl;
-  final VipHolderLeadershipRequester vipFollower;
-  final HandoverToVipHolder vipHolderHandover;
+  public final LeadershipController leadership;
+  public final PlannedHandovers plannedHandovers;
+  final VipFlapDetector vipFlaps;
   final NodeThreadWatchdog stallWatch;
-  final QuorumLossRecovery recovery;
   final LocalReplicaRestorer restorer;
   final LastKnownReplica lastKnown;
   public final LeaderTermComponentFactory leaderTerms;
@@ -188,18 +187,11 @@ public final class NodeComponents {
     this.members =
         new ClusterMemberView(
             raft, config.name(), tuning.memberStatusMaxAge(), config.clockLimit());
-    this.successors =
-        new SuccessorSelector(
-            members,
-            config.name(),
-            isVipExpectedToFollowLeader(config),
-            services::totalReplicationLagOf);
     this.gate = new RollingUpgradeGate(members, table, services.servicesByCode().keySet());
     this.proposer = new Proposer(raft, table, gate, loop, tuning);
     this.leaderClockOffset = new LeaderClockOffset(HostClock.system(), this::onClockOffsetChanged);
     TableView toWrite =
         new ClockAdjustedTableView(table, leaderClockOffset::leaderClockAheadOfLocalMs);
-    raft.preferHeirs(successors.raftMemberPreferenceOrder());
     this.purgeCompactor = new PostPurgeLogCompactor(raft);
     this.purges = new PurgeCoordinator(config, raft, table, proposer, members, purgeCompactor);
     this.digests =
@@ -208,10 +200,7 @@ public final class NodeComponents {
     this.snapshots =
         new ReplicatedStateBackupAndRestore(
             config, limits, table, proposer, raft, services.servicesByCode());
-    this.transfers =
-        new LeadershipTransferCoordinator(
-            config, tuning, loop, raft, members, successors, services, handoverPreparation);
-    this.vipFollower = new VipHolderLeadershipRequester(config, tuning, transfers, vipMonitor);
+    this.vipFlaps = new VipFlapDetector(config.promotion().following().holdDown());
     this.leaderTerms =
         new LeaderTermComponentFactory(
             config,
@@ -224,7 +213,6 @@ public final class NodeComponents {
             gate,
             feeds,
             services,
-            transfers,
             leaderClockOffset);
     this.promotion =
         new LeaderPromotion(
@@ -252,25 +240,6 @@ public final class NodeComponents {
             () -> loop.execute(this::onRecordsRestoredWithoutQuorum));
     this.clears = new LocalClearCommandExecutor(raft, feeds, loop);
     this.restorer = new LocalReplicaRestorer(config, tuning, loop, feeds, writes);
-    this.recovery =
-        new QuorumLossRecovery(
-            config,
-            tuning,
-            transfers,
-            vipMonitor::vipWatch,
-            new EmptyClusterCheck(table, freshness, clears::canDetectReplayedClearCommands),
-            members);
-    LeadershipTransferDelayer transferDelay =
-        new LeadershipTransferDelayer(
-            config.name(), loop, raft, members, recovery::needsLeadershipToReplicateSessions);
-    this.leadershipControl =
-        new HandoverAndMaintenanceCommands(
-            config,
-            transferDelay,
-            handoverPreparation,
-            transfers,
-            maintenanceMode,
-            this::onMaintenanceModeChanged);
     this.unrestorableRecords = new UnrestorableRecordsCheck(config, table, feeds);
     this.readiness =
         new ReadinessMonitor(
@@ -283,58 +252,53 @@ public final class NodeComponents {
                 unrestorableRecords,
                 services,
                 members,
-                promotion::stateSnapshot,
+                promotion::snapshot,
                 vipMonitor::vipWatch,
                 this::readinessToHoldVip,
                 maintenanceMode::isEnabled,
                 clears::canDetectReplayedClearCommands,
                 new StandbyRunsProxiesMarkerFile(
                     config.dataDirectory(), threads.persistence()::execute)));
-    this.transferChecks =
-        new HandoverPrecheck(
-            config.name(),
-            raft,
-            members,
-            successors,
-            readiness::localReadiness,
-            () -> vipMonitor.vipWatch().holdsVip() || feeds.hasRecentClientTraffic(),
-            config.promotion().drawsAddress());
-    this.vipHolderHandover = new HandoverToVipHolder(config, raft, members, successors, transfers);
-    this.track =
-        new TrackFileUpdater(
-            config,
-            maintenanceMode,
-            raft,
-            threads.trackFileWriter(),
-            promotion::stateSnapshot,
-            readiness::localReadiness,
-            feeds,
-            vipMonitor,
-            members,
-            successors,
-            recovery::needsLeadershipToReplicateSessions,
-            transfers,
-            lastKnown::current,
-            unrestorableRecords,
-            vipHolderHandover,
-            restorer);
+    this.track = new TrackFileUpdater(config, maintenanceMode, threads.trackFileWriter());
+    PolicySettings policySettings = PolicySettings.of(config, tuning);
+    FactCollector facts =
+        new FactCollector(
+            policySettings,
+            new FactCollector.Sources(
+                raft,
+                members,
+                services,
+                promotion,
+                vipMonitor,
+                restorer,
+                feeds,
+                lastKnown,
+                freshness,
+                maintenanceMode,
+                this::hasCaughtUp,
+                readiness::localReadiness));
+    this.leadership =
+        new LeadershipController(policySettings, facts, raft, services, handoverPreparation, track);
+    this.plannedHandovers =
+        new PlannedHandovers(
+            config, policySettings, loop, raft, services, facts, leadership, handoverPreparation);
     this.statusPublisher =
         new MemberStatusPublisher(
             raft,
-            promotion::stateSnapshot,
+            promotion::snapshot,
             feeds,
             vipMonitor,
             digests,
             gate,
             services,
-            recovery::needsLeadershipToReplicateSessions,
+            leadership,
             purgeCompactor,
             readiness);
     this.changes =
         new NodeStateChangeNotifier(
             raft,
-            promotion::stateSnapshot,
-            QuorumLossDelays.minOutage(config.log().electionTimeout()),
+            promotion::snapshot,
+            Duration.ofMillis(policySettings.minOutage()),
             observers.listeners());
     this.lease = new LeaderLeaseRenewer(raft, loop, config.log().electionTimeout());
     OperatorCommandExecutor commands =
@@ -379,12 +343,10 @@ public final class NodeComponents {
             limits,
             this::vipStatus,
             vipMonitor,
+            leadership,
             Arrays.asList(
                 this::membershipMismatchWarning,
-                vipFollower::warning,
-                recovery::warning,
-                transfers::warning,
-                transfers::missingPoundEventsWarning,
+                vipFlaps::warning,
                 followerTraffic::warning,
                 standbySync::syncLagWarning,
                 track::warning,
@@ -425,11 +387,20 @@ public final class NodeComponents {
   }
 
   /**
-   * Returns whether the VIP is assumed to follow the leader, which is the case unless leadership is
-   * configured to follow the VIP.
+   * Turns maintenance mode on or off. Blocks while the leader prepares its handover, and while the
+   * setting is written to disk.
    */
-  private static boolean isVipExpectedToFollowLeader(NodeConfig config) {
-    return !config.promotion().following().leadership();
+  public void setMaintenanceMode(boolean enabled) throws IOException {
+    if (config.witness()) {
+      throw new IllegalArgumentException(
+          "A witness serves no clients, so it has no maintenance mode.");
+    }
+    if (enabled) {
+      handoverPreparation.prepareIfLeader().join();
+    }
+    maintenanceMode.setEnabled(enabled);
+    log.info("{} is {} maintenance mode.", config.name(), enabled ? "now in" : "not in");
+    threads.node().execute(dispatcher::onVipMoved);
   }
 
   // The following methods are callbacks that are passed to the components' constructors. Each
@@ -437,9 +408,7 @@ public final class NodeComponents {
   // circular dependencies between the components.
 
   private Readiness readinessToHoldVip() {
-    return vipMonitor
-        .readinessToTakeVip(track.currentTrackFileValue())
-        .worseOf(track.checkTrackFileWritable());
+    return vipMonitor.readinessToTakeVip(track.value()).worseOf(track.readiness());
   }
 
   private boolean hasCaughtUp() {
@@ -466,12 +435,9 @@ public final class NodeComponents {
     dispatcher.onPromotionStateChanged();
   }
 
-  private void onMaintenanceModeChanged() {
-    dispatcher.onMaintenanceModeChanged();
-  }
-
   private void onRecordsRestoredWithoutQuorum() {
-    track.onRecordsRestoredWithoutQuorum();
+    restorer.setRestored(true);
+    leadership.tick();
   }
 
   /**
@@ -493,15 +459,30 @@ public final class NodeComponents {
   }
 
   private NodeStatus.AddressStatus vipStatus() {
-    TrackFileValuePolicy.TrackFileValue trackValue = track.currentTrackValue();
+    Decision decision = leadership.lastDecision();
+    boolean tracked = config.promotion().trackFile().isPresent();
+    String caveat = decision.track() == TrackFile.READY ? describeWhyLeaderMayLackSessions() : null;
     return new NodeStatus.AddressStatus(
-        trackValue == null ? null : trackValue.value(),
-        trackValue == null ? null : trackValue.why(),
+        tracked ? decision.track() : null,
+        tracked ? decision.trackWhy() + (caveat == null ? "" : ", but " + caveat) : null,
         vipMonitor.vipWatch().vipLocationName(),
         vipMonitor.vrrpInstanceStates(),
-        vipFollower.vipMoveCount(),
+        vipFlaps.moveCount(),
         vipMonitor.parsedNotificationCount(),
-        vipMonitor.malformedNotificationCount());
+        vipMonitor.malformedNotificationCount(),
+        decision.rule().word(),
+        decision.why());
+  }
+
+  private @Nullable String describeWhyLeaderMayLackSessions() {
+    String left = unrestorableRecords.describeUnrestorableRecords();
+    if (left != null) {
+      return "this member does not restore " + left;
+    }
+    return vipMonitor.vipWatch().isVipLocationKnown() || leadership.lastFacts().local().hasRecords()
+        ? null
+        : "the replicated state is empty, and this member cannot tell which member serves clients"
+            + " because promotion.vip is not set";
   }
 
   /**

@@ -5,7 +5,6 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.concurrent.AdaptiveTicker;
-import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
@@ -13,7 +12,6 @@ import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.SinkState;
 import io.ssyncd.node.leader.LeaderPromotion;
-import io.ssyncd.node.leader.PromotionState;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.vip.VipWatch;
@@ -24,7 +22,6 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
-import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -95,7 +92,7 @@ public final class NodeEventDispatcher {
         components.members,
         components.table);
     components.vipMonitor.start();
-    components.recovery.detectPreexistingSessions();
+    components.leadership.tick();
     components.track.start(components.tuning.trackFileInterval());
     components.threads.node().execute(components.changes::notifyIfStateChanged);
   }
@@ -180,20 +177,12 @@ public final class NodeEventDispatcher {
     return Duration.ofNanos(System.nanoTime() - tickedNanos);
   }
 
-  /**
-   * Re-evaluates leadership and the track file after maintenance mode was turned on or off.
-   * Thread-safe.
-   */
-  public void onMaintenanceModeChanged() {
-    components.threads.node().execute(this::onVipMoved);
-  }
-
-  /** Stops this member from requesting leadership, because it is shutting down. */
   void onShutdown() {
     closing = true;
+    components.leadership.onShutdown();
   }
 
-  /** Re-evaluates the member's state and publishes it after the VIP arrived or left. */
+  /** Re-evaluates the member's state and publishes it after the VIP or maintenance mode changed. */
   void onVipMoved() {
     leaveIdleState();
     tick();
@@ -211,7 +200,7 @@ public final class NodeEventDispatcher {
     components.changes.notifyIfStateChanged();
     updateLeaderChangeHistory(components.raft.status());
     components.readiness.recompute();
-    components.track.recomputeTrackFileValue();
+    components.leadership.tick();
     components.statusPublisher.publish();
   }
 
@@ -223,13 +212,9 @@ public final class NodeEventDispatcher {
   private void reconcileWithReplicatedState() {
     // A slow first commit can outlast a new leader's lease, which would abort its first write.
     components.lease.tick(components.raft.status(), components.promotion.leaderTerm());
-    boolean handoverWasPostponed = components.promotion.shouldPostponeHandover();
     components.promotion.continueOrRestartPromotion();
     if (!components.config.witness()) {
       components.feeds.reconcileEndpointsWithReplicationState();
-    }
-    if (handoverWasPostponed) {
-      tick();
     }
   }
 
@@ -256,7 +241,7 @@ public final class NodeEventDispatcher {
   }
 
   private boolean isSettled() {
-    NodeState state = components.promotion.stateSnapshot().state();
+    NodeState state = components.promotion.snapshot().state();
     return (state == NodeState.FOLLOWER || state == NodeState.INGESTING)
         && components.readiness.reportedReadiness().resourcesWithProblems().isEmpty();
   }
@@ -298,30 +283,8 @@ public final class NodeEventDispatcher {
     components.lease.tick(now, promotion.leaderTerm());
     promotion.tick(now, vip.mayHoldVip());
     components.readiness.recompute();
-    MemberReadiness readiness = components.readiness.localReadiness();
-    if (components.config.witness()) {
-      components.transfers.handOverIfLeader(promotion.isLeader());
-    } else if (components.maintenanceMode.isEnabled()) {
-      components.transfers.recordLocalReadiness(readiness);
-      components.transfers.handOverIfLeader(promotion.isLeader());
-    } else {
-      components.transfers.handOverToVipHolderAfterHoldDown(isLeadingWithoutVip(), readiness);
-      components.transfers.handOverIfNotReady(
-          promotion.isLeader() && !promotion.shouldPostponeHandover(), readiness);
-      if (!closing) {
-        components.vipFollower.tick(now);
-        if (!promotion.shouldPostponeHandover()) {
-          components.vipHolderHandover.handOverIfVipHolderIsHealthy(
-              promotion.stateSnapshot(), vip, readiness);
-        }
-        components.recovery.tick(
-            now,
-            promotion.stateSnapshot(),
-            components.successors.isSaferFailoverTarget(now.leader(), readiness),
-            components.track.hasRestoredRecordsWithoutQuorum(),
-            this::whenLocalChangesCommitted);
-      }
-    }
+    components.leadership.tick();
+    recordVipLocation(now, vip);
     LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
     if (leading != null) {
       leading.resyncIfBackBelowRecordLimit(components.limits);
@@ -329,12 +292,21 @@ public final class NodeEventDispatcher {
     restoreLocalReplicaIfNeeded(now, vip);
     components.freshness.markUpToDateIfCaughtUp(now, components.table.appliedIndex());
     components.merge.tick(components.feeds.allFeeds());
-    components.standbySync.tick(now, promotion.stateSnapshot().state());
+    components.standbySync.tick(now, promotion.snapshot().state());
     // A leader assumes that its followers have the same standby sync settings.
     components.raft.setAnnounceEveryCommit(components.standbySync.writesAnyFeedOnCommit());
     components.changes.tick(now);
     updateLeaderChangeHistory(now);
-    components.track.recomputeTrackFileValue();
+  }
+
+  private void recordVipLocation(LogStatus now, VipWatch vip) {
+    // A killed keepalived leaves the address on the interface, although traffic goes elsewhere.
+    boolean here = vip.holdsVip() && !components.vipMonitor.isKeepalivedUnexpectedlyStopped();
+    boolean leads = components.config.name().equals(now.leader());
+    boolean followedLeader =
+        !components.config.promotion().following().leadership()
+            && (here ? leads : now.quorum() && now.leader() != null && !leads);
+    components.vipFlaps.record(here, followedLeader, System.nanoTime());
   }
 
   private void restoreLocalReplicaIfNeeded(LogStatus now, VipWatch vip) {
@@ -346,7 +318,7 @@ public final class NodeEventDispatcher {
     if (now.quorum() || components.config.witness() || components.maintenanceMode.isEnabled()) {
       components.restorer.reset();
     } else if (!closing) {
-      components.restorer.tick(vip.holdsVip(), components.track.hasRestoredRecordsWithoutQuorum());
+      components.restorer.tick(vip.holdsVip());
     }
   }
 
@@ -355,26 +327,8 @@ public final class NodeEventDispatcher {
         now,
         leader ->
             leader.equals(components.config.name())
-                ? components.promotion.stateSnapshot().state()
+                ? components.promotion.snapshot().state()
                 : components.members.state(leader));
-  }
-
-  private CompletableFuture<Void> whenLocalChangesCommitted() {
-    LeaderFeeds leading = components.promotion.leaderFeedsOfCurrentTerm();
-    return leading == null ? new CompletableFuture<>() : leading.whenPendingChangesCommitted();
-  }
-
-  /**
-   * Returns whether this member is the leader but does not hold the VIP. A new leader is not
-   * expected to hold the VIP at once. The result is therefore false until it has restored all
-   * records to Pound and the kernel, or until {@code promotion.deadline} has passed.
-   */
-  private boolean isLeadingWithoutVip() {
-    PromotionState.PromotionSnapshot view = components.promotion.stateSnapshot();
-    long age = System.nanoTime() - view.electedNanos();
-    return view.leads()
-        && !components.vipMonitor.vipWatch().mayHoldVip()
-        && (view.allRecordsRestored() || age >= components.config.promotion().deadline().toNanos());
   }
 
   private void refreshClusterViewAndPublishStatus() {

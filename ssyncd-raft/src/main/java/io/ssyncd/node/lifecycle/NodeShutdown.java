@@ -1,12 +1,14 @@
 package io.ssyncd.node.lifecycle;
 
 import io.ssyncd.log.Role;
+import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LeaderFeeds;
+import io.ssyncd.node.leader.LeadershipController;
+import io.ssyncd.node.policy.LeadershipPolicy;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -34,9 +36,11 @@ public final class NodeShutdown {
   private static final Logger log = LoggerFactory.getLogger(NodeShutdown.class);
 
   private final NodeComponents components;
+  private final int failuresBeforeShutdown;
 
   public NodeShutdown(NodeComponents components) {
     this.components = components;
+    this.failuresBeforeShutdown = components.leadership.failedTransferCount();
   }
 
   /**
@@ -44,7 +48,7 @@ public final class NodeShutdown {
    * acting as the leader.
    */
   public void commitPendingChangesAndStopLeading() {
-    if (components.successors.findBestSuccessor().isPresent()) {
+    if (components.leadership.bestSuccessor() != null) {
       components.handoverPreparation.prepareIfLeader().join();
     }
     CompletableFuture<Void> committed = new CompletableFuture<>();
@@ -72,37 +76,37 @@ public final class NodeShutdown {
     loop.execute(
         () -> {
           components.promotion.close();
+          components.leadership.tick();
           ended.complete(null);
         });
     boolean unused = awaitSuccessWithin(ended, STEP_TIMEOUT);
   }
 
   /**
-   * Hands leadership over and waits until the successor has taken the VIP. Without the wait, this
-   * host would lose the VIP as soon as this process exits, and keepalived could give the VIP to any
-   * member. Call after {@link #commitPendingChangesAndStopLeading}.
+   * Waits until the successor that the leadership policy chose has taken the VIP. Without the wait,
+   * this host would lose the VIP as soon as this process exits, and keepalived could give the VIP
+   * to any member. Call after {@link #commitPendingChangesAndStopLeading}.
    */
   public void handOverVip() {
-    Optional<String> successor = components.successors.findBestSuccessor();
-    if (!components.track.isKeepingVipUntilNextLeaderIsReady() || successor.isEmpty()) {
+    LeadershipController leadership = components.leadership;
+    NodeConfig.Promotion promotion = components.config.promotion();
+    if (!promotion.drawsAddress()
+        || !leadership.mayRetainVip()
+        || leadership.bestSuccessor() == null) {
       return;
     }
-    CompletableFuture<Void> transfer =
-        isLeader()
-            ? components.raft.transfer(successor.get())
-            : CompletableFuture.completedFuture(null);
-    // Stop waiting if no successor is left, or if this member still leads after the transfer. The
-    // latter means that the transfer failed or the successor handed leadership back.
     BooleanSupplier failed =
         () ->
-            (transfer.isDone() && isLeader())
-                || components.successors.findBestSuccessor().isEmpty();
+            (leadership.failedTransferCount() > failuresBeforeShutdown && isLeader())
+                || leadership.bestSuccessor() == null;
     Duration timeout =
         Collections.min(
-            List.of(MAX_HANDOVER_WAIT, components.track.maxTimeToKeepVipAfterStepDown()));
+            List.of(
+                MAX_HANDOVER_WAIT,
+                promotion.deadline().plusMillis(LeadershipPolicy.PREEMPTION_TIME)));
     boolean ended =
-        awaitCondition(() -> !components.track.mayRetainVip() || failed.getAsBoolean(), timeout);
-    if (!ended || components.track.mayRetainVip()) {
+        awaitCondition(() -> !leadership.mayRetainVip() || failed.getAsBoolean(), timeout);
+    if (!ended || leadership.mayRetainVip()) {
       log.warn("No other member has taken the VIP yet. This member stops anyway.");
     } else if (!awaitCondition(
         () -> components.merge.queues().stream().allMatch(q -> q.depth() == 0), STEP_TIMEOUT)) {

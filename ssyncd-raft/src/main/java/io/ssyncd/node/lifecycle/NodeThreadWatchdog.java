@@ -1,9 +1,5 @@
 package io.ssyncd.node.lifecycle;
 
-import io.ssyncd.log.Role;
-import io.ssyncd.node.MemberReadiness;
-import io.ssyncd.node.Readiness;
-import io.ssyncd.node.readiness.MemberReadinessRanking;
 import io.ssyncd.node.vip.HeartbeatFile;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -17,7 +13,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A stuck node thread stops updating the heartbeat file that keepalived checks. The member would
  * still remain the leader, because Raft runs on other threads. A separate watchdog thread therefore
- * transfers leadership and lowers the value in keepalived's track file.
+ * runs the leadership policy in its place.
  *
  * <p>The watchdog counts missed heartbeats instead of measuring time, so a pause of the whole
  * process does not count as a stall. Raft's election timeout covers that case.
@@ -51,10 +47,8 @@ final class NodeThreadWatchdog {
    */
   private final AtomicBoolean writeQueued = new AtomicBoolean();
 
-  // Whether the node thread is stalled. Only the watchdog thread accesses stalled and
-  // nextTransferNanos.
+  /** Only the watchdog thread accesses this field. */
   private boolean stalled;
-  private long nextTransferNanos = System.nanoTime();
 
   NodeThreadWatchdog(NodeComponents components) {
     this.components = components;
@@ -105,44 +99,7 @@ final class NodeThreadWatchdog {
     }
     if (stalled) {
       components.statusPublisher.publishStalledStatus();
+      components.leadership.tickWhileStalled();
     }
-    if (components.config.promotion().drawsAddress()) {
-      moveVipAwayIfStalled();
-    }
-  }
-
-  private void moveVipAwayIfStalled() {
-    boolean leads = stalled && components.raft.status().role() == Role.LEADER;
-    components.track.setNodeThreadStalled(stalled && !leads);
-    if (leads && System.nanoTime() - nextTransferNanos >= 0) {
-      components
-          .successors
-          .findBestSuccessorMatching(this::isHealthierThanStalledLeader, components.raft.status())
-          .ifPresent(this::transferLeadershipTo);
-    }
-  }
-
-  /**
-   * Returns whether the given member could serve more clients than this leader. The comparison
-   * assumes that this leader serves no clients, because its node thread is stalled.
-   */
-  private boolean isHealthierThanStalledLeader(MemberReadiness member) {
-    Readiness stuck = Readiness.unavailable("the member's main loop is stalled");
-    return MemberReadinessRanking.hasFewerOutages(
-        member, components.readiness.localReadiness().with(MemberReadiness.DAEMON, stuck));
-  }
-
-  private void transferLeadershipTo(String successor) {
-    nextTransferNanos = System.nanoTime() + components.tuning.transferPause().toNanos();
-    var unused =
-        components
-            .raft
-            .transfer(successor)
-            .whenComplete(
-                (done, error) -> {
-                  if (error != null) {
-                    log.warn("The handover to {} failed: {}", successor, error.toString());
-                  }
-                });
   }
 }

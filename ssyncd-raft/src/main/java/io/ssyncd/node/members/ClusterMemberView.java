@@ -79,7 +79,7 @@ public final class ClusterMemberView {
                 Readiness.catchingUp(
                     "the member has not reported its state yet", 0, Duration.ZERO)));
 
-    static MemberInfo of(LogMember member) {
+    public static MemberInfo of(LogMember member) {
       return new MemberInfo(member, MemberStatusCodec.decode(member.notice()));
     }
 
@@ -151,7 +151,7 @@ public final class ClusterMemberView {
    * Returns whether the member was the leader within {@link #RECENT_LEADER_WINDOW}. Such a member
    * may have crashed and still appear reachable.
    */
-  synchronized boolean wasRecentlyLeader(String member) {
+  public synchronized boolean wasRecentlyLeader(String member) {
     return member.equals(lastLeader)
         && System.nanoTime() - ledNanos < RECENT_LEADER_WINDOW.toNanos();
   }
@@ -242,7 +242,7 @@ public final class ClusterMemberView {
   /**
    * Returns a member's readiness plus its replication lag, which the member cannot measure itself.
    */
-  private MemberReadiness readinessIncludingReplicationLag(MemberInfo member) {
+  public MemberReadiness readinessIncludingReplicationLag(MemberInfo member) {
     MemberReadiness its = member.readiness();
     MemberStatusMessage statusMessage = member.statusMessage();
     if (statusMessage == null || !its.reported() || member.member().witness()) {
@@ -299,14 +299,15 @@ public final class ClusterMemberView {
         .findFirst();
   }
 
-  boolean isLaggingBehindLog(MemberInfo member, LogStatus status) {
-    return exceedsLagLimit(buildMemberStatus(member, status, null, null));
+  public boolean isLaggingBehindLog(MemberStatusMessage status) {
+    return pastCommitIndex(statusMaxAge) - status.appliedIndex() > MAX_LAG_ENTRIES
+        || replicationLagMs(status.appliedIndex(), statusMaxAge) > MAX_LAG_MS;
   }
 
   private NodeStatus.MemberStatus buildMemberStatus(
       MemberInfo memberInfo,
       LogStatus status,
-      @Nullable NodeState ownState,
+      NodeState ownState,
       @Nullable MemberReadiness readiness) {
     LogMember member = memberInfo.member();
     boolean isSelf = member.name().equals(self);
@@ -485,49 +486,6 @@ public final class ClusterMemberView {
         members.stream().filter(NodeStatus.MemberStatus::voter).toList();
     long reachableVoters = voters.stream().filter(NodeStatus.MemberStatus::reachable).count();
     return reachableVoters > voters.size() / 2;
-  }
-
-  /**
-   * Returns whether another eligible member served clients without a quorum and may have
-   * unreplicated sessions.
-   */
-  public boolean hasAnyPeerServedClientsWithoutQuorum() {
-    return listMembers().stream()
-        .anyMatch(
-            known ->
-                isEligibleSuccessor(known)
-                    && known.statusMessage() != null
-                    && known.statusMessage().servedWithoutQuorum());
-  }
-
-  /**
-   * Returns the other balancers that have sent no status message since this daemon started, and so
-   * may be serving clients unnoticed.
-   */
-  public List<String> balancersWithoutStatusMessage() {
-    return listMembers().stream()
-        .filter(known -> known.statusMessage() == null && !known.member().witness())
-        .map(known -> known.member().name())
-        .filter(name -> !name.equals(self))
-        .toList();
-  }
-
-  /**
-   * Returns whether a member is another reachable voter that is neither a witness nor in
-   * maintenance mode.
-   */
-  boolean isEligibleSuccessor(MemberInfo memberInfo) {
-    LogMember member = memberInfo.member();
-    return !member.name().equals(self)
-        && !member.witness()
-        && member.voter()
-        && member.reachable()
-        && !memberInfo.readiness().isInMaintenance();
-  }
-
-  /** Returns whether the member last reported that it is in maintenance mode. */
-  public boolean isInMaintenanceMode(String member) {
-    return find(member).filter(known -> known.readiness().isInMaintenance()).isPresent();
   }
 
   /** Returns the warnings about cluster members, such as unreachable, lagging or not ready. */

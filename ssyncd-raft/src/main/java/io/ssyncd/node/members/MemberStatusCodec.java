@@ -62,6 +62,9 @@ public final class MemberStatusCodec {
   /** The tag of the software version field. Release 1.0.0 neither sends nor reads it. */
   private static final int RELEASE = 17;
 
+  /** The tag of an empty field that is present if the replica has records. */
+  private static final int HAS_RECORDS = 18;
+
   /**
    * The maximum number of bytes that the record digests of all farms, tables and maps may occupy in
    * one status message. The limit leaves space for the configuration digests in the same message.
@@ -87,6 +90,9 @@ public final class MemberStatusCodec {
     putFieldHeader(to, HOLDS_VIP, 1).put((byte) (message.holdsVip() ? 1 : 0));
     putFieldHeader(to, SERVED_ALONE, 1).put((byte) (message.servedWithoutQuorum() ? 1 : 0));
     putFieldHeader(to, STARTED, 8).putLong(message.startedMs());
+    if (message.hasRecords()) {
+      putFieldHeader(to, HAS_RECORDS, 0);
+    }
     if (message.purgedIndex() != 0) {
       putFieldHeader(to, PURGED, 8).putLong(message.purgedIndex());
     }
@@ -223,6 +229,7 @@ public final class MemberStatusCodec {
     MemberReadiness readiness = null;
     SortedSet<String> parts = new TreeSet<>();
     String release = null;
+    boolean hasRecords = false;
     while (from.hasRemaining()) {
       int tag = from.get() & 0xff;
       int length = from.getShort() & 0xffff;
@@ -258,6 +265,7 @@ public final class MemberStatusCodec {
         case READINESS -> readiness = ReadinessCodec.decode(body);
         case PART -> parts.add(readName(body));
         case RELEASE -> release = readName(body);
+        case HAS_RECORDS -> hasRecords = true;
         default -> {
           // Skip a field with an unknown tag, which a newer release may send.
         }
@@ -284,7 +292,8 @@ public final class MemberStatusCodec {
         services,
         readiness == null ? health.toReadiness() : readiness,
         parts,
-        release);
+        release,
+        hasRecords);
   }
 
   /** Reads the digest of one farm, table or map, and skips it if its record kind is unknown. */

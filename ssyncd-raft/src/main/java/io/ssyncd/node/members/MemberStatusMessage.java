@@ -37,6 +37,8 @@ import org.jspecify.annotations.Nullable;
  * @param parts the {@linkplain Endpoint#optionalHostFeatures optional features} that the host has,
  *     such as a source NAT rule
  * @param release the software version, such as {@code 1.1.0}; null if not reported
+ * @param hasRecords whether the member's replica has records; releases before 1.2.0 do not report
+ *     it
  */
 public record MemberStatusMessage(
     long appliedIndex,
@@ -53,7 +55,8 @@ public record MemberStatusMessage(
     SortedMap<Integer, Bytes> services,
     MemberReadiness readiness,
     Set<String> parts,
-    @Nullable String release) {
+    @Nullable String release,
+    boolean hasRecords) {
 
   /**
    * Creates the status message of a member that runs ssyncd 1.0.0. That release reports no
@@ -87,7 +90,8 @@ public record MemberStatusMessage(
         services,
         health.toReadiness(),
         Set.of(),
-        null);
+        null,
+        /* hasRecords= */ false);
   }
 
   public MemberStatusMessage {

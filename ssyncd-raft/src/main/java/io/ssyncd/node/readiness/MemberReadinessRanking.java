@@ -4,9 +4,9 @@ import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Readiness.Impact;
 import java.util.Comparator;
+import java.util.Map;
 import java.util.Set;
-import java.util.TreeSet;
-import java.util.function.Predicate;
+import java.util.function.BiPredicate;
 
 /**
  * Compares members by their readiness for a failover. Cluster-wide problems ({@link
@@ -37,20 +37,17 @@ public final class MemberReadinessRanking {
    * operator, and finally the shorter estimated time to catch up.
    */
   public static final Comparator<MemberReadiness> SUCCESSOR_ORDER =
-      Comparator.<MemberReadiness>comparingInt(
-              member -> resourcesWithProblems(member, TOTAL_OUTAGE).size())
-          .thenComparingInt(member -> resourcesWithProblems(member, OUTAGE).size())
-          .thenComparingInt(member -> resourcesWithProblems(member, LOSS).size())
-          .thenComparingInt(member -> resourcesWithProblems(member, DELAY).size())
+      Comparator.<MemberReadiness>comparingInt(member -> countProblems(member, TOTAL_OUTAGE))
+          .thenComparingInt(member -> countProblems(member, OUTAGE))
+          .thenComparingInt(member -> countProblems(member, LOSS))
+          .thenComparingInt(member -> countProblems(member, DELAY))
           // Break a tie between two faults of equal severity. A Pound that sends no session events
           // is worse than a Pound that rejects restored sessions, because only the former prevents
           // new sessions from being replicated.
           .thenComparingInt(
-              member ->
-                  resourcesMatching(member, its -> its.impact() == Impact.NOT_REPLICATED).size())
-          .thenComparingInt(
-              member -> resourcesMatching(member, its -> severity(its) == OUTAGE).size())
-          .thenComparingInt(member -> resourcesMatching(member, Readiness::deliberate).size())
+              member -> count(member, (resource, its) -> its.impact() == Impact.NOT_REPLICATED))
+          .thenComparingInt(member -> count(member, (resource, its) -> severity(its) == OUTAGE))
+          .thenComparingInt(member -> count(member, (resource, its) -> its.deliberate()))
           .thenComparingLong(MemberReadinessRanking::estimatedCatchUpMs)
           .reversed();
 
@@ -86,10 +83,11 @@ public final class MemberReadinessRanking {
   private static boolean hasFewerProblems(
       MemberReadiness member, MemberReadiness other, int minSeverityToCompare) {
     for (int level = TOTAL_OUTAGE; level >= minSeverityToCompare; level--) {
-      Set<String> its = resourcesWithProblems(member, level);
-      Set<String> others = resourcesWithProblems(other, level);
-      if (!its.equals(others)) {
-        return others.containsAll(its);
+      if (hasProblemThatOtherLacks(member, other, level)) {
+        return false;
+      }
+      if (hasProblemThatOtherLacks(other, member, level)) {
+        return true;
       }
     }
     return false;
@@ -106,10 +104,11 @@ public final class MemberReadinessRanking {
   public static boolean isSuccessorWorseThanLeader(
       MemberReadiness successor, MemberReadiness leader) {
     for (int level = TOTAL_OUTAGE; level >= LOSS; level--) {
-      Set<String> targets = resourcesWithProblems(successor, level);
-      Set<String> leaders = resourcesWithProblems(leader, level);
-      if (!targets.equals(leaders)) {
-        return !leaders.containsAll(targets);
+      if (hasProblemThatOtherLacks(successor, leader, level)) {
+        return true;
+      }
+      if (hasProblemThatOtherLacks(leader, successor, level)) {
+        return false;
       }
     }
     return false;
@@ -122,7 +121,7 @@ public final class MemberReadinessRanking {
    * leader that cannot replicate new sessions therefore does not hand over to a member that would
    * lose the existing ones.
    */
-  static int severity(Readiness readiness) {
+  public static int severity(Readiness readiness) {
     return switch (readiness.impact()) {
       case NONE -> 0;
       case DELAY -> DELAY;
@@ -131,22 +130,39 @@ public final class MemberReadinessRanking {
     };
   }
 
-  private static Set<String> resourcesWithProblems(MemberReadiness member, int minSeverity) {
-    Set<String> subjects =
-        resourcesMatching(
-            member, its -> its.isProblem() && severity(its) >= Math.min(minSeverity, OUTAGE));
-    if (minSeverity == TOTAL_OUTAGE) {
-      subjects.retainAll(WHOLE_HOST);
+  private static boolean hasProblemThatOtherLacks(
+      MemberReadiness member, MemberReadiness other, int minSeverity) {
+    for (Map.Entry<String, Readiness> each : member.subjects().entrySet()) {
+      String resource = each.getKey();
+      if (isProblem(resource, each.getValue(), minSeverity)
+          && !isProblem(resource, other.readinessFor(resource), minSeverity)) {
+        return true;
+      }
     }
-    return subjects;
+    return false;
   }
 
-  private static Set<String> resourcesMatching(
-      MemberReadiness member, Predicate<Readiness> readinessFilter) {
-    Set<String> subjects = new TreeSet<>(member.subjects().keySet());
-    subjects.remove(MemberReadiness.CLUSTER);
-    subjects.removeIf(subject -> !readinessFilter.test(member.readinessFor(subject)));
-    return subjects;
+  private static boolean isProblem(String resource, Readiness readiness, int minSeverity) {
+    return readiness.isProblem()
+        && severity(readiness) >= Math.min(minSeverity, OUTAGE)
+        && (minSeverity == TOTAL_OUTAGE
+            ? WHOLE_HOST.contains(resource)
+            : !resource.equals(MemberReadiness.CLUSTER));
+  }
+
+  private static int countProblems(MemberReadiness member, int minSeverity) {
+    return count(member, (resource, readiness) -> isProblem(resource, readiness, minSeverity));
+  }
+
+  private static int count(MemberReadiness member, BiPredicate<String, Readiness> filter) {
+    int count = 0;
+    for (Map.Entry<String, Readiness> each : member.subjects().entrySet()) {
+      if (!each.getKey().equals(MemberReadiness.CLUSTER)
+          && filter.test(each.getKey(), each.getValue())) {
+        count++;
+      }
+    }
+    return count;
   }
 
   private static long estimatedCatchUpMs(MemberReadiness member) {

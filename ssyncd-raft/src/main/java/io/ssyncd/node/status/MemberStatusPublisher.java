@@ -7,7 +7,8 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.admin.PostPurgeLogCompactor;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.node.leader.PromotionState;
+import io.ssyncd.node.leader.LeaderPromotion;
+import io.ssyncd.node.leader.LeadershipController;
 import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.members.MemberStatusMessage;
@@ -22,7 +23,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -37,13 +37,13 @@ public final class MemberStatusPublisher {
       MemberStatusPublisher.class.getPackage().getImplementationVersion();
 
   private final ReplicatedLog raft;
-  private final Supplier<PromotionState.PromotionSnapshot> promotion;
+  private final Supplier<LeaderPromotion.Snapshot> promotion;
   private final LocalFeedRegistry feeds;
   private final LocalVipMonitor vipMonitor;
   private final ReplicaConsistencyChecker digests;
   private final RollingUpgradeGate gate;
   private final ClusterServiceRegistry services;
-  private final BooleanSupplier uncommitted;
+  private final LeadershipController leadership;
   private final PostPurgeLogCompactor purged;
   private final ReadinessMonitor monitor;
   private final long startedMs = System.currentTimeMillis();
@@ -52,13 +52,13 @@ public final class MemberStatusPublisher {
 
   public MemberStatusPublisher(
       ReplicatedLog raft,
-      Supplier<PromotionState.PromotionSnapshot> promotion,
+      Supplier<LeaderPromotion.Snapshot> promotion,
       LocalFeedRegistry feeds,
       LocalVipMonitor vipMonitor,
       ReplicaConsistencyChecker digests,
       RollingUpgradeGate gate,
       ClusterServiceRegistry services,
-      BooleanSupplier uncommitted,
+      LeadershipController leadership,
       PostPurgeLogCompactor purged,
       ReadinessMonitor monitor) {
     this.raft = raft;
@@ -68,7 +68,7 @@ public final class MemberStatusPublisher {
     this.digests = digests;
     this.gate = gate;
     this.services = services;
-    this.uncommitted = uncommitted;
+    this.leadership = leadership;
     this.purged = purged;
     this.monitor = monitor;
   }
@@ -76,12 +76,18 @@ public final class MemberStatusPublisher {
   /** Sends this member's status message to the other members if it has changed. */
   public void publish() {
     MemberReadiness readiness = monitor.reportedReadiness();
+    if (leadership.lastFacts().local().stopping()) {
+      // This keeps the successor from handing leadership back.
+      readiness =
+          readiness.with(
+              MemberReadiness.DAEMON, Readiness.unavailable("the member is shutting down"));
+    }
     publish(
         new MemberStatusMessage(
             raft.status().appliedIndex(),
             promotion.get().state(),
             vipMonitor.vipWatch().holdsVip(),
-            uncommitted.getAsBoolean(),
+            leadership.lastDecision().unreplicated(),
             startedMs,
             FarmHealth.of(readiness),
             configurationDigests(),
@@ -92,7 +98,8 @@ public final class MemberStatusPublisher {
             services.statusMessagesByServiceCode(),
             readiness,
             availableHostFeatures(),
-            RELEASE));
+            RELEASE,
+            leadership.lastFacts().local().hasRecords()));
   }
 
   /**
@@ -125,7 +132,8 @@ public final class MemberStatusPublisher {
             message.services(),
             readiness,
             message.parts(),
-            RELEASE));
+            RELEASE,
+            message.hasRecords()));
   }
 
   private synchronized void publish(MemberStatusMessage message) {

@@ -4,7 +4,7 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeState;
-import io.ssyncd.node.leader.PromotionState;
+import io.ssyncd.node.leader.LeaderPromotion;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Supplier;
@@ -21,7 +21,7 @@ public final class NodeStateChangeNotifier {
   private static final Logger log = LoggerFactory.getLogger(NodeStateChangeNotifier.class);
 
   private final ReplicatedLog raft;
-  private final Supplier<PromotionState.PromotionSnapshot> promotion;
+  private final Supplier<LeaderPromotion.Snapshot> promotion;
   private final Duration quorumGracePeriod;
   private final List<NodeChange.Listener> listeners;
   private @Nullable NodeState reportedState;
@@ -34,7 +34,7 @@ public final class NodeStateChangeNotifier {
    */
   public NodeStateChangeNotifier(
       ReplicatedLog raft,
-      Supplier<PromotionState.PromotionSnapshot> promotion,
+      Supplier<LeaderPromotion.Snapshot> promotion,
       Duration quorumGracePeriod,
       List<NodeChange.Listener> listeners) {
     this.raft = raft;
@@ -75,7 +75,7 @@ public final class NodeStateChangeNotifier {
   }
 
   private void notifyListeners(NodeChange.What what, @Nullable NodeState previous) {
-    PromotionState.PromotionSnapshot view = promotion.get();
+    LeaderPromotion.Snapshot view = promotion.get();
     LogStatus status = raft.status();
     NodeChange change =
         new NodeChange(

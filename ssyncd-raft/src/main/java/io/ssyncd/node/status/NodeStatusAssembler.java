@@ -19,7 +19,7 @@ import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.leader.LeaderPromotion;
-import io.ssyncd.node.leader.PromotionState;
+import io.ssyncd.node.leader.LeadershipController;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.RollingUpgradeGate;
@@ -57,6 +57,7 @@ public final class NodeStatusAssembler {
   private final RecordLimiter limits;
   private final Supplier<NodeStatus.AddressStatus> vipStatus;
   private final LocalVipMonitor vipMonitor;
+  private final LeadershipController leadership;
   private final List<Supplier<@Nullable Warning>> warningSources;
   private final Supplier<Stream<StatusPart>> statusParts;
   private final Instant since = Instant.now();
@@ -81,6 +82,7 @@ public final class NodeStatusAssembler {
       RecordLimiter limits,
       Supplier<NodeStatus.AddressStatus> vipStatus,
       LocalVipMonitor vipMonitor,
+      LeadershipController leadership,
       List<Supplier<@Nullable Warning>> warningSources,
       Supplier<Stream<StatusPart>> statusParts) {
     this.config = config;
@@ -95,13 +97,14 @@ public final class NodeStatusAssembler {
     this.limits = limits;
     this.vipStatus = vipStatus;
     this.vipMonitor = vipMonitor;
+    this.leadership = leadership;
     this.warningSources = warningSources;
     this.statusParts = statusParts;
   }
 
   public NodeStatus currentStatus() {
     LogStatus log = raft.status();
-    PromotionState.PromotionSnapshot view = promotion.stateSnapshot();
+    LeaderPromotion.Snapshot view = promotion.snapshot();
     List<NodeStatus.MemberStatus> all =
         members.buildMemberStatuses(log, view.state(), readiness.reportedReadiness());
     DigestReport compared = digests.latestReport();
@@ -188,7 +191,7 @@ public final class NodeStatusAssembler {
 
   private List<Warning> warnings(
       LogStatus log,
-      PromotionState.PromotionSnapshot promotionSnapshot,
+      LeaderPromotion.Snapshot promotionSnapshot,
       List<NodeStatus.MemberStatus> memberStatuses,
       DigestReport digestComparison) {
     List<Warning> warnings = new ArrayList<>(config.warnings());
@@ -239,6 +242,7 @@ public final class NodeStatusAssembler {
           .forEach(each -> warnings.add(WarningField.SUBJECT.addToWarningIfAbsent(each, subject)));
     }
     vipMonitor.warnings().forEach(warnings::add);
+    warnings.addAll(leadership.warnings());
     Stream.concat(Stream.of(feeds::tooManyFeedsWarning), warningSources.stream())
         .map(Supplier::get)
         .filter(java.util.Objects::nonNull)
@@ -292,7 +296,7 @@ public final class NodeStatusAssembler {
   }
 
   private void addWarningIfPromotionDeadlinePassed(
-      PromotionState.PromotionSnapshot promotionSnapshot, List<Warning> warnings) {
+      LeaderPromotion.Snapshot promotionSnapshot, List<Warning> warnings) {
     boolean promoting =
         promotionSnapshot.leads() && !promotionSnapshot.allRecordsRestored() && !config.witness();
     long age = System.nanoTime() - promotionSnapshot.electedNanos();

@@ -11,7 +11,7 @@ import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.feed.StandbyRunsProxiesMarkerFile;
 import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.ingest.RecordLimiter;
-import io.ssyncd.node.leader.PromotionState;
+import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.VipWatch;
@@ -64,7 +64,7 @@ public final class ReadinessMonitor {
       UnrestorableRecordsCheck unrestorableRecords,
       ClusterServiceRegistry services,
       ClusterMemberView members,
-      Supplier<PromotionState.PromotionSnapshot> promotion,
+      Supplier<LeaderPromotion.Snapshot> promotion,
       Supplier<VipWatch> vip,
       Supplier<Readiness> vipReadiness,
       BooleanSupplier maintenanceMode,

@@ -99,7 +99,7 @@ public final class LocalVipMonitor implements AutoCloseable {
 
   /**
    * Returns whether keepalived is in the VRRP state FAULT for a reason other than the value in
-   * ssyncd's track file. Call only on the node's event loop thread.
+   * ssyncd's track file.
    */
   public boolean hasVrrpFaultUnrelatedToTrackFile() {
     return refusal.hasVrrpFaultUnrelatedToTrackFile();

@@ -1,6 +1,5 @@
 package io.ssyncd.node.vip;
 
-import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Strangers;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.VipWarning;
@@ -33,9 +32,8 @@ public final class TrackFile {
   public static final int DEGRADED = 50;
 
   /**
-   * The track value of a newly elected leader while it waits to hand leadership to the VIP holder.
-   * The value is high enough to take a VIP that no host holds, but too low to preempt a member that
-   * is serving clients.
+   * The track value that is high enough to take a VIP that no host holds, but too low to preempt a
+   * member that is serving clients.
    */
   public static final int STANDING_BY = 25;
 
@@ -93,14 +91,6 @@ public final class TrackFile {
     this.file = file.toAbsolutePath();
     this.stoppedFile = this.file.resolveSibling(this.file.getFileName() + ".stopped");
     this.valueAfterExit = valueAfterExit;
-  }
-
-  /**
-   * Returns the track value for a member that is not ready. With {@code promotion.gate = strict},
-   * the value puts keepalived into FAULT; otherwise the value is 0.
-   */
-  public static int trackValueWhenNotReady(NodeConfig.Gate promotionGateSetting) {
-    return promotionGateSetting == NodeConfig.Gate.STRICT ? FORCE_FAULT : NOT_READY;
   }
 
   public @Nullable Warning warning() {

@@ -47,7 +47,7 @@ final class VipIneligibilityDetector {
   private final Debouncer fault = new Debouncer(VRRP_STATE_DELAY);
   private final Debouncer lowest = new Debouncer(VRRP_STATE_DELAY);
   private @Nullable Long lowestSeenNanos;
-  private boolean faulted;
+  private volatile boolean faulted;
 
   /**
    * Creates a detector.

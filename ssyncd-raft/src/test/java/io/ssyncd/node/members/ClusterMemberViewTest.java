@@ -5,15 +5,10 @@ import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.ssyncd.node.MemberReadiness;
-import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.Readiness;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.WarningCode;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -108,17 +103,5 @@ class ClusterMemberViewTest {
     await()
         .atMost(AWAIT_TIMEOUT)
         .until(() -> !cluster.hasWarning("c", WarningCode.CONFIGURATION_DIFFERS));
-  }
-
-  @Test
-  void memberDoesNotConsiderItselfAFailoverTarget() {
-    ClusterMemberView members =
-        new ClusterMemberView(cluster.logs.get("a"), "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
-    SuccessorSelector successors = new SuccessorSelector(members, "a", true, any -> 0);
-    await().atMost(AWAIT_TIMEOUT).until(() -> members.balancersWithoutStatusMessage().isEmpty());
-    var now = MemberReadiness.of(Map.of("http f1", Readiness.unavailable("its proxy is dead")));
-    assertThat(successors.isSaferFailoverTarget("b", now)).isTrue();
-    assertThat(successors.isSaferFailoverTarget("a", now)).isFalse();
-    assertThat(successors.isSaferFailoverTarget("b", MemberReadiness.of(Map.of()))).isFalse();
   }
 }

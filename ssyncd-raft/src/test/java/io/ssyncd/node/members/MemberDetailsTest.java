@@ -37,7 +37,8 @@ class MemberDetailsTest {
             new TreeMap<>(),
             MemberReadiness.of(Map.of()),
             Set.of(),
-            "1.1.0");
+            "1.1.0",
+            /* hasRecords= */ false);
     ClockOffset clock = new ClockOffset(Duration.ofHours(1), Duration.ZERO);
     LogMember member =
         new LogMember(

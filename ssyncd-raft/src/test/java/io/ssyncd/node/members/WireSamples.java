@@ -177,7 +177,8 @@ public final class WireSamples {
                 "nft", Readiness.notReplicating("stopped").markedAsIntentional(),
                 "vip", Readiness.unavailable("no keepalived"))),
         Set.of("source NAT"),
-        "1.1.0");
+        "1.1.0",
+        /* hasRecords= */ false);
   }
 
   private static MemberStatusMessage minimalNotice(NodeState state) {

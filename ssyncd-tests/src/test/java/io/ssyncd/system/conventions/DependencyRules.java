@@ -74,6 +74,7 @@ final class DependencyRules {
           "io.ssyncd.node.base",
           "io.ssyncd.node.readiness",
           "io.ssyncd.node.vip",
+          "io.ssyncd.node.policy",
           "io.ssyncd.node.members",
           "io.ssyncd.node.service",
           "io.ssyncd.node.ingest",

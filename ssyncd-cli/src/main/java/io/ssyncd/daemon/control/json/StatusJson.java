@@ -38,6 +38,9 @@ public final class StatusJson {
     ArrayNode members = node.putArray("members");
     status.members().forEach(member -> members.add(memberJson(member)));
     node.set("keepalived", vipStatusToJson(status.address()));
+    node.putObject("leadership")
+        .put("rule", status.address().rule())
+        .put("why", status.address().ruleWhy());
     ObjectNode sessions = node.putObject("sessions");
     alwaysReportedRecordKinds().forEach(sessions::putObject);
     status

@@ -1,0 +1,196 @@
+package io.ssyncd.node.leader;
+
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.Role;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.base.LastKnownReplica;
+import io.ssyncd.node.base.MaintenanceModeFlag;
+import io.ssyncd.node.base.ReplicaFreshness;
+import io.ssyncd.node.feed.LeaderFeeds;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
+import io.ssyncd.node.members.MemberStatusMessage;
+import io.ssyncd.node.policy.Facts;
+import io.ssyncd.node.policy.PolicySettings;
+import io.ssyncd.node.service.ClusterServiceRegistry;
+import io.ssyncd.node.vip.LocalVipMonitor;
+import io.ssyncd.node.vip.VipWatch;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Collects the {@link Facts} for the leadership policy, and provides its clock. Only the node
+ * thread calls {@link #refreshLocalFacts}. The other methods are thread-safe and never block, so
+ * they also work while that thread is stalled.
+ */
+public final class FactCollector {
+  /**
+   * @param caughtUp whether this member has applied the committed log once since its start
+   * @param readiness this host's readiness, without cluster-wide problems
+   */
+  public record Sources(
+      ReplicatedLog raft,
+      ClusterMemberView members,
+      ClusterServiceRegistry services,
+      LeaderPromotion promotion,
+      LocalVipMonitor vipMonitor,
+      LocalReplicaRestorer restorer,
+      LocalFeedRegistry feeds,
+      LastKnownReplica replica,
+      ReplicaFreshness freshness,
+      MaintenanceModeFlag maintenanceMode,
+      BooleanSupplier caughtUp,
+      Supplier<MemberReadiness> readiness) {}
+
+  private final PolicySettings settings;
+  private final Sources sources;
+  private final long startNanos = System.nanoTime();
+  private volatile Facts.@Nullable Local local;
+  private boolean ledAtLastRefresh;
+
+  /**
+   * The first poll for the VIP after this member lost leadership. The new leader may have noticed
+   * the VIP's move first, and an outdated location would make this member take leadership back.
+   */
+  private volatile CompletableFuture<Void> pollAfterStepDown =
+      CompletableFuture.completedFuture(null);
+
+  private @Nullable Long ingestingSince;
+  private @Nullable CompletableFuture<Void> initialChangesCommitted;
+
+  public FactCollector(PolicySettings settings, Sources sources) {
+    this.settings = settings;
+    this.sources = sources;
+  }
+
+  /** Returns the time on the policy's clock. */
+  long now() {
+    return toPolicyTime(System.nanoTime());
+  }
+
+  private long toPolicyTime(long nanos) {
+    return TimeUnit.NANOSECONDS.toMillis(nanos - startNanos);
+  }
+
+  void refreshLocalFacts(boolean stopping) {
+    LogStatus status = sources.raft().status();
+    LeaderPromotion.Snapshot promotion = sources.promotion().snapshot();
+    boolean leads = status.role() == Role.LEADER;
+    if (ledAtLastRefresh && !leads) {
+      pollAfterStepDown = sources.vipMonitor().pollNow();
+    }
+    ledAtLastRefresh = leads;
+    if (promotion.allRecordsRestored()) {
+      sources.restorer().setRestored(true);
+    } else if (status.quorum() && status.leader() != null && !leads) {
+      sources.restorer().setRestored(false);
+    }
+    local =
+        new Facts.Local(
+            promotion.state(),
+            promotion.leads() ? Long.valueOf(toPolicyTime(promotion.electedNanos())) : null,
+            promotion.allRecordsRestored(),
+            sources.restorer().isRestored(),
+            sources.restorer().hasWriteEnded(),
+            sources.feeds().describeRecordsThatFailedToRestore(),
+            areInitialChangesCommitted(promotion.state()),
+            sources.readiness().get(),
+            !sources.replica().current().counts().isEmpty(),
+            sources.caughtUp().getAsBoolean(),
+            sources.freshness().wasNeverUpToDate(),
+            sources.maintenanceMode().isEnabled(),
+            stopping);
+  }
+
+  /** The proxies and the kernel get the settle time to report the records that they hold. */
+  private boolean areInitialChangesCommitted(NodeState stage) {
+    LeaderFeeds leading = sources.promotion().leaderFeedsOfCurrentTerm();
+    if (stage != NodeState.INGESTING || leading == null) {
+      ingestingSince = null;
+      initialChangesCommitted = null;
+    } else if (ingestingSince == null) {
+      ingestingSince = now();
+    } else if (initialChangesCommitted == null && now() - ingestingSince >= settings.settleTime()) {
+      initialChangesCommitted = leading.whenPendingChangesCommitted();
+    }
+    return initialChangesCommitted != null && initialChangesCommitted.isDone();
+  }
+
+  Facts collect(Facts.Transfer transfer, boolean stalled) {
+    return collect(transfer, stalled, MemberInfo::readiness);
+  }
+
+  /** Returns facts in which a member that applies the log late counts as catching up. */
+  Facts collectForPlannedHandover() {
+    return collect(
+        Facts.Transfer.SUCCEEDED, false, sources.members()::readinessIncludingReplicationLag);
+  }
+
+  private Facts collect(
+      Facts.Transfer transfer, boolean stalled, Function<MemberInfo, MemberReadiness> readiness) {
+    LogStatus status = sources.raft().status();
+    boolean leads = status.role() == Role.LEADER;
+    // This must be read before the location, because the poll runs on another thread.
+    boolean vipOutdated = !pollAfterStepDown.isDone();
+    LocalVipMonitor monitor = sources.vipMonitor();
+    VipWatch vip = monitor.vipWatch();
+    List<Facts.Peer> peers =
+        sources.members().listMembers().stream()
+            .filter(known -> !known.name().equals(settings.self()))
+            .map(known -> describe(known, readiness.apply(known)))
+            .toList();
+    Facts.Local latest = local;
+    if (latest == null) {
+      throw new IllegalStateException("The member has not been started.");
+    }
+    return new Facts(
+        new Facts.Raft(
+            leads,
+            status.leader(),
+            status.term(),
+            status.quorum(),
+            leads && sources.raft().wasElectedByFailover()),
+        latest,
+        new Facts.Vip(
+            vip.holdsVip(),
+            !vip.mayHoldVip(),
+            vipOutdated,
+            monitor.isKeepalivedUnexpectedlyStopped(),
+            monitor.hasVrrpFaultUnrelatedToTrackFile()),
+        peers,
+        transfer,
+        stalled);
+  }
+
+  Facts.Peer describe(LogMember member) {
+    MemberInfo known = MemberInfo.of(member);
+    return describe(known, known.readiness());
+  }
+
+  private Facts.Peer describe(MemberInfo known, MemberReadiness readiness) {
+    MemberStatusMessage message = known.statusMessage();
+    return new Facts.Peer(
+        known.name(),
+        known.member().witness(),
+        known.member().voter(),
+        known.member().reachable(),
+        message == null ? null : message.state(),
+        readiness,
+        known.holdsVip(),
+        message != null && message.servedWithoutQuorum(),
+        message != null && message.hasRecords(),
+        sources.members().wasRecentlyLeader(known.name()),
+        message != null && sources.members().isLaggingBehindLog(message),
+        sources.services().totalReplicationLagOf(known.name()),
+        message == null ? 0 : message.appliedIndex());
+  }
+}

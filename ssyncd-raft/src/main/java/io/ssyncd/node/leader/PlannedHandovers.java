@@ -1,0 +1,122 @@
+package io.ssyncd.node.leader;
+
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.LeadershipTransferDecision;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.policy.Facts;
+import io.ssyncd.node.policy.PlannedHandoverCheck;
+import io.ssyncd.node.policy.PolicySettings;
+import io.ssyncd.node.readiness.MemberReadinessRanking;
+import io.ssyncd.node.service.ClusterServiceRegistry;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Carries out the leadership transfers that an operator requests (Ongaro's dissertation, section
+ * 3.10). Thread-safe.
+ */
+public record PlannedHandovers(
+    NodeConfig config,
+    PolicySettings settings,
+    NodeLoop loop,
+    ReplicatedLog raft,
+    ClusterServiceRegistry services,
+    FactCollector collector,
+    LeadershipController controller,
+    HandoverPreparation preparation) {
+
+  /**
+   * The longest wait for a member to commit the sessions that it created without a quorum, which
+   * takes about 3 s. It must stay below the 10 s timeout of {@code ssyncdctl switch}.
+   */
+  private static final Duration MAX_DELAY = Duration.ofSeconds(6);
+
+  private static final Duration POLL = Duration.ofMillis(50);
+
+  /**
+   * @param member the successor, or null for the best one
+   * @param hasClientTraffic whether clients have just used this member's proxy
+   */
+  public LeadershipTransferDecision check(@Nullable String member, boolean hasClientTraffic) {
+    Facts.Peer best = member == null ? controller.bestSuccessor() : null;
+    return PlannedHandoverCheck.check(
+        settings,
+        collector.collectForPlannedHandover(),
+        best == null ? member : best.name(),
+        hasClientTraffic);
+  }
+
+  /** Transfers leadership to the named member, or to the best successor if the name is null. */
+  public CompletableFuture<Void> transferTo(@Nullable String member) {
+    CompletableFuture<Void> lasting = new CompletableFuture<>();
+    completeWhenTransferWouldLast(member, lasting);
+    CompletableFuture<Void> delay =
+        CompletableFuture.allOf(
+            lasting.completeOnTimeout(null, MAX_DELAY.toMillis(), TimeUnit.MILLISECONDS),
+            preparation.prepareLeader());
+    return delay.isDone() ? transferNow(member) : delay.thenCompose(over -> transferNow(member));
+  }
+
+  private void completeWhenTransferWouldLast(
+      @Nullable String member, CompletableFuture<Void> done) {
+    if (!done.isDone()
+        && PlannedHandoverCheck.wouldBeUndone(
+            settings,
+            collector.collectForPlannedHandover(),
+            controller.lastDecision().unreplicated(),
+            member)) {
+      var unused = loop.schedule(POLL, () -> completeWhenTransferWouldLast(member, done));
+    } else {
+      done.complete(null);
+    }
+  }
+
+  private CompletableFuture<Void> transferNow(@Nullable String member) {
+    Facts facts = collector.collectForPlannedHandover();
+    if (member == null) {
+      Facts.Peer best = controller.bestSuccessor();
+      if (best == null) {
+        return refuse("no other member that could become leader is reachable");
+      }
+      // Such a successor would hand leadership straight back. If the VIP does not follow the
+      // leader, the successor's proxy may be configured to start only on promotion.
+      if (settings.vipFollowsLeader()
+          && facts.raft().leads()
+          && MemberReadinessRanking.hasFewerOutages(facts.local().readiness(), best.readiness())) {
+        return refuse(best.name() + " cannot serve clients (" + best.readiness().describe() + ")");
+      }
+      return services.transferLeadershipAndNotifyServices(raft, best.name());
+    }
+    Optional<LogMember> successor =
+        raft.members().stream().filter(one -> one.name().equals(member)).findFirst();
+    if (successor.isEmpty() || successor.get().witness()) {
+      return CompletableFuture.failedFuture(
+          new IllegalArgumentException(
+              successor.isEmpty()
+                  ? "The cluster has no member named " + member + "."
+                  : member + " is a witness and cannot take over as leader."));
+    }
+    Facts.Peer peer = facts.peer(member);
+    if (peer == null ? facts.local().maintenance() : peer.readiness().isInMaintenance()) {
+      return refuse(
+          member
+              + " is in maintenance mode. "
+              + config
+                  .log()
+                  .audience()
+                  .choose("Run ssyncdctl maintenance off", "Call node().takeOutOfService(false)")
+              + " on that member first.");
+    }
+    return services.transferLeadershipAndNotifyServices(raft, member);
+  }
+
+  private static CompletableFuture<Void> refuse(String why) {
+    return CompletableFuture.failedFuture(new LogUnavailableException(why));
+  }
+}

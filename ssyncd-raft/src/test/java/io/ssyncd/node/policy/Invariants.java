@@ -1,0 +1,160 @@
+package io.ssyncd.node.policy;
+
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.policy.LeadershipPolicy.Rule;
+import io.ssyncd.node.readiness.MemberReadinessRanking;
+import java.util.List;
+
+/** The properties that every simulated history must have. A violation is an AssertionError. */
+final class Invariants {
+  /** A cluster has settled if nothing moves for longer than the policy's usual timers. */
+  private static final long QUIET_TIME = 12_000;
+
+  /** Allows for several handovers with the longest pause of a minute between them. */
+  private static final long MAX_SETTLE_TIME = 600_000;
+
+  private final SimulatedCluster cluster;
+  private SimulatedMember lastHolder;
+  private long releasedAt;
+  private long vipTakenAt;
+
+  Invariants(SimulatedCluster cluster) {
+    this.cluster = cluster;
+  }
+
+  /**
+   * A handover never goes to a less ready member unless it is forced. It is forced if the leader
+   * must not lead, or if keepalived chooses the leader. The member that starts the handover is only
+   * blamed for what its last status message from the other one showed.
+   */
+  void onAutomaticTransfer(SimulatedMember initiator, SimulatedMember target, Rule rule) {
+    SimulatedMember leader = initiator.equals(target) ? cluster.raft.leader() : initiator;
+    if (!cluster.vipFollowsLeader()
+        || leader == null
+        || leader.equals(target)
+        || target.daemon == null
+        || leader.settings.witness()
+        || leader.maintenance
+        || leader.daemon.stoppingSince != SimulatedMember.NEVER) {
+      return;
+    }
+    SimulatedMember other = initiator.equals(target) ? leader : target;
+    SimulatedMember.Status known = initiator.daemon.peers[other.index].status;
+    if (known != null && known.readiness().equals(other.daemon.readiness)) {
+      checkNotLessReady(leader, target, "rule " + rule.word());
+    }
+  }
+
+  void checkNotLessReady(SimulatedMember leader, SimulatedMember target, String cause) {
+    MemberReadiness its = target.daemon.readiness;
+    if (target.settings.witness()
+        || MemberReadinessRanking.hasFewerSevereProblems(leader.daemon.readiness, its)) {
+      throw new AssertionError(
+          "A handover goes to a less ready member: " + cause + " chose " + target.name + ".");
+    }
+  }
+
+  void onVipReleased(SimulatedMember member) {
+    lastHolder = member.daemon == null ? null : member;
+    releasedAt = cluster.now;
+  }
+
+  /**
+   * A running daemon without data never takes the VIP from a member that has data and can serve.
+   */
+  void beforeVipIsTaken(SimulatedMember taker) {
+    vipTakenAt = cluster.now;
+    if (!cluster.vipFollowsLeader() || taker.hasRecords) {
+      return;
+    }
+    for (SimulatedMember member : cluster.members) {
+      boolean held =
+          cluster.keepalived.holdsVip(member)
+              || (member.equals(lastHolder) && cluster.now - releasedAt < 1_000);
+      if (held && canServeWithData(member) && cluster.canTalk(member, taker)) {
+        throw new AssertionError(
+            "A member without data takes the VIP: " + taker.name + " from " + member.name + ".");
+      }
+    }
+  }
+
+  private boolean canServeWithData(SimulatedMember member) {
+    return member.hasRecords
+        && member.isActive()
+        && member.daemon.stalledSince == SimulatedMember.NEVER
+        && member.daemon.stoppingSince == SimulatedMember.NEVER
+        && !member.settings.witness()
+        && !member.maintenance
+        && !member.hasOutage();
+  }
+
+  /** Runs until leadership and the VIP have come to rest in the right place. */
+  void settle() {
+    long start = cluster.now;
+    cluster.lastChange = start;
+    while (true) {
+      cluster.step(Long.MAX_VALUE);
+      boolean quiet = cluster.now - cluster.lastChange >= QUIET_TIME;
+      String problem = quiet ? findMisplacement(start) : "leadership or the VIP keeps moving";
+      if (problem == null) {
+        return;
+      }
+      if (cluster.now - start > MAX_SETTLE_TIME) {
+        throw new AssertionError("The cluster does not settle: " + problem + ".");
+      }
+    }
+  }
+
+  /**
+   * Returns what is wrong with the leader or the VIP of a cluster with a sound network, or null.
+   */
+  private String findMisplacement(long lastFault) {
+    SimulatedMember leader = cluster.raft.leader();
+    List<SimulatedMember> holders = cluster.keepalived.holders();
+    int voters = 0;
+    boolean anyBalancer = false;
+    SimulatedMember able = null;
+    SimulatedMember ableWithData = null;
+    for (SimulatedMember member : cluster.members) {
+      if (member.daemon != null) {
+        voters += cluster.raft.serverOf(member).mayVote ? 1 : 0;
+        boolean balancer = !member.settings.witness() && !member.maintenance;
+        anyBalancer |= balancer;
+        able = balancer && !member.hasOutage() && member.faultsAsLeader.isEmpty() ? member : able;
+        ableWithData = canServeWithData(member) ? member : ableWithData;
+      }
+    }
+    if (leader == null && voters > cluster.members.size() / 2) {
+      return "a majority is running, but has no leader";
+    }
+    if (!anyBalancer) {
+      return null;
+    }
+    if (holders.size() != 1) {
+      return holders.size() + " hosts hold the VIP";
+    }
+    SimulatedMember holder = holders.get(0);
+    if (leader != null && (leader.settings.witness() || leader.maintenance)) {
+      return leader.name + " must not lead";
+    }
+    if (leader != null && !leader.equals(holder) && holder.daemon != null && !holder.maintenance) {
+      return leader.name + " leads, but " + holder.name + " holds the VIP";
+    }
+    if (cluster.vipFollowsLeader()
+        && holder.proxyDownSince != SimulatedMember.NEVER
+        && able != null) {
+      return holder.name + " holds the VIP with a dead proxy, although " + able.name + " can serve";
+    }
+    // After a minute, the holder's own sessions count for more than another member's old ones.
+    if (cluster.vipFollowsLeader()
+        && !holder.hasRecords
+        && ableWithData != null
+        && lastFault - vipTakenAt < 30_000) {
+      return holder.name
+          + " holds the VIP without data, although "
+          + ableWithData.name
+          + " has data";
+    }
+    return null;
+  }
+}
