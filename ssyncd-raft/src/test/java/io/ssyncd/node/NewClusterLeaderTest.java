@@ -63,27 +63,6 @@ class NewClusterLeaderTest {
     assertThat(cluster.readTrackValue("b")).isIn("-254", "0");
   }
 
-  @Test
-  void wipedMemberLeavesTheVipToAMemberWithRecords() throws Exception {
-    cluster.gate = NodeConfig.Gate.PRIORITY;
-    cluster.addresses.get("a").add(vip);
-    cluster.start("a");
-    cluster.start("w");
-    cluster.electAndAwaitIngest("a");
-    cluster.farmEndpoint("a").putRecord(session("k", 1));
-    cluster.awaitSessionCount("a", 1);
-    cluster.stop("w");
-    cluster.log.depose();
-
-    cluster.addresses.get("b").add(vip);
-    cluster.start("b");
-
-    awaitTrack("b", "-50");
-    assertThat(cluster.node("b").status().address().rule()).isEqualTo("no-data");
-    assertThat(trackReason("b")).endsWith("but a has");
-    assertThat(cluster.readTrackValue("a")).isEqualTo("50");
-  }
-
   /** On a busy host, the first poll of Pound can take several seconds. */
   @Test
   void vipHolderKeepsVrrpPriorityWhileConnectingToPound() throws Exception {

@@ -149,4 +149,26 @@ class ServingWithoutQuorumTest {
     cluster.awaitSessionCount("f1", BEFORE + ALONE);
     cluster.awaitThat("it owes nothing any more", () -> !survivor.hasWarning("served-alone"));
   }
+
+  @Test
+  void wipedMemberLeavesTheVipToAMemberWithRecords() throws Exception {
+    TestClusterMember intact = awaitServing();
+    intact.pound("f1").simulateClientRequests("before-", BEFORE);
+    cluster.awaitSessionCount("f1", BEFORE);
+    TestClusterMember wiped = cluster.members().get(intact == cluster.members().get(0) ? 1 : 0);
+    cluster.members().forEach(TestClusterMember::simulatePowerLoss);
+    wiped.deleteDataDirectory();
+    moveVip(wiped);
+    cluster.startPounds();
+
+    wiped.start();
+    cluster.awaitThat("the wiped member serves alone", () -> wiped.hasWarning("served-alone"));
+    assertThat(VipObserver.readTrackFile(wiped)).isEqualTo(50);
+    intact.start();
+
+    cluster.awaitThat("the wiped member yields", () -> VipObserver.readTrackFile(wiped) == -50);
+    assertThat(wiped.runCtl("status", "--verbose").stdout().replaceAll("\\s+", " "))
+        .contains("no-data: this member has no records yet, but " + intact.name() + " has");
+    assertThat(VipObserver.readTrackFile(intact)).isZero();
+  }
 }
