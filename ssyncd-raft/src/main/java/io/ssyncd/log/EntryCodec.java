@@ -16,13 +16,13 @@ import java.util.UUID;
  * Encodes and decodes {@link Entry} values. Numbers are big-endian, and names are UTF-8 with a
  * one-byte length prefix.
  *
- * <p>A form is a format extension that a member must support to apply the entry. It is either the
- * code of a {@link Kind} that is not {@linkplain Kind#isReadByAll supported by all releases}, or
- * the code of an additional state machine, from {@link #FIRST_SERVICE} upwards. The header lists
- * the entry's forms, so that a member that lacks one halts with {@link UnsupportedEntryException}.
- * Otherwise that member would skip the entry as malformed while others apply it. An entry is
- * proposed only when all members support its forms. Any other format change needs a new version or
- * type.
+ * <p>A form is a format extension that a member must support to apply the entry. It is {@link
+ * #CLEAR_OR_PURGE_TIMES}, the code of a {@link Kind} that is not {@linkplain Kind#isReadByAll
+ * supported by all releases}, or the code of an additional state machine, from {@link
+ * #FIRST_SERVICE} upwards. The header lists the entry's forms, so that a member that lacks one
+ * halts with {@link UnsupportedEntryException}. Otherwise that member would skip the entry as
+ * malformed while others apply it. An entry is proposed only when all members support its forms.
+ * Any other format change needs a new version or type.
  *
  * <p>An entry starts with {@code version u8 = 1 | type u8}, or with {@code version u8 = 2 | n u8 |
  * form u8[n] | type u8}, where n is at least 1. The rest depends on the type:
@@ -75,6 +75,12 @@ public final class EntryCodec {
    * a log entry's header, so they must not overlap.
    */
   public static final int FIRST_SERVICE = 128;
+
+  /**
+   * From the first entry with this form, snapshots and the state digest include the times of clear
+   * and purge commands. The form does not change the entry's body.
+   */
+  public static final int CLEAR_OR_PURGE_TIMES = 125;
 
   /**
    * The maximum size in bytes of an encoded entry. It must stay below the log storage's limit of
@@ -151,6 +157,22 @@ public final class EntryCodec {
       forms.add(entry[i] & 0xFF);
     }
     return forms;
+  }
+
+  /**
+   * Adds a form to the header of an OPEN, COMMAND or MARK entry. Returns other entries unchanged,
+   * because they may have no space left.
+   */
+  public static byte[] withForm(byte[] entry, int form) {
+    SortedSet<Integer> forms = new TreeSet<>(forms(entry));
+    int body = 2 + sizeOfFormatExtensionList(forms.size());
+    int type = body <= entry.length ? entry[body - 1] : 0;
+    if (type != OPEN && type != COMMAND && type != MARK) {
+      return entry;
+    }
+    forms.add(form);
+    int length = entry.length - body;
+    return allocateEntryBufferWithHeader(forms, type, length).put(entry, body, length).array();
   }
 
   /**

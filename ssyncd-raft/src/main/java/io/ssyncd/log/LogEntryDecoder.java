@@ -84,7 +84,9 @@ final class LogEntryDecoder {
     Set<Integer> all = new HashSet<>();
     for (int i = 0; i < count; i++) {
       int form = reader.readU8("form");
-      if (form < EntryCodec.FIRST_SERVICE && !Kind.isCode(form)) {
+      if (form < EntryCodec.FIRST_SERVICE
+          && !Kind.isCode(form)
+          && form != EntryCodec.CLEAR_OR_PURGE_TIMES) {
         throw new UnsupportedEntryException(
             "the log entry contains the unknown record kind " + form);
       }

@@ -1,13 +1,10 @@
 package io.ssyncd.table;
 
 import io.ssyncd.log.Outcome;
-import io.ssyncd.session.Scope;
 import java.nio.ByteBuffer;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.OptionalLong;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -26,13 +23,6 @@ final class AppliedRequests {
   private static final int ENCODED_BYTES = 16 + 8 + 1;
 
   private final LinkedHashMap<UUID, RequestResult> requests = new LinkedHashMap<>();
-
-  /**
-   * The time at which an operator last cleared or purged each farm, table, map or record kind. A
-   * standby may still hold deleted records and forward them to the leader, which uses these times
-   * to reject them. Each time is encoded in a request ID; see {@link ClearOrPurgeWatermark}.
-   */
-  private final Map<ClearOrPurgeWatermark.ClearOrPurgeTarget, Long> watermarks = new HashMap<>();
 
   private long hashSum;
 
@@ -54,46 +44,12 @@ final class AppliedRequests {
       throw new IllegalStateException("request " + request + " was applied twice");
     }
     hashSum += hash(request, result);
-    ClearOrPurgeWatermark.decodeFromRequestId(request).ifPresent(this::advanceWatermark);
+
     if (requests.size() > MAX_REQUESTS) {
       Map.Entry<UUID, RequestResult> oldest = requests.entrySet().iterator().next();
       hashSum -= hash(oldest.getKey(), oldest.getValue());
       requests.remove(oldest.getKey());
-      if (ClearOrPurgeWatermark.decodeFromRequestId(oldest.getKey()).isPresent()) {
-        // The evicted request ID carried the time of a clear or purge (a watermark). Rebuild the
-        // watermarks from the remaining IDs, so that this time is forgotten too. Otherwise this
-        // member would differ from one that loads a snapshot, which holds only the remaining IDs.
-        watermarks.clear();
-        requests
-            .keySet()
-            .forEach(
-                id ->
-                    ClearOrPurgeWatermark.decodeFromRequestId(id)
-                        .ifPresent(this::advanceWatermark));
-      }
     }
-  }
-
-  private void advanceWatermark(ClearOrPurgeWatermark watermark) {
-    watermarks.merge(watermark.target(), watermark.atMs(), Math::max);
-  }
-
-  /**
-   * Returns when an operator last cleared or purged the farm, table or map, or empty if no
-   * remembered request did so.
-   */
-  OptionalLong lastClearOrPurgeMs(Scope scope) {
-    if (watermarks.isEmpty()) {
-      return OptionalLong.empty();
-    }
-    long ofScope =
-        watermarks.getOrDefault(
-            ClearOrPurgeWatermark.ClearOrPurgeTarget.of(scope.kind(), scope), -1L);
-    long ofKind =
-        watermarks.getOrDefault(
-            ClearOrPurgeWatermark.ClearOrPurgeTarget.of(scope.kind(), null), -1L);
-    long latest = Math.max(ofScope, ofKind);
-    return latest < 0 ? OptionalLong.empty() : OptionalLong.of(latest);
   }
 
   /**

@@ -14,9 +14,9 @@ import org.jspecify.annotations.Nullable;
  * The time at which an operator cleared or purged one farm, table or map, or cleared a whole record
  * kind. It contains no record keys.
  *
- * <p>The time is replicated inside a command's request ID, because even older releases keep recent
- * request IDs in their snapshots and state digests. Ordinary request IDs are version 4 UUIDs. An ID
- * that carries a time is a version 8 UUID with these fields, in order:
+ * <p>In the log, the time travels inside a command's request ID, which every release accepts.
+ * Applying the command stores the time in {@link ClearOrPurgeTimes}. Ordinary request IDs are
+ * version 4 UUIDs. An ID that carries a time is a version 8 UUID with these fields, in order:
  *
  * <ul>
  *   <li>48 bits: {@code atMs}

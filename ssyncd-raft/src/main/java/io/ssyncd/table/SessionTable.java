@@ -70,6 +70,9 @@ import org.slf4j.LoggerFactory;
  * Applying an entry takes a write lock. Readers take the read lock and do not copy records.
  */
 public final class SessionTable implements TableView, StateMachine {
+  /** Beyond this many clear and purge times, the oldest applies to its whole record kind. */
+  public static final int MAX_CLEAR_OR_PURGE_TIMES = ClearOrPurgeTimes.MAX_TIMES;
+
   private static final Logger log = LoggerFactory.getLogger(SessionTable.class);
 
   private final ReentrantReadWriteLock lock = new ReentrantReadWriteLock();
@@ -135,10 +138,10 @@ public final class SessionTable implements TableView, StateMachine {
     Outcome outcome;
     lock.writeLock().lock();
     try {
-      outcome = entry == null ? Outcome.MALFORMED : state.apply(index, atMs, entry);
-      if (entry != null) {
-        state.forms.addAll(EntryCodec.forms(bytes));
-      }
+      outcome =
+          entry == null
+              ? Outcome.MALFORMED
+              : state.apply(index, atMs, entry, EntryCodec.forms(bytes));
       state.appliedIndex = index;
     } finally {
       lock.writeLock().unlock();
@@ -341,7 +344,19 @@ public final class SessionTable implements TableView, StateMachine {
 
   @Override
   public OptionalLong clearedOrPurgedAtMs(Scope scope) {
-    return withReadLock(s -> s.requests.lastClearOrPurgeMs(scope));
+    return withReadLock(s -> s.clearOrPurgeTimes.lastMs(scope));
+  }
+
+  /**
+   * Returns the number of stored clear and purge times, at most {@link #MAX_CLEAR_OR_PURGE_TIMES}.
+   */
+  public int clearOrPurgeTimeCount() {
+    return withReadLock(s -> s.clearOrPurgeTimes.all().size());
+  }
+
+  /** Returns how many of those times exceeded the limit since the last snapshot was loaded. */
+  public long clearOrPurgeTimeOverflows() {
+    return withReadLock(s -> s.clearOrPurgeTimes.overflows);
   }
 
   @Override

@@ -16,6 +16,8 @@ import java.util.zip.CRC32C;
  *       n u32, each: kind u8 | name}
  *   <li>Requests, at most 4096, oldest first: {@code n u32, each: request u64 u64 | index i64 |
  *       outcome u8}
+ *   <li>Clear and purge times, if the format {@link io.ssyncd.log.EntryCodec#CLEAR_OR_PURGE_TIMES}
+ *       is in use: {@code n u32, each: kind u8 | hash of the name i32 | atMs i64}
  *   <li>Digest checkpoints, at most 16, oldest first: {@code n u32, each: request u64 u64 | index
  *       i64 | digest u64}
  *   <li>Staged restore, from version 2: {@code 0 u8, or 1 u8 | request u64 u64 | savedAtMs i64 |
@@ -42,7 +44,6 @@ final class SnapshotFormat {
    */
   static final int VERSION_WITH_OPTIONAL_FORMATS = 3;
 
-  /** The size of the I/O buffer for reading and writing snapshots. */
   static final int BUFFER_BYTES = 64 * 1024;
 
   private SnapshotFormat() {}

@@ -34,10 +34,8 @@ final class SnapshotInput {
     return view.getShort(0) & 0xFFFF;
   }
 
-  /** Reads a 32-bit count and rejects negative values. */
   int readCount(String description) throws IOException {
-    readIntoBuffer(4, description);
-    int count = view.getInt(0);
+    int count = readInt(description);
     if (count < 0) {
       throw corruptionError(
           "the field \""
@@ -46,6 +44,11 @@ final class SnapshotInput {
               + Integer.toUnsignedString(count));
     }
     return count;
+  }
+
+  int readInt(String description) throws IOException {
+    readIntoBuffer(4, description);
+    return view.getInt(0);
   }
 
   long readLong(String description) throws IOException {
@@ -77,8 +80,7 @@ final class SnapshotInput {
   /** Reads a stored checksum and compares it with the checksum of all preceding bytes. */
   void verifyChecksum() throws IOException {
     int computed = (int) checksum.getValue();
-    readIntoBuffer(4, "checksum");
-    int written = view.getInt(0);
+    int written = readInt("checksum");
     if (written != computed) {
       throw corruptionError(
           String.format(
@@ -86,12 +88,10 @@ final class SnapshotInput {
     }
   }
 
-  /** Returns the number of bytes read so far. */
   long offset() {
     return offset;
   }
 
-  /** Verifies the final checksum and that no data follows it. */
   void verifyChecksumAndEndOfInput() throws IOException {
     verifyChecksum();
     if (from.read() >= 0) {
@@ -99,7 +99,6 @@ final class SnapshotInput {
     }
   }
 
-  /** Creates an exception whose message gives the problem and the current byte offset. */
   IOException corruptionError(String description) {
     return new UnusableSnapshotException(formatErrorMessage(description), null);
   }

@@ -9,6 +9,7 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.session.Interner;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
+import io.ssyncd.table.ClearOrPurgeWatermark.ClearOrPurgeTarget;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.Collection;
@@ -77,6 +78,7 @@ final class SnapshotReader {
     readFeedListInto("started feeds", state.startedFeeds);
     readFeedListInto("stopped feeds", state.stoppedFeeds);
     readRequestDeduplicationTable();
+    readClearOrPurgeTimes();
     readDigestCheckpoints();
     if (version > 1) {
       readRestoreInProgress();
@@ -90,16 +92,12 @@ final class SnapshotReader {
     return state;
   }
 
-  /**
-   * Reads the codes of the record kinds and state machines that the snapshot uses. Rejects unknown
-   * codes, which a newer release may have written.
-   */
   private void readRequiredFormatCodes() throws IOException {
     int count = from.readU8("number of forms");
     for (int i = 0; i < count; i++) {
       int formatCode = from.readU8("form");
       if (formatCode < EntryCodec.FIRST_SERVICE
-          ? !Kind.isCode(formatCode)
+          ? !Kind.isCode(formatCode) && formatCode != EntryCodec.CLEAR_OR_PURGE_TIMES
           : !isKnownStateMachineCode(formatCode)) {
         throw from.corruptionError(
             "this member must be upgraded, because the snapshot comes from a newer release and"
@@ -161,6 +159,20 @@ final class SnapshotReader {
       }
       state.requests.rememberResultForDeduplication(
           request, new AppliedRequests.RequestResult(index, outcome));
+    }
+  }
+
+  private void readClearOrPurgeTimes() throws IOException {
+    if (!state.storesClearOrPurgeTimes()) {
+      state.resetClearOrPurgeTimesToRequests();
+      return;
+    }
+    int count = readBoundedCount("number of purge times", ClearOrPurgeTimes.MAX_TIMES);
+    for (int i = 0; i < count; i++) {
+      ClearOrPurgeTarget target =
+          new ClearOrPurgeTarget(from.readU8("purged kind"), from.readInt("purged scope"));
+      state.clearOrPurgeTimes.advance(
+          new ClearOrPurgeWatermark(target, from.readLong("purge time")));
     }
   }
 

@@ -94,6 +94,15 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     writeFeedList(state.startedFeeds);
     writeFeedList(state.stoppedFeeds);
     writeRequestDeduplicationTable(state.requests.resultsByRequestId());
+    if (state.storesClearOrPurgeTimes()) {
+      List<ClearOrPurgeWatermark> times = state.clearOrPurgeTimes.all();
+      to.writeInt(times.size());
+      for (ClearOrPurgeWatermark time : times) {
+        to.writeByte(time.target().kindCode());
+        to.writeInt(time.target().scopeHash());
+        to.writeLong(time.atMs());
+      }
+    }
     writeDigestCheckpoints(state.digestCheckpoints);
     writeRestoreInProgress(state.restoring);
     records.add(state.scopes.records());

@@ -14,6 +14,7 @@ import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 
 /**
  * The whole replicated state at one log index, and its conversion to and from a backup file ({@link
@@ -37,6 +38,7 @@ public final class StateBackup {
     rest.startedFeeds.addAll(state.startedFeeds);
     rest.stoppedFeeds.addAll(state.stoppedFeeds);
     state.requests.resultsByRequestId().forEach(rest.requests::rememberResultForDeduplication);
+    rest.clearOrPurgeTimes = state.clearOrPurgeTimes;
     withoutRecords = new SnapshotWriter(rest);
     for (int code : state.forms.tailSet(EntryCodec.FIRST_SERVICE)) {
       serviceDigests.put(code, state.requireStateMachine(code).stateDigest());
@@ -73,6 +75,22 @@ public final class StateBackup {
     state.epoch = from.header().epoch();
     from.header().others().keySet().forEach(kind -> state.forms.add(kind.code()));
     new SnapshotWriter(state).writeTo(to);
+  }
+
+  /**
+   * Like {@link SavedTableReader#next()}, but passes the backup's clear and purge times to {@code
+   * times} at the end of the file.
+   */
+  public static List<SessionRecord> nextRecords(
+      SavedTableReader from, Consumer<ClearOrPurgeWatermark> times) throws IOException {
+    SortedMap<Integer, StateMachine> services = new TreeMap<>();
+    from.services().forEach(code -> services.put(code, new OmittedService()));
+    return from.next(
+        in ->
+            SnapshotReader.read(in, new Interner(), services)
+                .clearOrPurgeTimes
+                .all()
+                .forEach(times));
   }
 
   /** Carries a service's state from a backup to a snapshot, without running the service. */

@@ -1,6 +1,7 @@
 package io.ssyncd.table;
 
 import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.UnsupportedEntryException;
@@ -11,6 +12,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -35,6 +37,10 @@ final class TableState {
   final SortedSet<Feed> startedFeeds = new TreeSet<>();
   final SortedSet<Feed> stoppedFeeds = new TreeSet<>();
   final AppliedRequests requests = new AppliedRequests();
+
+  /** Snapshots and the digest include these times only if {@link #storesClearOrPurgeTimes}. */
+  ClearOrPurgeTimes clearOrPurgeTimes = new ClearOrPurgeTimes();
+
   final Deque<TableMark> digestCheckpoints = new ArrayDeque<>();
 
   /**
@@ -69,7 +75,32 @@ final class TableState {
     this.services = services;
   }
 
-  Outcome apply(long index, long atMs, Entry entry) {
+  /** Returns false while the cluster may have a member with a release before 1.2.0. */
+  boolean storesClearOrPurgeTimes() {
+    return forms.contains(EntryCodec.CLEAR_OR_PURGE_TIMES);
+  }
+
+  /**
+   * Keeps only the times in the remembered request IDs. Until the times are stored, those are all
+   * that a snapshot holds, and thus all on which the members agree.
+   */
+  void resetClearOrPurgeTimesToRequests() {
+    clearOrPurgeTimes = new ClearOrPurgeTimes();
+    for (UUID request : requests.resultsByRequestId().keySet()) {
+      ClearOrPurgeWatermark.decodeFromRequestId(request).ifPresent(clearOrPurgeTimes::advance);
+    }
+  }
+
+  Outcome apply(long index, long atMs, Entry entry, Set<Integer> entryForms) {
+    if (entryForms.contains(EntryCodec.CLEAR_OR_PURGE_TIMES) && !storesClearOrPurgeTimes()) {
+      resetClearOrPurgeTimesToRequests();
+    }
+    Outcome outcome = apply(index, atMs, entry);
+    forms.addAll(entryForms);
+    return outcome;
+  }
+
+  private Outcome apply(long index, long atMs, Entry entry) {
     if (entry instanceof Entry.Batch batch) {
       return apply(batch);
     } else if (entry instanceof Entry.Open open) {
@@ -163,6 +194,7 @@ final class TableState {
       return Outcome.DUPLICATE;
     }
     effect.run();
+    ClearOrPurgeWatermark.decodeFromRequestId(request).ifPresent(clearOrPurgeTimes::advance);
     requests.rememberResultForDeduplication(
         request, new AppliedRequests.RequestResult(index, Outcome.APPLIED));
     return Outcome.APPLIED;
@@ -202,13 +234,14 @@ final class TableState {
 
   /**
    * Returns the checksum of the whole replicated state. It covers the records, the IDs of applied
-   * requests, the metadata, any backup restore in progress, and the additional state machines. It
-   * does not cover the stored checksums of earlier comparisons between members. Otherwise an old
-   * mismatch would persist after the state was repaired.
+   * requests, the stored clear and purge times, the metadata, any backup restore in progress, and
+   * the additional state machines. It does not cover the stored checksums of earlier comparisons
+   * between members. Otherwise an old mismatch would persist after the state was repaired.
    */
   long digestOfEntireState() {
     RestoreStagingArea staged = restoring;
     long sum = scopes.sumOfRecordHashes() + requests.sumOfRequestHashes() + metadataDigest();
+    sum += storesClearOrPurgeTimes() ? clearOrPurgeTimes.digest() : 0;
     for (int form : forms) {
       StateMachine service = services.get(form);
       long state = service == null ? 0 : service.stateDigest();

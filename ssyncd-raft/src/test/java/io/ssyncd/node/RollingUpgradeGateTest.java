@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.session.Bytes;
@@ -108,6 +109,26 @@ class RollingUpgradeGateTest {
     start("c");
     awaitGateOpen("b");
     assertThat(cluster.node("b").status().awaited()).isEmpty();
+  }
+
+  @Test
+  void storesPurgeTimesInSnapshotsOnlyAfterEveryMemberIsUpgraded() throws Exception {
+    cluster = new TestCluster(directory, "a", "b", "c");
+    start("a", "b");
+    cluster.log.log("c").publish(OLDER_RELEASE_STATUS);
+    cluster.electAndAwaitIngest("a");
+    SessionTable table = (SessionTable) cluster.node("a").table();
+    assertThat(cluster.node("a").execute(new Entry.Operation.Clear(Kind.HTTP, null)))
+        .succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(table.forms()).isEmpty();
+
+    start("c");
+    awaitGateOpen("a");
+    assertThat(cluster.node("a").execute(new Entry.Operation.StartFeed(TestCluster.F1)))
+        .succeedsWithin(AWAIT_TIMEOUT);
+
+    assertThat(table.forms()).containsExactly(EntryCodec.CLEAR_OR_PURGE_TIMES);
+    assertThat(table.clearedOrPurgedAtMs(Scope.farm("f1"))).isPresent();
   }
 
   @Test

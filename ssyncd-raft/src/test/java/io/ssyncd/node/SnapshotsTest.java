@@ -15,6 +15,7 @@ import io.ssyncd.table.SavedTable;
 import io.ssyncd.table.UnusableSnapshotException;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
@@ -84,6 +85,22 @@ class SnapshotsTest {
     // The leader keeps replicating new sessions after the restore.
     cluster.farmEndpoint("a").putRecord(session("m", 3));
     cluster.awaitSessionCountOnAll(3);
+  }
+
+  @Test
+  void restoreCarriesTheTimeOfAClearIntoAnotherCluster() throws Exception {
+    Scope farm = session("k", 1).key().scope();
+    cluster.node("a").execute(new Entry.Operation.Clear(Kind.HTTP, farm)).join();
+    long clearedAtMs = cluster.node("a").table().clearedOrPurgedAtMs(farm).orElseThrow();
+    byte[] file = save("a");
+    cluster.close();
+    cluster = new TestCluster(Files.createDirectory(directory.resolve("other")), "a", "b", "c");
+    cluster.startAll();
+    cluster.electAndAwaitIngest("a");
+
+    restore("b", file);
+
+    assertThat(cluster.node("b").table().clearedOrPurgedAtMs(farm)).hasValue(clearedAtMs);
   }
 
   @Test

@@ -82,16 +82,69 @@ class ClearOrPurgeWatermarkTest {
   }
 
   @Test
-  void evictsWatermarkAfterManyLaterRaftCommands() throws IOException {
-    watermark(Kind.HTTP, SHOP, AT_MS + 1);
+  void membersAgreeOnTheTimesFromTheEntryThatStoresThem() throws IOException {
+    Scope blog = Scope.farm("blog");
+    watermark(Kind.HTTP, blog, AT_MS);
+    applyRequests(AppliedRequests.MAX_REQUESTS);
     watermark(Kind.HTTP, SHOP, AT_MS);
-    for (int i = 1; i < AppliedRequests.MAX_REQUESTS; i++) {
+    SessionTable restarted = fromSnapshot();
+    assertThat(restarted.clearedOrPurgedAtMs(blog)).as("absent from the old form").isEmpty();
+    assertThat(restarted.digest()).isEqualTo(table.digest());
+
+    restarted.apply(index + 1, storeTimes());
+
+    assertThat(restarted.digest()).isEqualTo(table.digest());
+    assertThat(restarted.clearedOrPurgedAtMs(SHOP)).hasValue(AT_MS);
+  }
+
+  @Test
+  void storedTimeOutlivesItsRequestInSnapshotsAndBackups() throws IOException {
+    watermark(Kind.HTTP, SHOP, AT_MS);
+    storeTimes();
+    applyRequests(10_000);
+
+    assertThat(fromSnapshot().clearedOrPurgedAtMs(SHOP)).hasValue(AT_MS);
+    ByteArrayOutputStream backup = new ByteArrayOutputStream();
+    table.captureBackup().writeTo(backup, "cluster", "lb1", AT_MS);
+    ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
+    StateBackup.convertToSnapshot(
+        new SavedTableReader(new ByteArrayInputStream(backup.toByteArray())), snapshot);
+    SessionTable restored = new SessionTable();
+    restored.readSnapshot(new ByteArrayInputStream(snapshot.toByteArray()));
+    assertThat(restored.clearedOrPurgedAtMs(SHOP)).hasValue(AT_MS);
+  }
+
+  @Test
+  void oldestTimeAppliesToItsWholeKindAtTheLimit() throws IOException {
+    storeTimes();
+    watermark(Kind.HTTP, SHOP, AT_MS);
+    for (int i = 1; i <= ClearOrPurgeTimes.MAX_TIMES; i++) {
+      watermark(Kind.RECENT, Scope.table("T" + i), AT_MS + i);
+    }
+
+    assertThat(table.clearOrPurgeTimeCount()).isEqualTo(ClearOrPurgeTimes.MAX_TIMES);
+    assertThat(table.clearOrPurgeTimeOverflows()).isPositive();
+    SessionTable restarted = fromSnapshot();
+    assertThat(restarted.digest()).isEqualTo(table.digest());
+    assertThat(restarted.clearedOrPurgedAtMs(SHOP)).hasValue(AT_MS);
+    assertThat(restarted.clearedOrPurgedAtMs(Scope.farm("blog"))).hasValue(AT_MS);
+    for (int i = 1; i <= ClearOrPurgeTimes.MAX_TIMES; i++) {
+      assertThat(restarted.clearedOrPurgedAtMs(Scope.table("T" + i)).orElseThrow())
+          .isGreaterThanOrEqualTo(AT_MS + i);
+    }
+  }
+
+  /** Applies and returns an entry such as a fully upgraded cluster proposes. */
+  private byte[] storeTimes() {
+    Entry command = new Entry.Command(UUID.randomUUID(), new Entry.Operation.Clear(Kind.NFT, null));
+    byte[] entry = EntryCodec.withForm(EntryCodec.encode(command), EntryCodec.CLEAR_OR_PURGE_TIMES);
+    assertThat(table.apply(++index, entry)).isEqualTo(Outcome.APPLIED);
+    return entry;
+  }
+
+  private void applyRequests(int count) {
+    for (int i = 0; i < count; i++) {
       apply(new Entry.Open("lb1", UUID.randomUUID()));
     }
-    assertThat(table.clearedOrPurgedAtMs(SHOP)).hasValue(AT_MS);
-    assertThat(fromSnapshot().clearedOrPurgedAtMs(SHOP)).hasValue(AT_MS);
-
-    apply(new Entry.Open("lb1", UUID.randomUUID()));
-    assertThat(table.clearedOrPurgedAtMs(SHOP)).isEmpty();
   }
 }

@@ -15,6 +15,7 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.ClearOrPurgeWatermark;
+import io.ssyncd.table.ClearOrPurgeWatermark.ClearOrPurgeTarget;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableCopy;
 import java.time.Duration;
@@ -23,7 +24,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
@@ -109,7 +109,13 @@ public final class PurgeCoordinator {
       // the purged records, and only records used after this timestamp are replicated again. In the
       // reverse order, a failure between the two steps would lose the timestamp for good, because a
       // repeated purge would find no matching records.
-      commitPurgeTimestamps(found);
+      for (Scope scope : found.keySet()) {
+        commitTime(
+            proposer,
+            new ClearOrPurgeWatermark(
+                ClearOrPurgeTarget.of(scope.kind(), scope),
+                HostClock.system().clusterTimeMillis()));
+      }
       long end = commitDeletionsAndRollLogSegment(found);
       log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);
       return awaitLogCompactionOnReachableMembers(counts, end);
@@ -137,24 +143,11 @@ public final class PurgeCoordinator {
     return found;
   }
 
-  /**
-   * Stores the time of the purge in the Raft log for each affected farm, table and map. Copies of
-   * the purged records that remain in Pound or the kernel are older than this time, and so are not
-   * replicated again, even after a restart.
-   */
-  private void commitPurgeTimestamps(SortedMap<Scope, List<Mutation>> deletionsByScope)
+  /** Advances the clear or purge time of a farm, table or map, without deleting a record. */
+  static void commitTime(Proposer proposer, ClearOrPurgeWatermark time)
       throws LogUnavailableException, InterruptedException {
-    for (Scope scope : deletionsByScope.keySet()) {
-      ClearOrPurgeWatermark.ClearOrPurgeTarget target =
-          ClearOrPurgeWatermark.ClearOrPurgeTarget.of(scope.kind(), scope);
-      UUID request =
-          new ClearOrPurgeWatermark(target, HostClock.system().clusterTimeMillis())
-              .encodeAsNewRequestId();
-      var unused =
-          proposer.commit(
-              EntryCodec.encode(new Entry.Command(request, ClearOrPurgeWatermark.NO_OP)),
-              COMMIT_TIMEOUT);
-    }
+    Entry command = new Entry.Command(time.encodeAsNewRequestId(), ClearOrPurgeWatermark.NO_OP);
+    var unused = proposer.commit(EntryCodec.encode(command), COMMIT_TIMEOUT);
   }
 
   /**
@@ -179,31 +172,18 @@ public final class PurgeCoordinator {
     }
     long steps = raft.fileBytes() / PADDING_BYTES + EXTRA_PADDING_ENTRIES;
     for (long i = 1; i < steps; i++) {
-      commitPaddingToFillLogSegment(step);
+      var unused =
+          proposer.commit(step.encodePurge(PADDING_BYTES, /* last= */ false), COMMIT_TIMEOUT);
     }
-    return commitFinalPurgeEntry(step);
+    return proposer
+        .commit(step.encodePurge(PADDING_BYTES, /* last= */ true), COMMIT_TIMEOUT)
+        .index();
   }
 
   private void commitDeletes(BatchBuilder batch)
       throws LogUnavailableException, InterruptedException {
-    commitPurgeEntry(batch, batch.encodePurge(0, /* last= */ false));
-  }
-
-  private void commitPaddingToFillLogSegment(BatchBuilder batch)
-      throws LogUnavailableException, InterruptedException {
-    commitPurgeEntry(batch, batch.encodePurge(PADDING_BYTES, /* last= */ false));
-  }
-
-  /** Commits the entry that ends the purge, and returns its index. */
-  private long commitFinalPurgeEntry(BatchBuilder batch)
-      throws LogUnavailableException, InterruptedException {
-    return commitPurgeEntry(batch, batch.encodePurge(PADDING_BYTES, /* last= */ true));
-  }
-
-  private long commitPurgeEntry(BatchBuilder batch, byte[] entry)
-      throws LogUnavailableException, InterruptedException {
+    var unused = proposer.commit(batch.encodePurge(0, /* last= */ false), COMMIT_TIMEOUT);
     batch.clear();
-    return proposer.commit(entry, COMMIT_TIMEOUT).index();
   }
 
   /**

@@ -24,6 +24,7 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.ClearOrPurgeWatermark;
 import io.ssyncd.table.RestoreUnderWay;
 import io.ssyncd.table.SavedTable;
 import io.ssyncd.table.SavedTableReader;
@@ -36,6 +37,7 @@ import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -225,7 +227,6 @@ public final class ReplicatedStateBackupAndRestore {
     return proposer.commit(EntryCodec.encode(new Entry.Restore(restoreId, step)), COMMIT_TIMEOUT);
   }
 
-  /** The state of one running snapshot restore. */
   private final class RestoreOperation {
     private final SavedTableReader reader;
     private final UUID request = UUID.randomUUID();
@@ -268,7 +269,10 @@ public final class ReplicatedStateBackupAndRestore {
 
     private void commitAllRecordBatches()
         throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
-      for (List<SessionRecord> some = reader.next(); !some.isEmpty(); some = reader.next()) {
+      List<ClearOrPurgeWatermark> times = new ArrayList<>();
+      for (List<SessionRecord> some = StateBackup.nextRecords(reader, times::add);
+          !some.isEmpty();
+          some = StateBackup.nextRecords(reader, times::add)) {
         for (SessionRecord record : some) {
           Mutation put = new Mutation.Put(record);
           if (!part.add(put)) {
@@ -279,6 +283,9 @@ public final class ReplicatedStateBackupAndRestore {
       }
       if (!part.isEmpty()) {
         commitRecordBatch();
+      }
+      for (ClearOrPurgeWatermark time : times) {
+        PurgeCoordinator.commitTime(proposer, time);
       }
     }
 

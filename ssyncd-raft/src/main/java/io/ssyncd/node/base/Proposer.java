@@ -37,6 +37,11 @@ public final class Proposer implements AutoCloseable {
      * @throws LogUnavailableException if some member cannot; the message names that member
      */
     void requireSupportedByAllMembers(byte[] entry) throws LogUnavailableException;
+
+    /** Returns the entry to propose, which may enable a format that all members now support. */
+    default byte[] withNewFormats(byte[] entry) {
+      return entry;
+    }
   }
 
   private static final String UNCONFIRMED_PREFIX =
@@ -78,7 +83,7 @@ public final class Proposer implements AutoCloseable {
   public CompletableFuture<Committed> proposeOnce(byte[] entry) {
     try {
       gate.requireSupportedByAllMembers(entry);
-      return raft.propose(entry)
+      return raft.propose(gate.withNewFormats(entry))
           .thenCompose(
               committed -> table.awaitApplied(committed.index()).thenApply(index -> committed));
     } catch (LogUnavailableException | RuntimeException e) {

@@ -72,6 +72,7 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
     SortedSet<Integer> formats = new TreeSet<>(services);
     formats.add(LABELS);
     formats.add(IDENTITY);
+    formats.add(EntryCodec.CLEAR_OR_PURGE_TIMES);
     for (Kind kind : Kind.values()) {
       if (!kind.isReadByAll()) {
         formats.add(kind.code());
@@ -158,6 +159,15 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
                 + ".");
       }
     }
+  }
+
+  @Override
+  public byte[] withNewFormats(byte[] entry) {
+    int form = EntryCodec.CLEAR_OR_PURGE_TIMES;
+    return table.forms().contains(form)
+            || !members.membersNotKnownToSupportLogFormat(form).isEmpty()
+        ? entry
+        : EntryCodec.withForm(entry, form);
   }
 
   /**

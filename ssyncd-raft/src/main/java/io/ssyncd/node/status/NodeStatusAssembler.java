@@ -173,6 +173,12 @@ public final class NodeStatusAssembler {
       all.add(limits.countLimit(kind).toQueueStatus("table " + kind.word()));
     }
     all.add(limits.sizeLimit().toQueueStatus("record bytes"));
+    all.add(
+        new NodeStatus.QueueStatus(
+            "purge times",
+            table.clearOrPurgeTimeCount(),
+            SessionTable.MAX_CLEAR_OR_PURGE_TIMES,
+            table.clearOrPurgeTimeOverflows()));
     statusParts.get().forEach(part -> all.addAll(part.queues()));
     return all;
   }

@@ -41,7 +41,13 @@ class ProposerTest {
     LoopbackLog log = cluster.log("a");
     log.start(table, new NoOpLogListener());
     cluster.elect("a");
-    proposer = new Proposer(log, table, TestCluster.gate(log, table), timer, TestCluster.tuning());
+    proposer =
+        new Proposer(
+            log,
+            table,
+            TestCluster.gate(log, table)::requireSupportedByAllMembers,
+            timer,
+            TestCluster.tuning());
   }
 
   @AfterEach
