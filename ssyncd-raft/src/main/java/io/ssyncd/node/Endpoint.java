@@ -71,6 +71,15 @@ public interface Endpoint extends HostRecords, AutoCloseable {
   }
 
   /**
+   * Erases what this endpoint keeps on disk about records that the cluster no longer has. Called at
+   * the end of each purge, and whenever this member may have missed one. Called on the same thread
+   * as {@link SessionSink#write}.
+   *
+   * @param table the up-to-date replicated state
+   */
+  default void forgetDeleted(TableView table) throws IOException, InterruptedException {}
+
+  /**
    * Returns whether this endpoint imports ("takes in") the records of another kind of kernel table,
    * by converting them to its own format. For example, after a farm is migrated from iptables to
    * nftables, the nftables endpoint restores the farm's xt_recent records. Never blocks.

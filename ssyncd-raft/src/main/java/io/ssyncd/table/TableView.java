@@ -26,8 +26,8 @@ public interface TableView {
 
   /**
    * Returns when the record with this key was last deleted, in milliseconds since 1970, or empty if
-   * this member remembers no deletion. Re-creating the record does not reset the time. Callers use
-   * the time to avoid replicating a stale copy that is still in Pound or the kernel.
+   * this member remembers no deletion. Re-creating the record does not reset the time. The time is
+   * an input of {@link Staleness}.
    *
    * <p>For a Pound session, only deletions by the {@code purge} and {@code clear} commands are
    * remembered. For other records, all deletions are remembered except those by the {@code clear}
@@ -51,15 +51,7 @@ public interface TableView {
 
   /**
    * Returns whether a record in the local Pound or kernel may be a stale copy of a deleted record.
-   * Such a record must not be replicated until its client uses it again.
-   *
-   * <p>A record counts as stale if both of these conditions hold:
-   *
-   * <ul>
-   *   <li>Its key is not in the replicated state.
-   *   <li>Its last use was no later than its last deletion ({@link #droppedAtMs}), or no later than
-   *       the last clear or purge ({@link #clearedOrPurgedAtMs}).
-   * </ul>
+   * Such a record must not be replicated until its client uses it again; see {@link Staleness}.
    *
    * <p>Do not use this check for a session event that Pound has just sent. Pound rounds its times
    * down to whole seconds, so a new session could appear stale.
@@ -67,12 +59,7 @@ public interface TableView {
    * @param record the local record, with the key under which it would be replicated
    */
   default boolean isStaleCopyOfDeletedRecord(SessionRecord record) {
-    SessionKey key = record.key();
-    long droppedMs =
-        Math.max(
-            droppedAtMs(key).orElse(Long.MIN_VALUE),
-            clearedOrPurgedAtMs(key.scope()).orElse(Long.MIN_VALUE));
-    return record.usedMs() <= droppedMs && get(key) == null;
+    return Staleness.of(this, record.key(), Staleness.Use.at(record.usedMs())).isLeftover();
   }
 
   /**

@@ -183,7 +183,8 @@ final class NewClusterRestore {
       }
     }
     // The file "identity" guards the log against use by another member, so it goes last.
-    List.of("current", "log", "identity").forEach(name -> old.add(directory.resolve(name)));
+    List.of("current", "recent", "log", "identity")
+        .forEach(name -> old.add(directory.resolve(name)));
     old.removeIf(path -> !Files.exists(path, LinkOption.NOFOLLOW_LINKS));
     if (old.isEmpty()) {
       return null;

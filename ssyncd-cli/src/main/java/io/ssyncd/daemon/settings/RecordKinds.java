@@ -5,6 +5,7 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.sink.haproxy.HaproxySection;
 import io.ssyncd.sink.nft.NftSection;
 import io.ssyncd.sink.pound.HttpSection;
+import io.ssyncd.sink.recent.RecentEndpoints;
 import io.ssyncd.sink.recent.RecentSection;
 import io.ssyncd.source.KindSettings;
 import java.nio.file.Path;
@@ -24,7 +25,8 @@ public final class RecordKinds {
               Kind.HTTP,
               HttpSection::read,
               Kind.RECENT,
-              (section, maxRecords, data) -> RecentSection.read(section),
+              (section, maxRecords, data) ->
+                  new RecentEndpoints(RecentSection.read(section).config(), data.resolve("recent")),
               Kind.NFT,
               (section, maxRecords, data) -> NftSection.read(section),
               Kind.HAPROXY,

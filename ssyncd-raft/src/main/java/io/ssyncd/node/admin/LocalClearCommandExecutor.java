@@ -4,6 +4,7 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.concurrent.FailureCause;
+import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LocalFeed;
@@ -15,6 +16,7 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.table.TableListener;
+import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -50,6 +53,7 @@ public final class LocalClearCommandExecutor implements TableListener {
   private final ReplicatedLog raft;
   private final LocalFeedRegistry feeds;
   private final NodeLoop loop;
+  private final TableView table;
   private volatile long startupBarrierIndex = Long.MAX_VALUE;
   private volatile CompletableFuture<SortedMap<Scope, Integer>> latestResult =
       CompletableFuture.completedFuture(new TreeMap<>());
@@ -61,8 +65,13 @@ public final class LocalClearCommandExecutor implements TableListener {
    */
   private final Map<Feed, Warning> failures = new ConcurrentHashMap<>();
 
-  public LocalClearCommandExecutor(ReplicatedLog raft, LocalFeedRegistry feeds, NodeLoop loop) {
+  /** The same for {@link Endpoint#forgetDeleted}. */
+  private final Map<Feed, Warning> diskFailures = new ConcurrentHashMap<>();
+
+  public LocalClearCommandExecutor(
+      ReplicatedLog raft, LocalFeedRegistry feeds, NodeLoop loop, TableView table) {
     this.raft = raft;
+    this.table = table;
     this.feeds = feeds;
     this.loop = loop;
   }
@@ -87,6 +96,7 @@ public final class LocalClearCommandExecutor implements TableListener {
                 (index, error) -> {
                   if (error == null) {
                     startupBarrierIndex = index;
+                    forgetDeletedRecords();
                   } else {
                     loop.execute(() -> loop.schedule(RETRY, this::determineCommitIndexAtStartup));
                   }
@@ -109,7 +119,7 @@ public final class LocalClearCommandExecutor implements TableListener {
 
   /** Returns a warning if records could not be removed from this host, or null. */
   public @Nullable Warning clearFailureWarning() {
-    return failures.entrySet().stream()
+    return Stream.concat(failures.entrySet().stream(), diskFailures.entrySet().stream())
         .filter(
             failed -> feeds.allFeeds().stream().anyMatch(its -> its.feed().equals(failed.getKey())))
         .map(Map.Entry::getValue)
@@ -128,6 +138,35 @@ public final class LocalClearCommandExecutor implements TableListener {
     } else if (entry instanceof Entry.Purge purge && !purge.deletes().isEmpty()) {
       deletePurgedRecordsFromThisHost(purge);
     }
+    if (entry instanceof Entry.Purge purge && purge.last()) {
+      forgetDeletedRecords();
+    }
+  }
+
+  @Override
+  public void restored(long index) {
+    if (canDetectReplayedClearCommands()) {
+      forgetDeletedRecords();
+    }
+  }
+
+  /** Runs on the node thread, because that thread opens the endpoints at startup. */
+  private void forgetDeletedRecords() {
+    loop.execute(
+        () ->
+            feeds.listOpenFeedsOfKinds(List.of(Kind.values())).forEach(this::forgetDeletedRecords));
+  }
+
+  private void forgetDeletedRecords(LocalFeed local) {
+    var unused =
+        local
+            .writer()
+            .submit(
+                endpoint -> {
+                  endpoint.forgetDeleted(table);
+                  return true;
+                })
+            .whenComplete((done, error) -> updateWarning(diskFailures, local, error));
   }
 
   private void deletePurgedRecordsFromThisHost(Entry.Purge purge) {
@@ -141,7 +180,7 @@ public final class LocalClearCommandExecutor implements TableListener {
           local
               .writer()
               .submit(endpoint -> endpoint.forget(its))
-              .whenComplete((gone, error) -> updateClearFailureWarning(local, error));
+              .whenComplete((gone, error) -> updateWarning(failures, local, error));
     }
   }
 
@@ -156,7 +195,7 @@ public final class LocalClearCommandExecutor implements TableListener {
             local
                 .writer()
                 .submit(endpoint -> endpoint.clear(scopes))
-                .whenComplete((lost, error) -> updateClearFailureWarning(local, error)));
+                .whenComplete((lost, error) -> updateWarning(failures, local, error)));
       }
     }
     return CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new))
@@ -168,7 +207,8 @@ public final class LocalClearCommandExecutor implements TableListener {
             });
   }
 
-  private void updateClearFailureWarning(LocalFeed localFeed, @Nullable Throwable error) {
+  private static void updateWarning(
+      Map<Feed, Warning> failures, LocalFeed localFeed, @Nullable Throwable error) {
     if (error == null) {
       failures.remove(localFeed.feed());
       return;

@@ -41,6 +41,7 @@ import org.slf4j.LoggerFactory;
  *   <li>{@code staged-backup}: the daemon's copy of a backup from which to form a new cluster
  *   <li>{@code before-restore-TIME/}: the Raft log that such a restore replaced
  *   <li>{@code pound/}: copies of the configurations that the Pound proxies loaded
+ *   <li>{@code recent/}: the xt_recent rows that ssyncd restored on a stock kernel
  *   <li>{@code out-of-service}: present in maintenance mode
  *   <li>{@code proxies-run-on-standby}: present once a proxy has run while this member was a
  *       standby

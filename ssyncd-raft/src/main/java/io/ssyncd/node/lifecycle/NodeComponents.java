@@ -238,7 +238,7 @@ public final class NodeComponents {
             freshness,
             promotion::leaderTerm,
             () -> loop.execute(this::onRecordsRestoredWithoutQuorum));
-    this.clears = new LocalClearCommandExecutor(raft, feeds, loop);
+    this.clears = new LocalClearCommandExecutor(raft, feeds, loop, table);
     this.restorer = new LocalReplicaRestorer(config, tuning, loop, feeds, writes);
     this.unrestorableRecords = new UnrestorableRecordsCheck(config, table, feeds);
     this.readiness =

@@ -15,6 +15,7 @@ import io.ssyncd.source.haproxy.PeerWriter;
 import io.ssyncd.source.haproxy.StickEntry;
 import io.ssyncd.source.haproxy.StickEntryCodec;
 import io.ssyncd.source.haproxy.TableLayout;
+import io.ssyncd.table.Staleness;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.util.Arrays;
@@ -108,7 +109,12 @@ final class StickTableWrite {
       haproxy.readAll();
     }
     LocalEntry local = haproxy.get(key);
-    if (local != null && local.entry().usedMs() <= state.droppedAtMs(key).orElse(Long.MAX_VALUE)) {
+    // A burst of deletions can push this one out of the history. It then counts as the latest
+    // event.
+    long deletedAtMs = state.droppedAtMs(key).orElse(Long.MAX_VALUE);
+    if (local != null
+        && Staleness.judge(local.lastUse(), /* replicated= */ false, deletedAtMs, Staleness.NEVER)
+            .isLeftover()) {
       erase(local);
     }
   }

@@ -8,6 +8,8 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.nft.Element;
 import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftEntry;
+import io.ssyncd.table.Staleness;
+import io.ssyncd.table.Staleness.Use;
 import io.ssyncd.table.TableView;
 import java.util.Collection;
 import java.util.HashMap;
@@ -103,7 +105,7 @@ final class NftDesiredElements {
     for (NftEntry entry : converter.convertEntriesToMapElements(map, cluster)) {
       Element known = byKey.get(entry.key());
       boolean isLater = known == null || entry.endMs() > known.endMs();
-      if (isLater && entry.usedMs() > replicatedDeletionTimeMs(entry)) {
+      if (isLater && !judge(entry, Use.at(entry.usedMs())).wasDeletedSinceUse()) {
         put(entry);
         convertedKeys.add(entry.element(map).key());
         taken++;
@@ -145,7 +147,6 @@ final class NftDesiredElements {
         .toList();
   }
 
-  /** Returns whether an element with the given key should be in the map. */
   boolean containsKey(Bytes key) {
     return byKey.containsKey(key);
   }
@@ -160,36 +161,22 @@ final class NftDesiredElements {
         && replicated.endMs() + NftElementWriter.EXPIRY_TOLERANCE_MS >= localElement.endMs();
   }
 
-  /**
-   * Returns whether the cluster deleted this element's record, and the element's client has sent no
-   * packet to this host since the deletion.
-   */
-  boolean isSupersededByReplicatedDeletion(Element localElement, long nowMs) {
-    NftEntry entry = NftEntry.of(map, localElement, nowMs);
-    long atMs = replicatedDeletionTimeMs(entry);
-    if (recent.isPresent() && XtRecentToNftConverter.isAddressToMarkMap(map)) {
-      atMs =
-          Math.max(
-              atMs,
-              recent.get().findSourceEntryDeletionTimeMs(entry, cluster).orElse(Long.MIN_VALUE));
-    }
-    return entry.usedMs() < atMs;
+  /** Judges a local element. A converted element is also deleted with its xt_recent entry. */
+  Staleness judge(NftEntry local) {
+    Use use = Use.at(local.usedMs() + 1);
+    return recent.isPresent()
+            && XtRecentToNftConverter.isAddressToMarkMap(map)
+            && Staleness.of(cluster, recent.get().sourceKeyOf(local), use).wasDeletedSinceUse()
+        ? Staleness.DELETED
+        : judge(local, use);
   }
 
-  /**
-   * Returns whether the given element has been deleted from the replicated state since this write
-   * began.
-   */
+  private Staleness judge(NftEntry entry, Use use) {
+    return Staleness.of(cluster, NftEntry.key(map.name(), map.key(), entry.key()), use);
+  }
+
   boolean wasDeletedInClusterDuringWrite(Element wanted, long nowMs) {
-    NftEntry entry = NftEntry.of(map, wanted, nowMs);
-    return cluster.get(NftEntry.key(map.name(), map.key(), entry.key())) == null
-        && replicatedDeletionTimeMs(entry) != Long.MIN_VALUE
-        && !convertedKeys.contains(wanted.key());
-  }
-
-  private long replicatedDeletionTimeMs(NftEntry entry) {
-    return cluster
-        .droppedAtMs(NftEntry.key(map.name(), map.key(), entry.key()))
-        .orElse(Long.MIN_VALUE);
+    return !convertedKeys.contains(wanted.key())
+        && judge(NftEntry.of(map, wanted, nowMs), Use.RESTORED).isLeftover();
   }
 }

@@ -5,11 +5,14 @@ import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.session.Bytes;
+import io.ssyncd.session.SessionKey;
 import io.ssyncd.sink.nft.NftBackendSets.Origin;
 import io.ssyncd.sink.nft.NftBackendSets.ValidBackends;
 import io.ssyncd.source.nft.Element;
 import io.ssyncd.source.nft.MapShape;
+import io.ssyncd.source.nft.NftEntry;
 import io.ssyncd.source.nft.NftMaps;
+import io.ssyncd.table.Staleness;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -45,7 +48,7 @@ final class NftMapSync {
   private final WriteOrder order;
   private final NftDesiredElements wanted;
   private final Predicate<Bytes> seenByPoller;
-  private final Predicate<Element> missedPurge;
+  private final Set<SessionKey> restoredWithoutQuorum;
   private final ScopeReport.Tally tally;
 
   /** The elements that were found in the kernel's map, by key. */
@@ -69,14 +72,14 @@ final class NftMapSync {
       WriteOrder order,
       NftDesiredElements wanted,
       Predicate<Bytes> seenByPoller,
-      Predicate<Element> missedPurge,
+      Set<SessionKey> restoredWithoutQuorum,
       ScopeReport.Tally tally) {
     this.maps = maps;
     this.map = map;
     this.order = order;
     this.wanted = wanted;
     this.seenByPoller = seenByPoller;
-    this.missedPurge = missedPurge;
+    this.restoredWithoutQuorum = restoredWithoutQuorum;
     this.tally = tally;
     this.existing = new HashMap<>(2 * wanted.allElements().size());
   }
@@ -292,17 +295,16 @@ final class NftMapSync {
   }
 
   /**
-   * Returns whether an element must be removed from the local nftables map because it was deleted
-   * from the replicated state after its last use.
-   *
-   * <p>While this host polls the map to replicate its changes, the local map takes precedence over
-   * the replicated state. An element that the last poll found is therefore removed only if {@link
-   * MissedPurgeFilter} selects it.
+   * Returns whether a leftover must be removed. A host that may serve clients keeps an element that
+   * may belong to an unreplicated client, or that its poller replicates, unless ssyncd restored it.
    */
   private boolean shouldApplyReplicatedDeletion(Element current) {
-    return missedPurge.test(current)
-        || (!seenByPoller.test(current.key())
-            && wanted.isSupersededByReplicatedDeletion(current, System.currentTimeMillis()));
+    NftEntry local = NftEntry.of(map, current, System.currentTimeMillis());
+    Staleness staleness = wanted.judge(local);
+    return (staleness.wasDeletedSinceUse() && !seenByPoller.test(current.key()))
+        || (staleness.isLeftover()
+            && (order.targetsIdleStandby()
+                || restoredWithoutQuorum.contains(local.toRecord().key())));
   }
 
   private void recordDryRunAction(String action, Supplier<String> element) {

@@ -50,7 +50,10 @@ public final class NftSink implements SessionSink {
   private final BiPredicate<MapShape, Bytes> seenByPoller;
   private final NftWarningRechecker warningChecker;
   private final RecreatedNftMapDetector written;
-  private final MissedPurgeFilter missedPurges = new MissedPurgeFilter();
+
+  /** The keys, by map, that were written from a replica that may have missed a clear or purge. */
+  private final Map<String, Set<SessionKey>> restoredWithoutQuorum = new ConcurrentHashMap<>();
+
   private final ScopeWarnings warnings = new ScopeWarnings(Kind.NFT);
   private volatile Optional<Warning> missingMapsWarning = Optional.empty();
   private volatile Runnable writeRequestHandler = () -> {};
@@ -192,13 +195,7 @@ public final class NftSink implements SessionSink {
     NftDesiredElements wanted =
         new NftDesiredElements(map, order.table(), only, Optional.empty(), tally);
     return new NftMapSync(
-            kernelMaps,
-            map,
-            order,
-            wanted,
-            key -> seenByPoller.test(map, key),
-            element -> false,
-            tally)
+            kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), Set.of(), tally)
         .syncMap(backends.load(map, kernelMaps, tally::note));
   }
 
@@ -308,7 +305,7 @@ public final class NftSink implements SessionSink {
             order,
             wanted,
             key -> seenByPoller.test(map, key),
-            missedPurges.forWrite(order, map),
+            restoredWithoutQuorum.getOrDefault(mapName, Set.of()),
             tally);
     long elements = write.syncMap(valid);
     ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
@@ -316,7 +313,11 @@ public final class NftSink implements SessionSink {
       written.recordWrite(map, report.complete() ? recordsByKey : Map.of());
       write.updateSampleOfWrittenElements(written.sampleOfElementsWrittenTo(map));
       if (wanted.keysToLookUpInKernel().isEmpty()) {
-        missedPurges.onFullWrite(order, map, records);
+        restoredWithoutQuorum.put(
+            mapName,
+            order.table().isLastKnown()
+                ? records.stream().map(SessionRecord::key).collect(Collectors.toSet())
+                : Set.of());
       }
     }
     warnAboutMapProblems(map, Math.max(elements, records.size()), report);

@@ -34,7 +34,6 @@ final class XtRecentToNftConverter {
   private final String namePrefix;
   private final String nameSuffix;
 
-  /** Creates a converter for the tables that match the configured name pattern. */
   XtRecentToNftConverter(RecentTables tables) {
     this.tables = tables;
     int star = tables.tables().indexOf('*');
@@ -42,12 +41,10 @@ final class XtRecentToNftConverter {
     this.nameSuffix = tables.tables().substring(star + 1);
   }
 
-  /** Returns whether the map's keys are IP addresses and its values are firewall marks. */
   static boolean isAddressToMarkMap(MapShape map) {
     return map.data().equals(MARK) && (map.key().equals(IPV4) || map.key().equals(IPV6));
   }
 
-  /** Returns whether the scope is an xt_recent table that matches the configured name pattern. */
   boolean matchesXtRecentTablePattern(Scope scope) {
     return scope.kind() == Kind.RECENT && parseFirewallMarkFromTableName(scope.name()).isPresent();
   }
@@ -73,7 +70,6 @@ final class XtRecentToNftConverter {
     }
   }
 
-  /** Returns the total number of replicated entries in the matching xt_recent tables. */
   int countEntriesInMatchingTables(TableView replicatedState) {
     return replicatedState.counts().entrySet().stream()
         .filter(each -> matchesXtRecentTablePattern(each.getKey()))
@@ -112,7 +108,6 @@ final class XtRecentToNftConverter {
     return latest.values();
   }
 
-  /** Returns the number of entries whose IP version differs from that of the map's keys. */
   int countEntriesWithMismatchedIpVersion(MapShape map, TableView replicatedState) {
     int length = map.key().bytes();
     return (int)
@@ -125,22 +120,16 @@ final class XtRecentToNftConverter {
             .count();
   }
 
-  /** Returns whether both converters use the same table name pattern. */
   boolean hasSameTableNamePattern(XtRecentToNftConverter other) {
     return tables.tables().equals(other.tables.tables());
   }
 
-  /**
-   * Finds the xt_recent entry from which the nftables element would be converted, and returns when
-   * the cluster deleted that entry. Returns empty if no deletion is known.
-   */
-  OptionalLong findSourceEntryDeletionTimeMs(NftEntry element, TableView replicatedState) {
+  /** Returns the key of the xt_recent entry from which the element would be converted. */
+  RecentKey sourceKeyOf(NftEntry element) {
     String mark = Integer.toHexString(ByteBuffer.wrap(element.data().toArray()).getInt());
-    return replicatedState.droppedAtMs(
-        new RecentKey(namePrefix + mark + nameSuffix, element.key()));
+    return new RecentKey(namePrefix + mark + nameSuffix, element.key());
   }
 
-  /** Returns the configured table name pattern. */
   @Override
   public String toString() {
     return tables.tables();

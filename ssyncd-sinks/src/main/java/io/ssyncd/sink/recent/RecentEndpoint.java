@@ -75,6 +75,11 @@ public final class RecentEndpoint implements Endpoint {
   }
 
   @Override
+  public void forgetDeleted(TableView table) throws IOException, InterruptedException {
+    sink.forgetDeleted(table);
+  }
+
+  @Override
   public Optional<Readiness> readiness(TableView table) {
     return Optional.of(readiness.currentReadiness(table));
   }

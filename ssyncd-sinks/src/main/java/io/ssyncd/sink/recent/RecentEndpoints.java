@@ -11,17 +11,29 @@ import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.program.ProgramFile;
+import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentConfig;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Creates the {@link RecentEndpoint}, which reads and writes all configured xt_recent tables. */
 public final class RecentEndpoints implements EndpointFactory {
   private final RecentConfig config;
+  private final @Nullable Path directory;
 
-  /** Creates a factory for the given settings. */
+  /** Creates a factory whose endpoint saves nothing on disk. */
   public RecentEndpoints(RecentConfig config) {
+    this(config, null);
+  }
+
+  /**
+   * @param directory where the endpoint remembers the rows that it restored on a stock kernel
+   */
+  public RecentEndpoints(RecentConfig config, @Nullable Path directory) {
     this.config = config;
+    this.directory = directory;
   }
 
   @Override
@@ -34,7 +46,11 @@ public final class RecentEndpoints implements EndpointFactory {
     if (!feed.equals(Feed.RECENT)) {
       throw new IllegalArgumentException("expected the xt_recent record source, but got " + feed);
     }
-    return new RecentEndpoint(config);
+    KernelTables tables = new KernelTables(config);
+    if (directory != null) {
+      tables.saveRestoredRowsIn(directory);
+    }
+    return new RecentEndpoint(tables);
   }
 
   /** Returns the settings that select the tables and control their polling. */

@@ -15,6 +15,7 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.sink.ScopeFailures;
 import io.ssyncd.sink.ScopeWarnings;
 import io.ssyncd.source.recent.KernelTables;
+import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.NoSuchFileException;
@@ -25,7 +26,6 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeSet;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
@@ -53,7 +53,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   private final RecentTableWarningRechecker warningChecker;
   private final RecentRowExpiryScheduler removals;
   private final EmptiedRecentTableDetector emptied;
-  private final Set<String> writtenTables = ConcurrentHashMap.newKeySet();
+
   private final RecentTableEraser eraser;
   private final Runnable onClear;
 
@@ -125,8 +125,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     SortedSet<String> present = listTables();
     SortedSet<String> names = tablesToWrite(order, present);
     RecentWriteExecutor executor =
-        new RecentWriteExecutor(
-            tables, order, formatDetector, removals, warnings, emptied, writtenTables);
+        new RecentWriteExecutor(tables, order, formatDetector, removals, warnings, emptied);
     List<ScopeReport> reports = new ArrayList<>();
     ScopeFailures failures = new ScopeFailures("table", "written");
     for (String name : names) {
@@ -178,7 +177,10 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     return eraser.deleteEntries(listTables(), keys);
   }
 
-  /** Returns the number of written rows that are waiting to be removed on expiry. */
+  void forgetDeleted(TableView state) throws IOException, InterruptedException {
+    eraser.deleteRestoredLeftovers(state);
+  }
+
   NodeStatus.QueueStatus removalQueueStatus() {
     return removals.expiredRowRemovalQueueStatus();
   }

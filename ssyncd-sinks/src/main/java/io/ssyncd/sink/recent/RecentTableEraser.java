@@ -10,12 +10,14 @@ import io.ssyncd.source.recent.RecentAddress;
 import io.ssyncd.source.recent.RecentRow;
 import io.ssyncd.source.recent.TableFiles;
 import io.ssyncd.source.recent.TablePolicy;
+import io.ssyncd.table.Staleness;
+import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.NoSuchFileException;
-import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalInt;
@@ -23,6 +25,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -92,45 +95,73 @@ final class RecentTableEraser {
    */
   int deleteEntries(Collection<String> existingTables, Collection<SessionKey> keys)
       throws IOException, InterruptedException {
-    SortedMap<String, List<RecentAddress>> byTable = new TreeMap<>();
+    SortedMap<String, Set<RecentAddress>> byTable = new TreeMap<>();
     for (SessionKey key : keys) {
       if (key instanceof RecentKey recent) {
         byTable
-            .computeIfAbsent(recent.table(), unused -> new ArrayList<>())
+            .computeIfAbsent(recent.table(), unused -> new HashSet<>())
             .add(RecentAddress.of(recent.address()));
       }
     }
     byTable.keySet().retainAll(existingTables);
     int deletedCount = 0;
     ScopeFailures failures = new ScopeFailures("table", "purged");
-    for (Map.Entry<String, List<RecentAddress>> tableAddresses : byTable.entrySet()) {
+    for (Map.Entry<String, Set<RecentAddress>> tableAddresses : byTable.entrySet()) {
       deletedCount +=
           runWithTableLocked(
                   tableAddresses.getKey(),
                   failures,
-                  (table, to) -> deleteAddressesFromTable(table, to, tableAddresses.getValue()))
+                  (table, to) ->
+                      deleteRows(
+                          table, to, row -> tableAddresses.getValue().contains(row.address())))
               .orElse(0);
     }
     failures.throwIfAny();
     return deletedCount;
   }
 
-  private int deleteAddressesFromTable(
-      KernelTable table, TableFiles.Commands commands, List<RecentAddress> addresses)
-      throws IOException {
-    int deletedCount = 0;
-    Map<RecentAddress, RecentRow> rows = tables.read(table.name());
-    StockModuleRecentWriter stock =
-        new StockModuleRecentWriter(commands, TablePolicy.Hits.PRESENCE);
-    for (RecentAddress address : addresses) {
-      if (rows.containsKey(address)) {
-        stock.remove(address);
-        table.removed(address);
-        deletedCount++;
+  /**
+   * Deletes the restored rows whose entries the cluster lacks, and erases from the disk the
+   * addresses of all rows that are gone.
+   */
+  void deleteRestoredLeftovers(TableView state) throws IOException, InterruptedException {
+    ScopeFailures failures = new ScopeFailures("table", "purged");
+    for (String name : tables.namesWithSavedRows()) {
+      KernelTable table = tables.table(name);
+      Predicate<RecentRow> leftover =
+          row ->
+              table.isRestored(row)
+                  && Staleness.of(
+                          state,
+                          new RecentKey(name, row.address().toBytes()),
+                          Staleness.Use.RESTORED)
+                      .isLeftover();
+      if (!tables.selects(name)
+          || runWithTableLocked(name, failures, (locked, to) -> deleteRows(locked, to, leftover))
+              .isEmpty()) {
+        table.eraseRestoredRowsExcept(Map.of());
       }
     }
-    log.info("Purged {} entries from the xt_recent table {}.", deletedCount, table.name());
-    return deletedCount;
+    failures.throwIfAny();
+  }
+
+  private int deleteRows(
+      KernelTable table, TableFiles.Commands commands, Predicate<RecentRow> filter)
+      throws IOException {
+    Map<RecentAddress, RecentRow> rows = tables.read(table.name());
+    List<RecentRow> purged = rows.values().stream().filter(filter).toList();
+    StockModuleRecentWriter stock =
+        new StockModuleRecentWriter(commands, TablePolicy.Hits.PRESENCE);
+    for (RecentRow row : purged) {
+      stock.remove(row.address());
+      table.removed(row.address());
+      rows.remove(row.address());
+    }
+    table.eraseRestoredRowsExcept(rows);
+    if (!purged.isEmpty()) {
+      log.info("Purged {} entries from the xt_recent table {}.", purged.size(), table.name());
+    }
+    return purged.size();
   }
 
   /**

@@ -63,6 +63,11 @@ final class RecentTableWriter {
       throws IOException, InterruptedException, FencedException {
     plan.entriesWrittenBeforeDaemonRestart().forEach(this::scheduleExpiryOfExistingRow);
     plan.upToDateRows().forEach(table::inPlace);
+    table.saveRestoredRows(
+        plan.entriesToWrite().stream()
+            .filter(planned -> !preservesTimestamps(planned))
+            .map(RecentEntryToWrite::address)
+            .toList());
     if (plan.entriesToWrite().isEmpty() && plan.obsoleteRowsToRemove().isEmpty()) {
       return;
     }
@@ -171,6 +176,7 @@ final class RecentTableWriter {
         truncatedCount += verified.writtenTimestampCount() < planned.entry().stamps() ? 1 : 0;
       }
     }
+    table.saveRestoredRows(List.of());
     if (context.writeFormat() != XtRecentCommandFormat.STOCK && truncatedCount > 0) {
       tally.note(
           truncatedCount

@@ -18,16 +18,15 @@ import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentAddress;
 import io.ssyncd.source.recent.RecentRow;
 import io.ssyncd.source.recent.XtRecentModule;
+import io.ssyncd.table.Staleness;
+import io.ssyncd.table.Staleness.Use;
 import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalLong;
-import java.util.Set;
 import java.util.function.Predicate;
-import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,7 +46,7 @@ final class RecentWriteExecutor {
   private final NewestEntryByClient farmClients;
   private final UnreplicatedFarmClients localClients;
   private final EmptiedRecentTableDetector emptied;
-  private final Set<String> writtenTables;
+
   private final XtRecentModule module;
 
   /**
@@ -55,7 +54,6 @@ final class RecentWriteExecutor {
    *
    * @param removals schedules the later removal of written rows
    * @param warnings receives the problems found in the tables
-   * @param writtenTables the tables that this process has written, to which this write adds
    */
   RecentWriteExecutor(
       KernelTables tables,
@@ -63,8 +61,7 @@ final class RecentWriteExecutor {
       XtRecentCommandFormatDetector formatDetector,
       RecentRowExpiryScheduler removals,
       ScopeWarnings warnings,
-      EmptiedRecentTableDetector emptied,
-      Set<String> writtenTables) {
+      EmptiedRecentTableDetector emptied) {
     this.tables = tables;
     this.order = order;
     this.formatDetector = formatDetector;
@@ -73,7 +70,7 @@ final class RecentWriteExecutor {
     this.farmClients = NewestEntryByClient.of(order.table());
     this.localClients = new UnreplicatedFarmClients(tables, order.table());
     this.emptied = emptied;
-    this.writtenTables = writtenTables;
+
     this.module = tables.module();
   }
 
@@ -152,6 +149,7 @@ final class RecentWriteExecutor {
     if (!authoritative && !order.dryRun()) {
       table.retain(rows.keySet());
     }
+    table.retainRestoredRows(rows);
     XtRecentLimitationReporter notes = new XtRecentLimitationReporter(module, table.name(), tally);
     JiffiesMoment moment = null;
     try {
@@ -170,12 +168,10 @@ final class RecentWriteExecutor {
             tables.policy(table.name()),
             farmClients::hasNewerEntryInOtherTable,
             findLocallySupersededEntries(entries, rows, moment),
-            address -> mayBeLeftoverOfDeletedEntry(table.name(), address),
-            row -> table.isOwn(row, tables.clock().width()),
-            row -> table.isUntouched(row, tables.clock().width()),
-            address -> table.known(address) != null,
+            findLeftoversToRemove(table, authoritative, moment),
+            table,
+            tables.clock().width(),
             authoritative,
-            row -> deletionTimeMs(table.name(), row),
             address -> farmClients.lastSeenMsIfClientChangedTable(table.name(), address.toBytes()),
             moment,
             module.room(),
@@ -193,7 +189,7 @@ final class RecentWriteExecutor {
       new RecentTableWriter(tables, table, plan, context, removals)
           .writeAndVerifyPlannedEntries(order.fence(), tally);
       enableDeletionReplicationIfLeader(table);
-      writtenTables.add(table.name());
+
       emptied.recordWrite(table, order.table().isLastKnown());
       notes.addRowExpiryNote(removals.countRowsAwaitingRemoval(table), context.policy());
     }
@@ -204,7 +200,7 @@ final class RecentWriteExecutor {
 
   /**
    * Returns a test for entries whose client has since used another backend on this host. Reads the
-   * farm's other tables only if this write may add a row on a host with clients.
+   * farm's other tables only if this write may add or refresh a row on a host with clients.
    */
   private Predicate<RecentEntry> findLocallySupersededEntries(
       List<RecentEntry> entries, Map<RecentAddress, RecentRow> rows, @Nullable JiffiesMoment moment)
@@ -212,7 +208,10 @@ final class RecentWriteExecutor {
     if (moment == null
         || order.targetsIdleStandby()
         || entries.stream()
-            .allMatch(entry -> rows.containsKey(RecentAddress.of(entry.key().address())))) {
+            .noneMatch(
+                entry ->
+                    RecentWritePlan.needsWrite(
+                        entry, rows.get(RecentAddress.of(entry.key().address())), moment))) {
       return entry -> false;
     }
     Map<Bytes, Long> seenMs =
@@ -221,34 +220,24 @@ final class RecentWriteExecutor {
   }
 
   /**
-   * Returns when the cluster deleted the row's entry. An idle standby also counts the last clear or
-   * purge, which it may have missed, unless the row may have been added by hand. On a serving host,
-   * that would remove unreplicated clients too.
+   * Returns a test for the leftovers that this write removes. The leader's table takes precedence,
+   * so the leader removes only rows that ssyncd wrote. An idle standby also removes the rows that a
+   * missed clear or purge may have deleted, unless they were added by hand (IP TTL 0).
    */
-  private OptionalLong deletionTimeMs(String table, RecentRow row) {
-    RecentKey key = new RecentKey(table, row.address().toBytes());
-    OptionalLong dropped = order.table().droppedAtMs(key);
-    return order.targetsIdleStandby() && row.ttl() != 0
-        ? LongStream.concat(
-                dropped.stream(), order.table().clearedOrPurgedAtMs(key.scope()).stream())
-            .max()
-        : dropped;
-  }
-
-  /**
-   * Returns whether an earlier process may have restored this address after the cluster deleted or
-   * moved it. Only the first write of a farm's table qualifies, because operators add other rows by
-   * hand.
-   */
-  private boolean mayBeLeftoverOfDeletedEntry(String table, RecentAddress address) {
-    if (writtenTables.contains(table)
-        || NewestEntryByClient.tableNameWithoutFirewallMark(table).isEmpty()) {
-      return false;
-    }
-    RecentKey key = new RecentKey(table, address.toBytes());
-    return order.table().droppedAtMs(key).isPresent()
-        || order.table().clearedOrPurgedAtMs(key.scope()).isPresent()
-        || farmClients.lastSeenMsIfClientChangedTable(table, key.address()).isPresent();
+  private Predicate<RecentRow> findLeftoversToRemove(
+      KernelTable table, boolean authoritative, @Nullable JiffiesMoment moment) {
+    return row -> {
+      Use use =
+          table.isUntouched(row, tables.clock().width())
+              ? Use.RESTORED
+              : table.lastUse(row, moment);
+      RecentKey key = new RecentKey(table.name(), row.address().toBytes());
+      return switch (Staleness.of(order.table(), key, use)) {
+        case DELETED -> !authoritative || use.equals(Use.RESTORED);
+        case MAYBE_PURGED -> !authoritative && order.targetsIdleStandby() && row.ttl() != 0;
+        default -> false;
+      };
+    };
   }
 
   /**

@@ -2,6 +2,8 @@ package io.ssyncd.sink.recent;
 
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.source.recent.JiffiesMoment;
+import io.ssyncd.source.recent.JiffiesWidth;
+import io.ssyncd.source.recent.KernelTable;
 import io.ssyncd.source.recent.RecentAddress;
 import io.ssyncd.source.recent.RecentRow;
 import io.ssyncd.source.recent.TablePolicy;
@@ -19,9 +21,9 @@ import org.jspecify.annotations.Nullable;
  * The plan for writing one xt_recent table. It lists the replicated entries to write, oldest first,
  * and the kernel rows to remove.
  *
- * <p>A kernel row without a replicated entry normally stays. It is removed if this member wrote it
- * and no packet has refreshed it since, or if its entry was deleted or its client changed backend.
- * If the table is full, the oldest rows are also evicted, as the kernel itself would evict them.
+ * <p>A kernel row without a replicated entry normally stays. It is removed if it is a leftover
+ * ({@link io.ssyncd.table.Staleness}), or if its client changed backend. If the table is full, the
+ * oldest rows are also evicted, as the kernel itself would evict them.
  */
 final class RecentWritePlan {
   private final List<RecentEntryToWrite> writes = new ArrayList<>();
@@ -76,12 +78,10 @@ final class RecentWritePlan {
     return adopted;
   }
 
-  /** Returns the kernel rows that are already up to date and need no write. */
   List<RecentRow> upToDateRows() {
     return inPlace;
   }
 
-  /** Returns how many of the obsolete rows are removed because their entries have expired. */
   long expiredRowCount() {
     return expiredRowCount;
   }
@@ -99,7 +99,6 @@ final class RecentWritePlan {
     return unchanged;
   }
 
-  /** Returns the number of entries that are not written because they have expired. */
   long expiredEntryCount() {
     return expired;
   }
@@ -120,7 +119,6 @@ final class RecentWritePlan {
     return deletedLocallyCount;
   }
 
-  /** Returns the number of entries that do not fit into the table. */
   long overflowEntryCount() {
     return noSpaceCount;
   }
@@ -132,7 +130,6 @@ final class RecentWritePlan {
     return removed;
   }
 
-  /** Returns the rows that are not in the replicated state but are kept. */
   List<RecentAddress> localOnlyRowsToKeep() {
     return extras;
   }
@@ -146,17 +143,10 @@ final class RecentWritePlan {
    *     client
    * @param supersededLocally tests whether the client has since used another of the farm's tables
    *     on this host
-   * @param mayBeDeleted tests whether the cluster may have deleted or moved an address at any time
-   * @param own tests whether this daemon process wrote a row, and the row's last timestamp has not
-   *     advanced since
-   * @param untouched tests whether this daemon process wrote a row, and no packet has hit the row
-   *     since. This stricter test also detects a packet in the same kernel tick as the last
-   *     timestamp
-   * @param known tests whether this daemon process has cached a row for an address
+   * @param leftover tests whether a row without a replicated entry must be removed
+   * @param table knows which rows ssyncd has read or written
    * @param authoritative whether a cached row that is missing from the kernel counts as deleted on
    *     purpose; true on the leader
-   * @param droppedMs returns when a row's entry may last have been deleted from the replicated
-   *     state, in wall-clock milliseconds; empty if unknown
    * @param seenElsewhereMs returns when an address was last seen in another table of the farm
    * @param moment converts between jiffies and wall-clock time; if null, only missing entries are
    *     written
@@ -168,45 +158,16 @@ final class RecentWritePlan {
       TablePolicy policy,
       Predicate<RecentEntry> newerInOtherTable,
       Predicate<RecentEntry> supersededLocally,
-      Predicate<RecentAddress> mayBeDeleted,
-      Predicate<RecentRow> own,
-      Predicate<RecentRow> untouched,
-      Predicate<RecentAddress> known,
+      Predicate<RecentRow> leftover,
+      KernelTable table,
+      JiffiesWidth width,
       boolean authoritative,
-      Function<RecentRow, OptionalLong> droppedMs,
       Function<RecentAddress, OptionalLong> seenElsewhereMs,
       @Nullable JiffiesMoment moment,
       int capacity,
       long nowMs) {
-    /**
-     * Returns whether an earlier ssyncd process wrote the xt_recent row. Such a row is not in this
-     * process's cache, and has an IP TTL of 0. Rows created by real packets never have that TTL.
-     */
     boolean wasWrittenBeforeDaemonRestart(RecentRow row) {
-      return row.ttl() == 0 && !known.test(row.address());
-    }
-
-    /**
-     * Returns whether an earlier process restored this row from an outdated replica. The row
-     * carries the time of that write, so its age cannot be compared with the deletion.
-     */
-    boolean wasRestoredFromOutdatedReplica(RecentRow row) {
-      return !authoritative
-          && wasWrittenBeforeDaemonRestart(row)
-          && mayBeDeleted.test(row.address());
-    }
-
-    /**
-     * Returns whether the cluster deleted this xt_recent row's entry, and the row's client has sent
-     * no packet to this host since the deletion. Always false on the leader, whose kernel table
-     * takes precedence over the replicated state.
-     */
-    boolean isSupersededByReplicatedDeletion(RecentRow row) {
-      OptionalLong dropped = droppedMs.apply(row);
-      return moment != null
-          && !authoritative
-          && dropped.isPresent()
-          && moment.toWallMs(row.lastSeen()) + moment.tickMs() + 1 < dropped.getAsLong();
+      return table.known(row.address()) == null && table.isRestoredCopy(row);
     }
 
     /**
@@ -225,11 +186,10 @@ final class RecentWritePlan {
      * refreshed it.
      */
     boolean isWrittenByThisMember(RecentRow row) {
-      return own.test(row) || wasWrittenBeforeDaemonRestart(row);
+      return table.isOwn(row, width) || wasWrittenBeforeDaemonRestart(row);
     }
   }
 
-  /** Builds a plan by comparing the replicated {@code entries} with the kernel's {@code rows}. */
   static RecentWritePlan compute(
       List<RecentEntry> entries, Map<RecentAddress, RecentRow> rows, PlanContext context) {
     RecentWritePlan plan = new RecentWritePlan();
@@ -241,12 +201,7 @@ final class RecentWritePlan {
       plan.addSlotCandidateIfEligible(entry, address, row, context, candidates);
     }
     for (RecentRow row : unknown.values()) {
-      if (context.untouched().test(row)
-          || context.wasRestoredFromOutdatedReplica(row)
-          || context.isSupersededByReplicatedDeletion(row)
-          || context.hasClientMovedToAnotherBackend(row)) {
-        // Remove this kernel row, which has no replicated entry. Either the entry was deleted and
-        // the client has not returned, or the client has moved to another backend.
+      if (context.leftover().test(row) || context.hasClientMovedToAnotherBackend(row)) {
         plan.stale.add(row.address());
         plan.deletedRowCount++;
         continue;
@@ -259,7 +214,6 @@ final class RecentWritePlan {
     return plan;
   }
 
-  /** The result of comparing a replicated entry with its kernel row. */
   private enum RowComparisonResult {
     MISSING,
     /**
@@ -309,11 +263,12 @@ final class RecentWritePlan {
       RecentEntry entry, @Nullable RecentRow row, PlanContext context) {
     if (row == null
         && context.authoritative()
-        && context.known().test(RecentAddress.of(entry.key().address()))) {
+        && context.table().known(RecentAddress.of(entry.key().address())) != null) {
       deletedLocallyCount++;
       return RowComparisonResult.SKIPPED;
     }
-    if (row == null && context.supersededLocally().test(entry)) {
+    boolean needsWrite = needsWrite(entry, row, context.moment());
+    if (needsWrite && context.supersededLocally().test(entry)) {
       movedClientCount++;
       return RowComparisonResult.SKIPPED;
     }
@@ -340,18 +295,25 @@ final class RecentWritePlan {
     if (moment == null) {
       return RowComparisonResult.IN_PLACE;
     }
-    long slack = moment.tickMs() + 1;
-    long newer = moment.toWallMs(row.lastSeen()) - entry.lastSeenMs();
+
     // A row that is newer than its replicated entry is normally kept, because a packet has
     // refreshed it. But if ssyncd wrote the row and no packet has touched it, the row is newer only
     // because the conversion from wall-clock time to jiffies was inaccurate. Rewrite such a row.
     boolean tooYoung =
-        newer > slack
+        moment.toWallMs(row.lastSeen()) > entry.lastSeenMs() + moment.tickMs() + 1
             && context.writeFormat() == XtRecentCommandFormat.RESTORE
-            && context.untouched().test(row);
-    return newer < -slack || tooYoung
+            && context.table().isUntouched(row, context.width());
+    return needsWrite || tooYoung
         ? RowComparisonResult.TIMESTAMP_DIFFERS
         : RowComparisonResult.IN_PLACE;
+  }
+
+  /** Returns whether the entry's row is missing, or older by more than the rounding error. */
+  static boolean needsWrite(
+      RecentEntry entry, @Nullable RecentRow row, @Nullable JiffiesMoment moment) {
+    return row == null
+        || (moment != null
+            && moment.toWallMs(row.lastSeen()) + moment.tickMs() + 1 < entry.lastSeenMs());
   }
 
   private static boolean isExpired(RecentEntry entry, PlanContext context) {

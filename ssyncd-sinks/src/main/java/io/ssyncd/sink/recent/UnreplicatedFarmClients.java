@@ -2,9 +2,11 @@ package io.ssyncd.sink.recent;
 
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.RecentKey;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.recent.JiffiesMoment;
 import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentRow;
+import io.ssyncd.table.Staleness;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -52,10 +54,14 @@ final class UnreplicatedFarmClients {
       throws IOException {
     for (RecentRow row : readIfPresent(table)) {
       RecentKey key = new RecentKey(table, row.address().toBytes());
-      // The row of a current or deleted entry may carry the time of ssyncd's own write.
-      if (row.ttl() != 0 && state.get(key) == null && state.droppedAtMs(key).isEmpty()) {
-        clients.merge(
-            key.address(), moment.toWallMs(row.lastSeen()) - moment.tickMs() - 1, Math::max);
+      long seenMs = moment.toWallMs(row.lastSeen()) - moment.tickMs() - 1;
+      SessionRecord replicated = state.get(key);
+      Staleness.Use use = tables.table(table).lastUse(row, moment);
+      if (row.ttl() != 0
+          && !use.equals(Staleness.Use.RESTORED)
+          && (replicated == null || seenMs > replicated.usedMs())
+          && !Staleness.of(state, key, use).wasDeletedSinceUse()) {
+        clients.merge(key.address(), seenMs, Math::max);
       }
     }
   }

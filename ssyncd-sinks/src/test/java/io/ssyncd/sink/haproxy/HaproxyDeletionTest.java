@@ -62,6 +62,21 @@ class HaproxyDeletionTest extends HaproxyFixture {
   }
 
   @Test
+  void zeroedRemainsOfAMissedPurgeAreNotReplicated() throws Exception {
+    Balancer standby =
+        start("backend shop\n stick-table type ip size 1k store gpc0 peers ssyncd\n");
+    standby.haproxy.command("set table shop key 192.0.2.7 data.gpc0 1");
+    standby.sync();
+    cluster.recordClearOrPurgeTime(SHOP, System.currentTimeMillis());
+    assertThat(standby.endpoint.clear(Set.of())).containsEntry(SHOP, 1);
+    standby.readAll();
+
+    standby.lead().readAll();
+
+    assertThat(recordCount()).isZero();
+  }
+
+  @Test
   void standbyErasesEntriesWhoseDeletionItDidNotSee() throws Exception {
     Balancer leader = start(STICKY).lead();
     populate(leader);

@@ -41,22 +41,17 @@ class RecentCatchUpTest extends RecentSinkFixture {
   }
 
   @Test
-  void removesOutdatedFarmRowsThatAnEarlierProcessRestored() throws Exception {
+  void keepsRowsThatWereAddedByHand() throws Exception {
     createFarm();
     addRowWithoutPacket(FIRST, 1);
-    addRowWithoutPacket(FIRST, 2);
     addRowWithoutPacket(SECOND, 4);
-    addRowWithoutPacket("T", 3);
     replicateEntry(SECOND, v4(1), 60_000);
     cluster.recordClearOrPurgeTime(Scope.table(SECOND), now - 60_000);
-    cluster.recordClearOrPurgeTime(Scope.table("T"), now - 60_000);
-    write();
-    addRowWithoutPacket(SECOND, 5);
+
     write();
 
-    assertThat(kernel.rows(FIRST)).containsOnlyKeys(v4(2));
-    assertThat(kernel.rows(SECOND)).containsOnlyKeys(v4(1), v4(5));
-    assertThat(kernel.rows("T")).containsOnlyKeys(v4(3));
+    assertThat(kernel.rows(FIRST)).containsOnlyKeys(v4(1));
+    assertThat(kernel.rows(SECOND)).containsOnlyKeys(v4(1), v4(4));
   }
 
   @Test

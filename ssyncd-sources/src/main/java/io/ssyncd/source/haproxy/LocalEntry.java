@@ -1,7 +1,6 @@
 package io.ssyncd.source.haproxy;
 
-import io.ssyncd.session.Bytes;
-import io.ssyncd.session.OpaqueRecord;
+import io.ssyncd.table.Staleness;
 import io.ssyncd.table.TableView;
 
 /** An entry in the local HAProxy, with the rules for comparing it with the replicated state. */
@@ -63,14 +62,17 @@ public record LocalEntry(StickEntry entry, Origin origin) {
 
   /** Returns whether the cluster may have deleted this entry after its last use. */
   boolean isStaleCopy(TableView state) {
+    return Staleness.of(state, entry.key(), lastUse()).isLeftover();
+  }
+
+  public Staleness.Use lastUse() {
     if (origin == Origin.SENT || origin == Origin.VERIFIED) {
-      return state.get(entry.key()) == null;
+      return Staleness.Use.RESTORED;
     }
-    if (wasUsedAtUnknownTime() && state.droppedAtMs(entry.key()).isEmpty()) {
-      return false;
-    }
-    return state.isStaleCopyOfDeletedRecord(
-        new OpaqueRecord(entry.key(), entry.usedMs(), Bytes.EMPTY));
+    // The zeros that an erasure leaves behind reappear in the next full read, but are no use.
+    return wasUsedAtUnknownTime() && isErasable()
+        ? Staleness.Use.UNDATED
+        : Staleness.Use.at(entry.usedMs());
   }
 
   /**

@@ -6,10 +6,11 @@ import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.polled.Reporter;
+import io.ssyncd.table.Staleness;
+import io.ssyncd.table.Staleness.Use;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -71,7 +72,6 @@ final class NftMapTracker {
   private final int refreshPercent;
   private final NftElementCache known;
 
-  /** True until the first complete scan of the map has ended. */
   private boolean beforeFirstScan = true;
 
   /**
@@ -116,7 +116,6 @@ final class NftMapTracker {
     return shape;
   }
 
-  /** Starts a scan of the whole map. */
   synchronized void beginScan() {
     permanentElements = 0;
     beginExpiryCheck();
@@ -259,9 +258,7 @@ final class NftMapTracker {
     OpaqueRecord record = local.toRecord();
     SessionRecord replicated = reporter.table().get(record.key());
     if (replicated == null) {
-      return !beforeFirstScan
-          || !(isSupersededByReplicatedDeletion(record) || predatesLastClearOrPurge(record))
-          || markOutdated(index);
+      return !beforeFirstScan || !judge(record).isLeftover() || markOutdated(index);
     }
     long replicatedEndMs = expiryMsOf(replicated, local);
     long later = expiryMs - replicatedEndMs;
@@ -297,12 +294,13 @@ final class NftMapTracker {
     // scan. Such an element was removed from the kernel and then added again, for example from a
     // saved copy of the map.
     if (reporter.isDeleting(record.key())
-        || reporter.table().droppedAtMs(record.key()).orElse(Long.MIN_VALUE) > firstScanEndMs) {
+        || Staleness.of(reporter.table(), record.key(), Use.at(firstScanEndMs + 1))
+            .wasDeletedSinceUse()) {
       return false;
     }
     SessionRecord replicated = reporter.table().get(record.key());
     return replicated == null
-        ? isSupersededByReplicatedDeletion(record) || predatesLastClearOrPurge(record)
+        ? judge(record).isLeftover()
         : expiryMs + EXPIRY_TOLERANCE_MS < expiryMsOf(replicated, local);
   }
 
@@ -323,22 +321,9 @@ final class NftMapTracker {
     return false;
   }
 
-  /**
-   * Returns whether the local element was last used before the cluster deleted its record, for
-   * example under another leader.
-   */
-  private boolean isSupersededByReplicatedDeletion(OpaqueRecord local) {
-    OptionalLong dropped = reporter.table().droppedAtMs(local.key());
-    return dropped.isPresent() && local.usedMs() + EXPIRY_TOLERANCE_MS < dropped.getAsLong();
-  }
-
-  /**
-   * Returns whether an operator has cleared the map, or purged any of its records, since the
-   * element was last used. This includes commands that ran while this daemon was down.
-   */
-  private boolean predatesLastClearOrPurge(OpaqueRecord local) {
-    OptionalLong watermark = reporter.table().clearedOrPurgedAtMs(local.key().scope());
-    return watermark.isPresent() && local.usedMs() + EXPIRY_TOLERANCE_MS < watermark.getAsLong();
+  private Staleness judge(OpaqueRecord local) {
+    return Staleness.of(
+        reporter.table(), local.key(), Use.at(local.usedMs() + EXPIRY_TOLERANCE_MS));
   }
 
   /**
@@ -436,7 +421,6 @@ final class NftMapTracker {
     return index >= 0 && !known.hasFlag(index, OUTDATED) || reporter.isDeleting(toRecordKey(key));
   }
 
-  /** Returns whether the element is not cached, or its cached expiry has passed. */
   synchronized boolean isElementUncachedOrExpired(Bytes key) {
     int index = known.find(key);
     return index < 0 || known.expiryMs(index) <= nonDecreasingWallClockMs();

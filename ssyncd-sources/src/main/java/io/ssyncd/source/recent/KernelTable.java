@@ -2,6 +2,7 @@ package io.ssyncd.source.recent;
 
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.session.RecentEntry;
+import io.ssyncd.table.Staleness;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -15,9 +16,9 @@ import org.jspecify.annotations.Nullable;
  * Caches the rows of one xt_recent table as ssyncd last read or wrote them. Only rows that differ
  * from the cache count as changes. This keeps ssyncd's own writes from being replicated again.
  *
- * <p>All methods except {@link #name} and {@link #lock} require the lock. A writer holds the lock
- * from its first read of the table until it has verified the write. The poller skips a locked
- * table.
+ * <p>All methods except {@link #name}, {@link #lock}, {@link #isRestored} and {@link #lastUse}
+ * require the lock. A writer holds the lock from its first read of the table until it has verified
+ * the write. The poller skips a locked table.
  *
  * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
@@ -44,8 +45,11 @@ public final class KernelTable {
 
   private long recreations;
 
-  KernelTable(String name) {
+  private final RestoredRows restored;
+
+  KernelTable(String name, RestoredRows restored) {
     this.name = name;
+    this.restored = restored;
   }
 
   public String name() {
@@ -88,7 +92,6 @@ public final class KernelTable {
     return recreations + (wasRemovedFromKernelSinceOpened() ? 1 : 0);
   }
 
-  /** Returns whether the kernel has destroyed the table that was last opened. */
   boolean wasRemovedFromKernelSinceOpened() {
     TableFiles.Sight last = handle;
     return last != null && !last.isThere();
@@ -180,6 +183,54 @@ public final class KernelTable {
     CachedRecentRow known = new CachedRecentRow(row, null, 0);
     known.markTimestampResetByRestore(entry);
     rows.put(row.address(), known);
+    restored.add(row);
+  }
+
+  /**
+   * Saves the rows that were passed to {@link #stamped}, and the addresses that a stock kernel is
+   * about to receive. The latter cover a daemon that dies during the write.
+   */
+  public void saveRestoredRows(List<RecentAddress> aboutToBeWritten) {
+    aboutToBeWritten.forEach(restored::addPending);
+    restored.save();
+  }
+
+  /** Forgets the restored rows that are not among the kernel's current rows. */
+  public void retainRestoredRows(Map<RecentAddress, RecentRow> kernelRows) {
+    restored.retain(kernelRows);
+  }
+
+  /** Like {@link #retainRestoredRows}, but also erases the other addresses from the disk. */
+  public void eraseRestoredRowsExcept(Map<RecentAddress, RecentRow> kernelRows) throws IOException {
+    restored.retain(kernelRows);
+    restored.rewrite();
+  }
+
+  /** Returns whether a row has the time of a write by this or an earlier daemon process. */
+  public boolean isRestored(RecentRow row) {
+    return restored.contains(row);
+  }
+
+  /**
+   * Like {@link #isRestored}, for a row whose entry is replicated. If the earlier process left no
+   * file, any row that no packet has hit (IP TTL 0) counts.
+   */
+  public boolean isRestoredCopy(RecentRow row) {
+    return isRestored(row) || (row.ttl() == 0 && !restored.wasLoaded());
+  }
+
+  /**
+   * Describes a row for {@link Staleness}.
+   *
+   * @param moment null if jiffies cannot be converted; a client's row then counts as just used
+   */
+  public Staleness.Use lastUse(RecentRow row, @Nullable JiffiesMoment moment) {
+    return isRestored(row)
+        ? Staleness.Use.RESTORED
+        : Staleness.Use.at(
+            moment == null
+                ? Long.MAX_VALUE
+                : moment.toWallMs(row.lastSeen()) + moment.tickMs() + 1);
   }
 
   /**
@@ -246,7 +297,6 @@ public final class KernelTable {
     return known == null ? null : known.row;
   }
 
-  /** Returns the number of cached rows. */
   public int knownRows() {
     return rows.size();
   }

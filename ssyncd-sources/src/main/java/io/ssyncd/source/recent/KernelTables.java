@@ -3,6 +3,8 @@ package io.ssyncd.source.recent;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.session.Scope;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -11,6 +13,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,6 +39,7 @@ public final class KernelTables {
   private final RecentTableGlobs selection;
   private final Map<String, KernelTable> tables = new ConcurrentHashMap<>();
   private final Map<String, TablePolicy> policies = new ConcurrentHashMap<>();
+  private volatile @Nullable Path restoredRowsDirectory;
   private final AtomicLong malformed = new AtomicLong();
   private volatile Predicate<Scope> storedElsewhere = table -> false;
   private final AtomicLong lastLoggedNanos = new AtomicLong(System.nanoTime() - LOG_INTERVAL_NANOS);
@@ -70,17 +75,14 @@ public final class KernelTables {
     this.selection = new RecentTableGlobs(config.tables());
   }
 
-  /** Returns the xt_recent settings. */
   public RecentConfig config() {
     return config;
   }
 
-  /** Returns the object that reads and writes the tables' files. */
   public TableFiles files() {
     return files;
   }
 
-  /** Returns the clock that converts the tables' jiffies timestamps to wall-clock time. */
   public JiffiesClock clock() {
     return clock;
   }
@@ -152,7 +154,35 @@ public final class KernelTables {
 
   /** Returns the row cache for a table, creating it on first use. */
   public KernelTable table(String name) {
-    return tables.computeIfAbsent(name, KernelTable::new);
+    Path directory = restoredRowsDirectory;
+    return tables.computeIfAbsent(
+        name,
+        unused ->
+            new KernelTable(
+                name,
+                new RestoredRows(
+                    directory == null ? null : directory.resolve(name + RestoredRows.SUFFIX))));
+  }
+
+  /** Sets where restored rows are remembered across restarts. Call before any table is used. */
+  public void saveRestoredRowsIn(Path directory) {
+    restoredRowsDirectory = directory;
+  }
+
+  /** Returns the names of the tables that have a file of restored rows, even a temporary one. */
+  public List<String> namesWithSavedRows() throws IOException {
+    Path directory = restoredRowsDirectory;
+    if (directory == null || !Files.isDirectory(directory)) {
+      return List.of();
+    }
+    try (Stream<Path> saved = Files.list(directory)) {
+      return saved
+          .map(file -> String.valueOf(file.getFileName()))
+          .filter(file -> file.contains(RestoredRows.SUFFIX))
+          .map(file -> file.substring(0, file.lastIndexOf(RestoredRows.SUFFIX)))
+          .distinct()
+          .toList();
+    }
   }
 
   /** Returns the xt_recent tables requested through {@link #table} so far. The list is a copy. */

@@ -4,6 +4,7 @@ import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.polled.Reporter;
+import io.ssyncd.table.Staleness;
 import java.io.IOException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -52,7 +53,6 @@ final class RecentTableChangePublisher {
     }
   }
 
-  /** Returns whether the jiffies clock was read successfully while this scan was processed. */
   boolean hasJiffiesClockReading() {
     return moment != null;
   }
@@ -85,18 +85,18 @@ final class RecentTableChangePublisher {
       }
       RecentKey key = new RecentKey(table.name(), row.address().toBytes());
       SessionRecord replicatedRecord = reporter.table().get(key);
-      if (row.ttl() == 0 && replicatedRecord instanceof RecentEntry entry && !same) {
-        // An IP TTL of 0 means that no packet created the row. An operator, or this daemon before a
-        // restart, wrote it through /proc. Treat the row as a restored copy of the replicated
-        // entry, and do not replicate it.
+      if (replicatedRecord instanceof RecentEntry entry && !same && table.isRestoredCopy(row)) {
         cacheRow(row).markTimestampResetByRestore(entry);
         continue;
       }
-      RecentEntry entry = toEntry(known, row);
-      if (isFirstScan && replicatedRecord == null && wasDeletedSinceLastSeen(entry)) {
+      // A leftover stays in the cache unchanged, so that later comparisons must skip it too.
+      if ((isFirstScan || same)
+          && Staleness.of(reporter.table(), key, table.lastUse(row, cachedClockReading()))
+              .isLeftover()) {
         cacheRow(row);
         continue;
       }
+      RecentEntry entry = toEntry(known, row);
       if (replicatedRecord instanceof RecentEntry other && !isNewer(entry, other)) {
         cacheRow(row);
         continue;
@@ -111,20 +111,6 @@ final class RecentTableChangePublisher {
       changed |= reconcileRowsMissingFromFirstScan(absent);
     }
     return changed;
-  }
-
-  /**
-   * Returns whether the entry was deleted from the replicated state after the client's last packet.
-   * If so, the row in this host's kernel is stale, and replicating it would undo the deletion.
-   */
-  private boolean wasDeletedSinceLastSeen(RecentEntry entry)
-      throws IOException, InterruptedException {
-    long droppedMs =
-        Math.max(
-            reporter.table().droppedAtMs(entry.key()).orElse(Long.MIN_VALUE),
-            reporter.table().clearedOrPurgedAtMs(entry.key().scope()).orElse(Long.MIN_VALUE));
-    return droppedMs != Long.MIN_VALUE
-        && entry.lastSeenMs() + cachedClockReading().tickMs() + 1 < droppedMs;
   }
 
   private boolean reconcileRowsMissingFromFirstScan(List<CachedRecentRow> missingRows) {
@@ -179,8 +165,8 @@ final class RecentTableChangePublisher {
     for (RecentRow row : scan.changedRows()) {
       CachedRecentRow known = table.rows.get(row.address());
       // Skip rows that show no client traffic. Either no packet created the row (its IP TTL is 0),
-      // or this daemon wrote the row and no packet has changed it since.
-      if (row.ttl() == 0 || table.isUntouched(row, clock.width())) {
+      // or ssyncd wrote the row and no packet has changed it since.
+      if (row.ttl() == 0 || table.isUntouched(row, clock.width()) || table.isRestored(row)) {
         continue;
       }
       RecentEntry entry = toEntry(known, row);

@@ -114,6 +114,19 @@ class MissingRowsTest extends RecentSourceFixture {
   }
 
   @Test
+  void resyncDoesNotResurrectPurgedRow() {
+    intake.recordClearOrPurgeTime(key(A).scope(), System.currentTimeMillis());
+    files.set("T", ParsedRecentRows.formatRow(A, 64, then));
+    source.start(intake);
+    awaitTwoPolls();
+
+    source.resync();
+    awaitTwoPolls();
+
+    assertThat(replicatedEntry(A)).isNull();
+  }
+
+  @Test
   void restoresReplicatedEntriesWhenKernelTableIsRecreated() {
     startWith(ParsedRecentRows.formatRow(A, 64, then), ParsedRecentRows.formatRow(B, 64, then));
     files.recreate("T");

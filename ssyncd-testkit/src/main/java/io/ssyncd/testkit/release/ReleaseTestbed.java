@@ -59,7 +59,7 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   /** Creates balancers with empty disks. Starts no daemon and no Pound. */
-  static ReleaseTestbed create(Path directory, Set<OptionalReplicationFeature> features)
+  public static ReleaseTestbed create(Path directory, Set<OptionalReplicationFeature> features)
       throws IOException, InterruptedException {
     return create(
         directory,
@@ -262,7 +262,7 @@ public final class ReleaseTestbed implements AutoCloseable {
    * Transfers leadership to the member, and waits until the member has started to replicate the
    * changes in its own Pound and kernel tables.
    */
-  void transferLeadershipTo(TestClusterMember member) {
+  public void transferLeadershipTo(TestClusterMember member) {
     cluster().awaitLeader();
     cluster()
         .awaitThat(

@@ -1,0 +1,97 @@
+package io.ssyncd.table;
+
+import io.ssyncd.session.SessionKey;
+
+/**
+ * Says whether a record in the local proxy or kernel is new, or a leftover of a record that the
+ * cluster deleted. {@link #judge} decides this for all record kinds.
+ */
+public enum Staleness {
+  /** The cluster has the record. The record's kind decides which version wins. */
+  REPLICATED,
+
+  /** The cluster deleted the record after the local copy's last use, and has it again. */
+  REPLACED,
+
+  /** The cluster lacks the record, and must replicate it. */
+  NEW,
+
+  /**
+   * The record has been idle since before a clear or purge of its table. The cluster keeps no keys
+   * of those commands, so the record may also belong to a client that was never replicated. Do not
+   * replicate it. Removing it is safe on a host that serves no clients.
+   */
+  MAYBE_PURGED,
+
+  /** The cluster deleted the record. Remove the local copy, and do not replicate it. */
+  DELETED;
+
+  /** The time of an event that has not happened, or is not remembered. */
+  public static final long NEVER = Long.MIN_VALUE;
+
+  /** What last changed a local record. */
+  public enum Origin {
+    /** A client or an operator, at a known time. */
+    USED,
+
+    /** A client, at an unknown time while the daemon was disconnected. */
+    USED_UNDATED,
+
+    /** ssyncd wrote the record from the replicated state, so its local time means nothing. */
+    RESTORED
+  }
+
+  /**
+   * The last change of a local record.
+   *
+   * @param latestMs for {@link Origin#USED}, its time plus the measurement error, so that a doubt
+   *     counts in the client's favour
+   */
+  public record Use(Origin origin, long latestMs) {
+    public static final Use UNDATED = new Use(Origin.USED_UNDATED, 0);
+    public static final Use RESTORED = new Use(Origin.RESTORED, 0);
+
+    public static Use at(long latestMs) {
+      return new Use(Origin.USED, latestMs);
+    }
+  }
+
+  /**
+   * The rule, as a pure function. All times are in milliseconds on the same clock.
+   *
+   * @param replicated whether the cluster has a record with this key
+   * @param deletedAtMs the key's last deletion, or {@link #NEVER}; a restart can forget it
+   * @param clearedOrPurgedAtMs the table's last clear or purge, or {@link #NEVER}
+   */
+  public static Staleness judge(
+      Use use, boolean replicated, long deletedAtMs, long clearedOrPurgedAtMs) {
+    boolean dated = use.origin() == Origin.USED;
+    boolean deletedSinceUse = deletedAtMs != NEVER && (!dated || use.latestMs() <= deletedAtMs);
+    if (replicated) {
+      return dated && deletedSinceUse ? REPLACED : REPLICATED;
+    }
+    if (deletedSinceUse || use.origin() == Origin.RESTORED) {
+      return DELETED;
+    }
+    return dated && use.latestMs() <= clearedOrPurgedAtMs ? MAYBE_PURGED : NEW;
+  }
+
+  /** Applies {@link #judge} to the local record with the given key. */
+  public static Staleness of(TableView state, SessionKey key, Use use) {
+    return judge(
+        use,
+        state.get(key) != null,
+        state.droppedAtMs(key).orElse(NEVER),
+        state.clearedOrPurgedAtMs(key.scope()).orElse(NEVER));
+  }
+
+  /** Returns whether the record must not be replicated until its client uses it again. */
+  public boolean isLeftover() {
+    return this == MAYBE_PURGED || this == DELETED;
+  }
+
+  /** Returns whether the cluster is known to have deleted the record after its last local use. */
+  public boolean wasDeletedSinceUse() {
+    return this == REPLACED || this == DELETED;
+  }
+}
