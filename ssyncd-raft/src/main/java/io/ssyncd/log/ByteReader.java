@@ -38,7 +38,6 @@ final class ByteReader {
     return position - start;
   }
 
-  /** Returns the number of unread bytes. */
   int remaining() {
     return end - position;
   }
@@ -101,7 +100,6 @@ final class ByteReader {
     }
   }
 
-  /** Throws if any unread bytes remain. */
   void requireNoTrailingBytes() throws MalformedEntryException {
     if (position < end) {
       throw malformedException("the data has " + (end - position) + " unexpected trailing bytes");

@@ -22,7 +22,6 @@ public final class MalformedEntryException extends Exception {
     this.offset = offset;
   }
 
-  /** Creates an exception for a decoded value that the value's constructor rejected. */
   MalformedEntryException(int offset, IllegalArgumentException cause) {
     super(cause.getMessage() + " (before byte " + offset + ")", cause);
     this.offset = offset;

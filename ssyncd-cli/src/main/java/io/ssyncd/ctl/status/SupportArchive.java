@@ -20,14 +20,11 @@ final class SupportArchive implements AutoCloseable {
   private final ZipOutputStream out;
   private final Map<String, String> missing = new LinkedHashMap<>();
 
-  /** Supplies the content of one archive entry, and may fail. */
   interface TextSupplier {
     String get() throws IOException;
   }
 
   /**
-   * Creates the archive file.
-   *
    * @throws IOException if the file already exists or cannot be created
    */
   SupportArchive(Path file) throws IOException {
@@ -56,7 +53,6 @@ final class SupportArchive implements AutoCloseable {
     out.closeEntry();
   }
 
-  /** Returns the error message of each entry that could not be collected, keyed by entry name. */
   Map<String, String> collectionErrorsByArchiveEntry() {
     return missing;
   }

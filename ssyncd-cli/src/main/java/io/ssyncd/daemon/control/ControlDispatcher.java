@@ -53,8 +53,6 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
   private final Map<String, ControlHandler> byName = new TreeMap<>();
 
   /**
-   * Creates a dispatcher with the built-in commands.
-   *
    * @param quit starts the daemon's shutdown without blocking
    */
   public ControlDispatcher(SyncNode node, Runnable quit) {

@@ -29,9 +29,6 @@ public final class WaitingToJoinHandler implements ControlRequestDispatcher {
   private final Instant since = Instant.now();
 
   /**
-   * Creates a handler for a daemon that is waiting to take part in its cluster.
-   *
-   * @param name this member's name
    * @param cluster the cluster name, or null if not yet known
    * @param warningCode the code of the warning that {@code ssyncdctl status} shows during the wait
    * @param waitReason supplies a message that describes what the daemon is waiting for

@@ -217,7 +217,6 @@ final class LocalRaftMember {
     peers.setMembers(endpoints.keySet());
   }
 
-  /** Starts the Raft server and all background tasks. */
   void start() throws TimeoutException {
     var unused =
         listenerThread.scheduleWithFixedDelay(

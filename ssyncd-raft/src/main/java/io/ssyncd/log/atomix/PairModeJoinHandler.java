@@ -48,8 +48,6 @@ final class PairModeJoinHandler implements JoinService {
   private boolean addInProgress;
 
   /**
-   * Creates the handler for join requests.
-   *
    * @param proposeChange proposes a membership change, and completes when it is committed
    */
   PairModeJoinHandler(

@@ -53,7 +53,6 @@ public final class Backoff {
     current = increased.compareTo(max) > 0 ? max : increased;
   }
 
-  /** Returns to the initial delay, typically after a successful attempt. */
   public void reset() {
     current = initial;
   }

@@ -32,7 +32,6 @@ public final class ChildProcess implements AutoCloseable {
     this.tracker = tracker;
   }
 
-  /** Gives access to the program's streams and exit status. */
   public Process process() {
     return process;
   }

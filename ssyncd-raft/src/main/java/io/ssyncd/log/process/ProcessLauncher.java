@@ -50,7 +50,6 @@ public final class ProcessLauncher {
     return withEnvironmentVariable("LC_ALL", "C");
   }
 
-  /** Connects standard input to {@code /dev/null}. */
   public ProcessLauncher readInputFromDevNull() {
     builder.redirectInput(new File("/dev/null"));
     return this;
@@ -62,7 +61,6 @@ public final class ProcessLauncher {
     return this;
   }
 
-  /** Sends standard error to the same place as standard output. */
   public ProcessLauncher mergeErrorsIntoOutput() {
     builder.redirectErrorStream(true);
     return this;

@@ -26,7 +26,6 @@ public record MemberName(String cluster, String member) {
     return SCHEME + cluster + "/" + member;
   }
 
-  /** Returns the subject alternative name URI of a cluster's CA certificate. */
   static String caCertificateUri(String cluster) {
     return SCHEME + cluster;
   }

@@ -48,7 +48,6 @@ public final class CancellableTask<T> implements Runnable {
     return this;
   }
 
-  /** Returns a future for the task's return value or exception. */
   public CompletableFuture<T> result() {
     return result;
   }

@@ -38,13 +38,11 @@ public final class NodeLoop implements Executor, AutoCloseable {
     }
   }
 
-  /** A handle for cancelling a scheduled task. */
   public interface Timer {
     /** Cancels the task unless it has already started. */
     void cancel();
   }
 
-  /** Runs a task once after the given delay. */
   public Timer schedule(Duration delay, Runnable task) {
     try {
       Future<?> timer =

@@ -68,7 +68,6 @@ public final class Proposer implements AutoCloseable {
     this.tuning = tuning;
   }
 
-  /** Returns the maximum size of a log entry in bytes. */
   public int maxEntryBytes() {
     return raft.maxEntryBytes();
   }

@@ -15,7 +15,6 @@ import org.jspecify.annotations.Nullable;
  * when idle, so a hung task does not block other queues. Thread-safe.
  */
 public final class TaskQueue {
-  /** The maximum number of queued tasks. */
   static final int MAX_WAITING = 16;
 
   private final String owner;

@@ -176,7 +176,6 @@ public final class LeaderFeed {
     phase = PromotionPhase.WRITTEN;
   }
 
-  /** Starts writing the replicated records to Pound or the kernel. */
   void startRestoringRecords() {
     if (phase == PromotionPhase.WAITING) {
       writeStartNanos = System.nanoTime();

@@ -121,7 +121,6 @@ public final class LeaderFeeds {
     return feeds.values().stream().mapToLong(LeaderFeed::countUnrestoredRecords).sum();
   }
 
-  /** Returns whether local changes are being ingested from at least one source. */
   public boolean isAnyIngesting() {
     return feeds.values().stream()
         .anyMatch(feed -> feed.promotionPhase() == LeaderFeed.PromotionPhase.INGESTING);
@@ -141,7 +140,6 @@ public final class LeaderFeeds {
     }
   }
 
-  /** Requests a full resync from the source whose ingest queue has drained after an overflow. */
   public void resyncAfterQueueOverflow(FeedIntake intake) {
     for (LeaderFeed feed : feeds.values()) {
       if (feed.pendingChangeQueue().equals(intake)) {

@@ -98,7 +98,6 @@ public final class LocalFeed {
     return feed;
   }
 
-  /** Returns whether access to the local Pound or kernel tables was opened successfully. */
   public boolean isOpen() {
     return endpoint.isOpen();
   }
@@ -177,10 +176,6 @@ public final class LocalFeed {
     }
   }
 
-  /**
-   * Returns the current warnings about reading and writing the records of this farm or record kind
-   * on this host.
-   */
   public List<Warning> warnings() {
     if (!endpoint.isOpen()) {
       return List.of(
@@ -351,10 +346,6 @@ public final class LocalFeed {
     return feed.covers(scope) || endpoint.endpointSatisfies(end -> end.takesIn(scope));
   }
 
-  /**
-   * Returns how many replicated records belong in this sink, given the record count of each farm,
-   * table and map.
-   */
   public long countRecordsDestinedForThisSink(Map<Scope, Integer> recordCountsByFarmOrTable) {
     return recordCountsByFarmOrTable.entrySet().stream()
         .filter(each -> acceptsRecordsFrom(each.getKey()))

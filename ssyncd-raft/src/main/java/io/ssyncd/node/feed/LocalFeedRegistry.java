@@ -128,7 +128,6 @@ public final class LocalFeedRegistry implements HostRecords {
     }
   }
 
-  /** Returns the farms and record kinds named in the configuration. */
   public List<Feed> configuredFeeds() {
     return configured;
   }
@@ -287,9 +286,6 @@ public final class LocalFeedRegistry implements HostRecords {
     byFeed = Map.copyOf(feeds);
   }
 
-  /**
-   * Tries again to open access to each Pound or group of kernel tables for which opening failed.
-   */
   public void retryFailedOpens() {
     live.values().removeIf(local -> !local.isOpen());
     reconcileEndpointsWithReplicationState();

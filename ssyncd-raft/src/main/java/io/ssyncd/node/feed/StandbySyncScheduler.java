@@ -114,7 +114,6 @@ public final class StandbySyncScheduler implements TableListener {
     }
   }
 
-  /** Applies reloaded standby sync settings. */
   public void reconfigure(NodeConfig.Materialise newSettings) {
     if (newSettings.cpuPercent() != config.cpuPercent()) {
       budget = new CpuBudget(newSettings.cpuPercent());
@@ -190,7 +189,6 @@ public final class StandbySyncScheduler implements TableListener {
     }
   }
 
-  /** Returns whether these settings make a follower write any feed as soon as entries commit. */
   public boolean writesAnyFeedOnCommit() {
     return feeds.allFeeds().stream()
         .map(LocalFeed::feed)

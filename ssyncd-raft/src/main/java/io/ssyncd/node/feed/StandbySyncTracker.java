@@ -85,7 +85,7 @@ final class StandbySyncTracker {
   private @Nullable Long trafficNanos;
 
   /**
-   * Creates the tracker for one farm or record kind. Its first write covers all records.
+   * Its first write covers all records.
    *
    * @param retry the backoff after failed writes
    */
@@ -153,7 +153,6 @@ final class StandbySyncTracker {
     }
   }
 
-  /** Returns the number of log entries whose changes have not been written to the sink. */
   synchronized long unwrittenLogEntryCount() {
     return changeCount - writtenChangeCount;
   }

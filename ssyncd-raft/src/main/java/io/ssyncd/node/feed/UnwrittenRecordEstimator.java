@@ -204,7 +204,6 @@ final class UnwrittenRecordEstimator {
     return changes - written > Readiness.MAX_DELAY.toNanos() / 5 / Math.max(1, recordNanos);
   }
 
-  /** Returns the estimated time to write this many records. */
   synchronized Duration estimateWriteTime(long records) {
     return Duration.ofNanos(records * recordNanos);
   }

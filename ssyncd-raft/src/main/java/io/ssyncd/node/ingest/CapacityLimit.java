@@ -46,7 +46,6 @@ public final class CapacityLimit {
     return rejected;
   }
 
-  /** Returns the usage in the form that the status and the metrics report. */
   public NodeStatus.QueueStatus toQueueStatus(String name) {
     return new NodeStatus.QueueStatus(name, used(), max(), rejectedCount());
   }

@@ -253,7 +253,6 @@ public final class FeedIntake implements Intake {
     }
   }
 
-  /** Returns whether a record limit has rejected any record since the previous call. */
   public boolean wasRecordLimitHitSinceLastCheck() {
     synchronized (pending) {
       boolean was = refused;

@@ -19,7 +19,6 @@ public final class IngestQueueCounters {
     overflows.incrementAndGet();
   }
 
-  /** Counts a change that arrived after the leader's term had ended. */
   void countChangeReceivedAfterTermEnded() {
     late.incrementAndGet();
   }
@@ -55,7 +54,6 @@ public final class IngestQueueCounters {
     return oversized.get();
   }
 
-  /** Returns whether a change was dropped as too large within the given time. */
   public boolean hasDroppedOversizedChangeWithin(Duration time, long nowNanos) {
     return oversized.get() > 0 && nowNanos - lastOversizedNanos < time.toNanos();
   }

@@ -28,8 +28,6 @@ public final class RecordLimiter {
   private boolean atSizeLimit;
 
   /**
-   * Creates the limiter.
-   *
    * @param maxBytes the limit on {@link SessionTable#recordBytes}. The size is checked once per
    *     batch, so the records can exceed it by one batch.
    */
@@ -43,12 +41,10 @@ public final class RecordLimiter {
     this.sizeLimit = new CapacityLimit(table::recordBytes, () -> maxBytes);
   }
 
-  /** Applies the limits of a reloaded configuration. */
   public void reconfigure(NodeConfig.Limits next) {
     limits = next;
   }
 
-  /** Returns the configured limit on the number of records of a kind. */
   public CapacityLimit countLimit(Kind kind) {
     return countLimits.get(kind.ordinal());
   }

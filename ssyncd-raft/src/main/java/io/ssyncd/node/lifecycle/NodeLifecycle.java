@@ -25,7 +25,6 @@ public final class NodeLifecycle {
    */
   private static final Logger log = LoggerFactory.getLogger("io.ssyncd.node.SyncNode");
 
-  /** Creates the node's components once its data directory is open. */
   @FunctionalInterface
   public interface ComponentsFactory {
     NodeComponents create(DataDirectory directory);

@@ -66,7 +66,6 @@ public final class ClusterMemberView {
   /** Each member's last status message, which is decoded again only when its bytes change. */
   private final Map<String, MemberInfo> lastDecoded = new ConcurrentHashMap<>();
 
-  /** The commit index at one point in time. */
   private record CommitIndexSample(long atNanos, long index) {}
 
   /** A Raft member and its latest status message, which is null if none was received. */
@@ -178,7 +177,6 @@ public final class ClusterMemberView {
     return decoded;
   }
 
-  /** Returns the member of that name, if there is one. */
   public Optional<MemberInfo> find(@Nullable String name) {
     return raft.members().stream()
         .filter(member -> member.name().equals(name))
@@ -410,7 +408,6 @@ public final class ClusterMemberView {
     return messages;
   }
 
-  /** Returns all members in the form that {@link ClusterLink} exposes to cluster services. */
   public List<ClusterLink.Member> asClusterLinkMembers() {
     return listMembers().stream()
         .map(
@@ -488,7 +485,6 @@ public final class ClusterMemberView {
     return reachableVoters > voters.size() / 2;
   }
 
-  /** Returns the warnings about cluster members, such as unreachable, lagging or not ready. */
   public List<Warning> warnings(List<NodeStatus.MemberStatus> members) {
     return new MemberWarnings(self, clockLimit, raft::failure, listMembers()).collect(members);
   }

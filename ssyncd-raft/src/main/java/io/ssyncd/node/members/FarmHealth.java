@@ -22,7 +22,6 @@ public record FarmHealth(SortedMap<String, FarmProblemType> problems) {
   private static final String OTHER_PREFIX = "/";
   private static final String FARM_PREFIX = "http ";
 
-  /** The health of a member without problems. */
   public static final FarmHealth GOOD = new FarmHealth(Collections.emptySortedMap());
 
   public FarmHealth {
@@ -116,7 +115,6 @@ public record FarmHealth(SortedMap<String, FarmProblemType> problems) {
     };
   }
 
-  /** Returns the farms that have this problem. */
   public List<String> farmsWithProblem(FarmProblemType problem) {
     return problems.entrySet().stream()
         .filter(farm -> farm.getValue() == problem)

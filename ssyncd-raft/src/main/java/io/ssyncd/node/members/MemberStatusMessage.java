@@ -16,9 +16,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The status that a member publishes to the others outside the Raft log.
  *
- * @param appliedIndex the last applied log index
  * @param state the promotion state
- * @param holdsVip whether the host holds the VIP
  * @param servedWithoutQuorum whether the member served without a quorum and may have unreplicated
  *     sessions
  * @param startedMs when the daemon started, in Unix milliseconds

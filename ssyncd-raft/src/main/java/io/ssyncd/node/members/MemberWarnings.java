@@ -25,7 +25,6 @@ import org.jspecify.annotations.Nullable;
  * Builds the warnings about cluster members that are, for example, unreachable, lagging or not
  * ready for a failover.
  *
- * @param self this member's name
  * @param maxClockOffset the clock difference between members above which a warning is raised
  * @param unreachableReason takes a member's name and returns why that member is unreachable, or
  *     null if the reason is unknown

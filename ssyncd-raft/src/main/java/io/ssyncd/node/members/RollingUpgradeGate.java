@@ -81,9 +81,6 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
     this.supportedFormats = Collections.unmodifiableSortedSet(formats);
   }
 
-  /**
-   * Returns the log entry formats that this member supports, for its {@link MemberStatusMessage}.
-   */
   public SortedSet<Integer> supportedFormats() {
     return supportedFormats;
   }
@@ -96,7 +93,6 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
     return kind.isReadByAll() || mayProposeEntriesOfFormat(kind.code());
   }
 
-  /** Returns whether log entries of the given format may be proposed. */
   public synchronized boolean mayProposeEntriesOfFormat(int formatCode) {
     long now = table.epoch();
     if (now != epoch) {

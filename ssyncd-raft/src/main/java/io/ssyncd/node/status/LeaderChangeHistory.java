@@ -122,7 +122,6 @@ public final class LeaderChangeHistory {
     changes.addLast(change);
   }
 
-  /** Returns the recorded leader changes, newest first. */
   public synchronized List<LeaderChange> newestFirst() {
     List<LeaderChange> all = new ArrayList<>(changes);
     Collections.reverse(all);

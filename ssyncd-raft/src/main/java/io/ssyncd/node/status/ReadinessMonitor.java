@@ -83,7 +83,6 @@ public final class ReadinessMonitor {
     this.result = new CachedReadiness(first, first, System.nanoTime());
   }
 
-  /** Applies a reloaded configuration. */
   public void reconfigure(NodeConfig next) {
     standbySyncConfig = next.materialise();
   }

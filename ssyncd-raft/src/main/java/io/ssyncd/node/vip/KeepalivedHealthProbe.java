@@ -31,8 +31,6 @@ final class KeepalivedHealthProbe {
   private volatile @Nullable String obstacle;
 
   /**
-   * Creates a probe.
-   *
    * @param expectsKeepalived whether the configuration implies that keepalived runs in this network
    *     namespace. If false, the probe reports a missing keepalived only if it has seen keepalived
    *     running before.

@@ -92,15 +92,10 @@ public final class LocalVipMonitor implements AutoCloseable {
     return reason == null ? Readiness.READY : Readiness.unavailable(reason);
   }
 
-  /** Returns whether keepalived should be running on this host, but is not. */
   public boolean isKeepalivedUnexpectedlyStopped() {
     return VipIneligibilityDetector.NOT_RUNNING.equals(refusalReason);
   }
 
-  /**
-   * Returns whether keepalived is in the VRRP state FAULT for a reason other than the value in
-   * ssyncd's track file.
-   */
   public boolean hasVrrpFaultUnrelatedToTrackFile() {
     return refusal.hasVrrpFaultUnrelatedToTrackFile();
   }
@@ -133,7 +128,6 @@ public final class LocalVipMonitor implements AutoCloseable {
     }
   }
 
-  /** Returns the current warnings about the VIP and keepalived. */
   public Stream<Warning> warnings() {
     return Stream.of(
             Optional.ofNullable(vip.warning()),
@@ -157,12 +151,10 @@ public final class LocalVipMonitor implements AutoCloseable {
     return stateNames;
   }
 
-  /** Returns the number of keepalived notifications parsed successfully. */
   public long parsedNotificationCount() {
     return fifo == null ? 0 : fifo.parsedNotificationCount();
   }
 
-  /** Returns the number of malformed keepalived notifications. */
   public long malformedNotificationCount() {
     return fifo == null ? 0 : fifo.malformedNotificationCount();
   }

@@ -65,12 +65,10 @@ final class NotifyFifo implements AutoCloseable {
     return warning;
   }
 
-  /** Returns the number of keepalived notifications parsed successfully. */
   long parsedNotificationCount() {
     return lines.parsedNotificationCount();
   }
 
-  /** Returns the number of malformed keepalived notifications. */
   long malformedNotificationCount() {
     return lines.malformedNotificationCount();
   }

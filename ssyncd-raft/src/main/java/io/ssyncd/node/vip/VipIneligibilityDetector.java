@@ -50,8 +50,6 @@ final class VipIneligibilityDetector {
   private volatile boolean faulted;
 
   /**
-   * Creates a detector.
-   *
    * @param usesPriority whether to report VRRP priority 1 as a problem. That priority is the
    *     minimum, and indicates a failed keepalived check. Pass true if the VIP is configured to
    *     follow the Raft leader.

@@ -16,7 +16,6 @@ final class VrrpLineDecoder {
   /** The maximum length of a line in bytes. */
   static final int MAX_LINE = 256;
 
-  /** The maximum number of characters of a malformed line that are logged. */
   private static final int MAX_LOGGED_CHARS = 80;
 
   private static final Logger log = LoggerFactory.getLogger(VrrpLineDecoder.class);
@@ -35,12 +34,10 @@ final class VrrpLineDecoder {
     this.lineConsumer = lineConsumer;
   }
 
-  /** Returns the number of lines parsed successfully. */
   long parsedNotificationCount() {
     return lines.get();
   }
 
-  /** Returns the number of malformed lines. */
   long malformedNotificationCount() {
     return malformed.get();
   }

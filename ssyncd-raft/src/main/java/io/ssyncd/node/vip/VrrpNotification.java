@@ -30,7 +30,6 @@ record VrrpNotification(boolean isSyncGroup, String name, VrrpState state, int p
       super(reason);
     }
 
-    /** Returns a description of the syntax error. */
     String reason() {
       return String.valueOf(getMessage());
     }

@@ -22,7 +22,6 @@ public enum Severity {
     return name().toLowerCase(Locale.ROOT);
   }
 
-  /** Returns whether a warning of this severity makes the member count as unhealthy. */
   public boolean makesMemberUnhealthy() {
     return this != NOTICE;
   }

@@ -18,12 +18,10 @@ public final class WarningSubjectNames {
     return feed.kind().isProxy() ? feed.toString() : feed.kind().word();
   }
 
-  /** Returns the value of the {@code subject} field for a warning about the named file set. */
   public static String subjectForFileSet(String name) {
     return "files " + name;
   }
 
-  /** Returns the value of the {@code subject} field for a warning about the named dataset. */
   public static String subjectForDataset(String name) {
     return "dataset " + name;
   }

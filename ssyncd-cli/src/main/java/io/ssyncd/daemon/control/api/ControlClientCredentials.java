@@ -97,7 +97,6 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
     }
   }
 
-  /** Returns whether the client may see and search secret session keys. */
   boolean canSeeSecrets() {
     return role == ControlAccessRole.SECRETS;
   }

@@ -44,7 +44,6 @@ public interface ControlResponse {
     flush();
   }
 
-  /** Sends all buffered items to the client. */
   void flush() throws IOException;
 
   /**

@@ -7,7 +7,7 @@ package io.ssyncd.daemon.control.api;
 public final class NotPermittedException extends Exception {
   private static final long serialVersionUID = 1;
 
-  /** Creates the exception. The message should name the users who have the permission. */
+  /** The message should name the users who have the permission. */
   public NotPermittedException(String message) {
     super(message);
   }

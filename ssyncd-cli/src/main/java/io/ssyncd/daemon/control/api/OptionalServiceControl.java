@@ -16,7 +16,6 @@ public interface OptionalServiceControl extends StatusPart, AutoCloseable {
   /** Returns the service's control socket handlers, keyed by command name. */
   Map<String, ControlHandler> controlHandlers();
 
-  /** Returns the service's Prometheus collector. */
   MultiCollector metricsCollector();
 
   /** Returns the name of the JSON status field that holds {@link #statusJson}. */

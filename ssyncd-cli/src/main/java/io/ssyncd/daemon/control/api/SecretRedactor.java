@@ -39,8 +39,6 @@ public final class SecretRedactor {
   private volatile boolean skipped;
 
   /**
-   * Creates a redactor.
-   *
    * @param secret tests whether a session key is secret
    * @param json converts records to JSON without redaction
    * @param maySeeSecrets whether the client is authorized to see secret keys
@@ -170,7 +168,6 @@ public final class SecretRedactor {
     return searchTextEqualsKey;
   }
 
-  /** Returns whether a search skipped secret keys because the client lacks permission. */
   public boolean wereSecretKeysExcludedFromSearch() {
     return skipped;
   }
@@ -196,7 +193,6 @@ public final class SecretRedactor {
         : digest -> digest;
   }
 
-  /** Returns whether the replicated state contains secret keys that this client may not learn. */
   boolean containsSecretsHiddenFromClient(TableView table) {
     return !maySeeSecrets
         && table.counts().keySet().stream()

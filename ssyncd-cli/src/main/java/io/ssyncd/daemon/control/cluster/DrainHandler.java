@@ -29,8 +29,6 @@ public final class DrainHandler implements ControlHandler {
   private final Runnable quit;
 
   /**
-   * Creates the handler.
-   *
    * @param quit starts the daemon's shutdown without blocking
    */
   public DrainHandler(SyncNode node, Duration extraHandoverTime, Runnable quit) {

@@ -37,8 +37,6 @@ final class PlannedHandover {
   private long lastStepNanos;
 
   /**
-   * Creates a leadership handover with the options of a control request.
-   *
    * @param extraHandoverTime the extra time that services such as datasets need for a handover
    * @param request may contain {@code force} and {@code timeoutSeconds}; each phase of the handover
    *     gets the full timeout

@@ -16,8 +16,6 @@ public final class QuitHandler implements ControlHandler {
   private final Runnable quit;
 
   /**
-   * Creates the handler.
-   *
    * @param quit starts the daemon's shutdown without blocking
    */
   public QuitHandler(Duration extraShutdownTime, Runnable quit) {

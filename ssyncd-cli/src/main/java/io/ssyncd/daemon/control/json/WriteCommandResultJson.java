@@ -36,7 +36,6 @@ public final class WriteCommandResultJson {
     return node;
   }
 
-  /** Returns the exit code of the {@code write} command. */
   public static int exitCode(WriteReport report) {
     return switch (report.result()) {
       case OK -> ExitCode.OK;

@@ -27,7 +27,6 @@ record ChangeFilter(
     Set<String> operations) {
   private static final Set<String> OPERATIONS = Set.of("put", "delete", "clear", "restored");
 
-  /** The filter that matches every change. */
   static final ChangeFilter ALL =
       new ChangeFilter(Optional.empty(), Optional.empty(), Optional.empty(), Set.of());
 
@@ -62,7 +61,6 @@ record ChangeFilter(
     return operation;
   }
 
-  /** Returns whether a change to a single record matches this filter. */
   boolean matchesRecordChange(String operation, SessionKey key) {
     return matchesOperation(operation)
         && matchesKindAndName(key.kind(), key.scopeName())

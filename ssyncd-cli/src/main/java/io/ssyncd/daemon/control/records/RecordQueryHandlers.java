@@ -59,7 +59,6 @@ public final class RecordQueryHandlers {
     reply.sendResult(ExitCode.OK, result);
   }
 
-  /** Returns the record count of each farm, table or map that the request selects. */
   private SortedMap<Scope, Integer> countRequestedRecords(ObjectNode request) {
     ConfiguredRecordKinds kinds = new ConfiguredRecordKinds(node.kinds());
     Kind kind = kinds.parseKind(request);

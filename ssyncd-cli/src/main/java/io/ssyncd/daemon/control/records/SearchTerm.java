@@ -67,14 +67,10 @@ final class SearchTerm {
     return new SearchTerm(text, redactor);
   }
 
-  /**
-   * Returns whether the text has the form of a {@code hidden-...} alias of a secret session key.
-   */
   static boolean looksLikeRedactedSessionKey(String text) {
     return text.startsWith(ALIAS_PREFIX) && NAME.matcher(text).matches();
   }
 
-  /** Returns whether the text is an IPv4, IPv6 or MAC address. */
   static boolean isIpOrMacAddress(String text) {
     return normalizeIpAddress(text) != null || MAC.matcher(text).matches();
   }

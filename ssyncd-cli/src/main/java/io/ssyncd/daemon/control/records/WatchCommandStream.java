@@ -42,7 +42,6 @@ import org.jspecify.annotations.Nullable;
  * and is disconnected.
  */
 final class WatchCommandStream implements TableListener {
-  /** The maximum number of changes queued for one client. */
   static final int MAX_QUEUED_CHANGES = 1 << 18;
 
   /** The idle time after which the client is sent a heartbeat. */
@@ -65,8 +64,6 @@ final class WatchCommandStream implements TableListener {
    * position in pound.cfg may be replaced by a key with the service's name. The stream omits the
    * deletion of the old key, because the session still exists.
    *
-   * @param filter selects the changes to send
-   * @param redactor hides secret session keys
    * @param existsUnderOtherKey tests whether a deleted session still exists under another key
    */
   WatchCommandStream(

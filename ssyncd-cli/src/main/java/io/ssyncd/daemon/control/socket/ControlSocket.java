@@ -147,7 +147,6 @@ public final class ControlSocket implements AutoCloseable {
     this.server = ControlSocketFile.listen(role, this.path, mode, group);
   }
 
-  /** Starts accepting connections. */
   public void start() {
     Threads.startDaemon("control-accept", this::acceptConnections);
     long period = Math.max(10, Math.min(requestTimeout.toMillis(), stallTimeout.toMillis()) / 4);

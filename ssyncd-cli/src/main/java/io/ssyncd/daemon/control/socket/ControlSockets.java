@@ -30,8 +30,6 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
   private volatile Settings.Control control;
 
   /**
-   * Opens all configured control sockets.
-   *
    * @throws IOException if a socket cannot be created
    */
   public ControlSockets(Settings.Control control, ControlRequestDispatcher requests)
@@ -64,7 +62,6 @@ public final class ControlSockets implements StatusPart, AutoCloseable {
     }
   }
 
-  /** Starts accepting connections on all sockets. */
   public void start() {
     mainSocket.start();
     roleSockets.values().forEach(ControlSocket::start);

@@ -42,9 +42,6 @@ final class BackendSessionCounter {
   private Collection<BackendSessionCount> counted = List.of();
 
   /**
-   * Creates the counter.
-   *
-   * @param table supplies the current replicated state
    * @param json supplies an up-to-date converter from records to JSON for each request
    */
   BackendSessionCounter(Supplier<TableView> table, Supplier<RecordJsonConverter> json) {

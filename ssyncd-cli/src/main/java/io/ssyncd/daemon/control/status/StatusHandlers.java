@@ -23,8 +23,6 @@ public final class StatusHandlers {
   private final Map<String, Supplier<JsonNode>> extraFields;
 
   /**
-   * Creates the handlers.
-   *
    * @param extraFields suppliers of additional fields of the status document, by field name
    */
   public StatusHandlers(SyncNode node, Map<String, Supplier<JsonNode>> extraFields) {

@@ -79,8 +79,6 @@ public final class StatusPageData {
   private long countAgainNanos = System.nanoTime();
 
   /**
-   * Creates the data source for a running member.
-   *
    * @param extraSections additional sections keyed by JSON field name; they must contain no
    *     sensitive data
    */
@@ -90,7 +88,6 @@ public final class StatusPageData {
     this.backends = new BackendSessionCounter(node::table, () -> RecordJsonConverter.forNode(node));
   }
 
-  /** Returns the current cluster status as JSON for the status page. */
   public ObjectNode currentStatus() {
     ObjectNode document = toJsonForPublicStatusPage(node.status());
     addMemberDetails(document, node.memberDetails());

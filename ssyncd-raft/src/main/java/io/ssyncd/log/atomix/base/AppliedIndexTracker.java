@@ -15,8 +15,6 @@ public final class AppliedIndexTracker {
   private volatile boolean hasWaiters;
 
   /**
-   * Creates a tracker that starts at index 0.
-   *
    * @param callbackExecutor completes the futures of {@link #whenApplied}, so that their callbacks
    *     cannot delay the state machine's thread
    */

@@ -22,8 +22,6 @@ public final class FatalErrorHandler {
   private final Consumer<String> onHalt;
 
   /**
-   * Creates the handler for the local member's fatal errors.
-   *
    * @param onHalt called once, on a dedicated thread, with a description of the first fatal error
    */
   public FatalErrorHandler(Consumer<String> onHalt) {

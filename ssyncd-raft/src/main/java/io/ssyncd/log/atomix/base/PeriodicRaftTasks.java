@@ -20,8 +20,6 @@ public final class PeriodicRaftTasks {
   private record NamedTask(String name, Runnable task, RepeatedFailure failures) {}
 
   /**
-   * Creates an empty task list.
-   *
    * @param failureCounter incremented for each failure of a task
    */
   public PeriodicRaftTasks(LongAdder failureCounter) {

@@ -22,18 +22,10 @@ public sealed interface ProposalResponse {
    *     failure
    */
   record Retryable(String reason, boolean mayBeAppended) implements ProposalResponse {
-    /**
-     * Creates a retryable failure for a request that may nevertheless have been appended to the
-     * Raft log.
-     */
     public static Retryable withUnknownOutcome(String reason) {
       return new Retryable(reason, /* mayBeAppended= */ true);
     }
 
-    /**
-     * Creates a retryable failure for a request that the server rejected before appending it to the
-     * Raft log.
-     */
     public static Retryable rejectedBeforeAppend(String reason) {
       return new Retryable(reason, /* mayBeAppended= */ false);
     }

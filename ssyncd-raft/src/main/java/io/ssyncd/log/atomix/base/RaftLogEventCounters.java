@@ -18,7 +18,6 @@ public final class RaftLogEventCounters {
   /** Commands that were sent to the leader again. */
   public final LongAdder retried = new LongAdder();
 
-  /** Raft client sessions that this member opened. */
   public final LongAdder clientSessionsOpened = new LongAdder();
 
   /** The number of times that the log segments were synced to disk. */

@@ -6,9 +6,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * An immutable copy of a Raft server's role, leader and term.
  *
- * @param role the local member's role
  * @param leader the leader's name, or null if no leader is known
- * @param term the current term
  */
 public record RaftRoleLeaderAndTerm(Role role, @Nullable String leader, long term) {
   public static final RaftRoleLeaderAndTerm NONE =

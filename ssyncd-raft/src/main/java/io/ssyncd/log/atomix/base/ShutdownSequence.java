@@ -15,8 +15,6 @@ public final class ShutdownSequence {
   private @Nullable Throwable firstFailure;
 
   /**
-   * Starts a shutdown sequence.
-   *
    * @param componentName the name of the component that is shut down, for log messages
    */
   public ShutdownSequence(String componentName) {

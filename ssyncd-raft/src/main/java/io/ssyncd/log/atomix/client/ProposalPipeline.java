@@ -82,7 +82,6 @@ public final class ProposalPipeline {
   private final StateMachineServiceType type;
   private final long timeoutMillis;
 
-  /** The type of a Raft client request. */
   private enum RaftRequestType {
     OPEN,
     KEEP_ALIVE,
@@ -91,8 +90,6 @@ public final class ProposalPipeline {
   }
 
   /**
-   * Creates a pipeline with an empty queue.
-   *
    * @param server the Raft server in this process, which forwards requests to the leader
    * @param thread the executor that runs this pipeline; the caller must shut it down
    * @param leaderKnown returns whether a leader is known; no request is sent while it returns

@@ -16,16 +16,10 @@ final class ProposalQueue {
   private final int capacity;
   private @Nullable String closeReason;
 
-  /**
-   * Creates an empty queue.
-   *
-   * @param capacity the maximum number of queued operations
-   */
   ProposalQueue(int capacity) {
     this.capacity = capacity;
   }
 
-  /** The result of trying to add an operation to the queue. */
   enum OfferResult {
     ACCEPTED,
     FULL,

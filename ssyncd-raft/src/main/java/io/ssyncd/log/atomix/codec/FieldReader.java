@@ -16,8 +16,6 @@ public final class FieldReader {
   private final ByteBuffer buffer;
 
   /**
-   * Creates a reader for one encoded message.
-   *
    * @param messageName the name of the message for error texts, such as {@code the member list}
    * @param maxBytes the maximum valid message size in bytes
    */
@@ -29,7 +27,6 @@ public final class FieldReader {
     }
   }
 
-  /** Reads the version byte, and throws if it is not the expected version. */
   public FieldReader requireVersion(int expectedVersion) {
     int version = readU8();
     if (version != expectedVersion) {
@@ -74,7 +71,6 @@ public final class FieldReader {
     return bytes;
   }
 
-  /** Reads all remaining bytes. */
   public byte[] readRemaining() {
     return readBytes(buffer.remaining());
   }
@@ -103,7 +99,6 @@ public final class FieldReader {
     return members;
   }
 
-  /** Throws if any unread bytes remain. */
   public void requireNoTrailingBytes() {
     if (buffer.hasRemaining()) {
       throw malformedException("has " + buffer.remaining() + " unexpected trailing bytes");

@@ -4,7 +4,6 @@ package io.ssyncd.log.atomix.codec;
  * The term and index of the last entry in a Raft log.
  *
  * @param term the entry's term, or 0 for an empty log
- * @param index the entry's index
  */
 public record LastLogPosition(long term, long index) implements Comparable<LastLogPosition> {
   public static final LastLogPosition EMPTY = new LastLogPosition(0, 0);

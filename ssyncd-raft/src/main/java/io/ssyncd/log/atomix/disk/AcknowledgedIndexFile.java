@@ -17,7 +17,6 @@ import java.nio.file.Path;
  * <p>Thread-safe.
  */
 public final class AcknowledgedIndexFile implements AutoCloseable {
-  /** The name of the file in the log directory that stores the acknowledged index. */
   public static final String FILE = "acknowledged";
 
   private static final int BYTES = 2 * Long.BYTES + 1;

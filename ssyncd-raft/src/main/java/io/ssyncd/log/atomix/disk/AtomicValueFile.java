@@ -30,7 +30,6 @@ import org.slf4j.LoggerFactory;
  * </ul>
  */
 public final class AtomicValueFile implements AutoCloseable {
-  /** The maximum size of the stored value. */
   public static final int MAX_BYTES = 256;
 
   /** The size of one slot, and therefore the offset of the second slot. */

@@ -17,7 +17,6 @@ import java.util.zip.CRC32C;
  * must therefore be checked against the log, see {@link Content#committedPrefixOf}.
  */
 public final class CommitIndexFile implements Closeable {
-  /** The name of the file in the log directory. */
   public static final String FILE = "committed";
 
   private static final int CONTENT_BYTES = 5 * Long.BYTES;

@@ -15,11 +15,7 @@ public final class CorruptLogRecoveryAdvice {
     return message.replace(CHECK_STATUS, "Run `ssyncdctl status` on another member to check");
   }
 
-  /**
-   * Returns the recovery steps for use in an error message.
-   *
-   * @param directory the log directory
-   */
+  /** Returns the recovery steps for use in an error message. */
   public static String formatRecoverySteps(Path directory) {
     return String.format(
         "To rejoin with an empty log, first stop this member. "

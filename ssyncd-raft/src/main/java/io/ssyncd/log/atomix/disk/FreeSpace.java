@@ -10,7 +10,6 @@ import java.nio.file.Path;
  * Compares the free space on the log's disk with the required minimum. A member must stop before
  * the disk is full, because a leader with a full disk hangs without giving up leadership.
  *
- * @param directory the log directory
  * @param minFreeBytes the free space below which a member stops or refuses to start
  * @param audience the readers of the description
  */
@@ -21,7 +20,6 @@ public record FreeSpace(Path directory, long minFreeBytes, Audience audience) {
     this(directory, minFreeBytes, Audience.OPERATOR);
   }
 
-  /** The level of free disk space relative to the required minimum. */
   public enum FreeSpaceLevel {
     ENOUGH,
     /** The free space is below twice the minimum, which raises a warning. */
@@ -56,7 +54,6 @@ public record FreeSpace(Path directory, long minFreeBytes, Audience audience) {
     return bytes / 2 < minFreeBytes ? FreeSpaceLevel.LOW : FreeSpaceLevel.ENOUGH;
   }
 
-  /** Describes the free space and the required minimum. */
   public String describeFreeAndRequiredSpace(long freeBytes) {
     return String.format(
         "the disk of %s has %d MiB free, and the required minimum%s is %d MiB",

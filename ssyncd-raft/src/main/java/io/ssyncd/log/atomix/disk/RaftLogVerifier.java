@@ -21,8 +21,6 @@ public final class RaftLogVerifier {
   private final int maxEntryBytes;
 
   /**
-   * Creates the startup check for the Raft log in a directory.
-   *
    * @param prefix the prefix of the segment file names, which have the form {@code
    *     prefix-NUMBER.log}
    * @param maxEntryBytes the maximum entry size, including Atomix's overhead

@@ -23,7 +23,6 @@ import org.jspecify.annotations.Nullable;
  *   <li>A length of 0, which marks the end.
  * </ul>
  *
- * @param path the segment file
  * @param firstIndex the index of the first entry, or of the next entry in an empty segment; 0 if
  *     the header is corrupt
  * @param lastIndex the index of the last valid entry, or {@code firstIndex - 1} if there is none

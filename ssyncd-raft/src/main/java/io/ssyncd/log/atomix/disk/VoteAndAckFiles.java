@@ -22,7 +22,6 @@ public record VoteAndAckFiles(VoteLedger votes, AcknowledgedIndexFile acks)
   /**
    * Opens both files, and creates them if the directory has no Raft log yet.
    *
-   * @param directory the log directory
    * @throws LogRefusedException if a file is corrupt, or is missing although a log exists
    */
   public static VoteAndAckFiles open(Path directory) throws LogRefusedException {

@@ -19,7 +19,6 @@ import org.jspecify.annotations.Nullable;
  * <p>Thread-safe.
  */
 public final class VoteLedger implements AutoCloseable {
-  /** The name of the file in the log directory that stores the last vote. */
   public static final String FILE = "votes";
 
   private final AtomicValueFile file;

@@ -35,8 +35,6 @@ public final class CheckQuorum {
   private final PeerTimeoutDetector contactTimer;
 
   /**
-   * Creates the periodic quorum check.
-   *
    * @param majorityResponds whether a majority of the voters responded within the last election
    *     timeout
    * @param now the current {@link System#nanoTime}

@@ -61,8 +61,6 @@ public final class CommitIndexNotifier {
   private @Nullable Scheduled delayedSend;
 
   /**
-   * Creates the notifier.
-   *
    * @param send sends an AppendEntries request to a member without passing the response to Atomix
    */
   public CommitIndexNotifier(
@@ -77,7 +75,6 @@ public final class CommitIndexNotifier {
     announceEveryCommit = enabled;
   }
 
-  /** Records the commit index of an append request that is being sent to a member. */
   void recordSentCommitIndex(MemberId member, long commitIndex) {
     sentCommitIndexes.put(member, commitIndex);
   }

@@ -38,7 +38,6 @@ final class CompactedLogEntryFilter {
     return (int) Math.max(0, Math.min(countBeforeLog, request.entries().size()));
   }
 
-  /** Returns a copy of the append request without the given number of leading entries. */
   static AppendRequest dropLeadingEntries(AppendRequest request, int entryCount) {
     List<RaftLogEntry> rest = request.entries().subList(entryCount, request.entries().size());
     return AppendRequest.builder()

@@ -41,8 +41,6 @@ public final class ElectionEligibility {
   private final LeaderStickiness stickiness;
 
   /**
-   * Creates the voting and candidacy checks for a Raft server.
-   *
    * @param isRemoved whether this member has been removed from the member list
    * @param commitNotifier sends new commit indexes to the followers
    */

@@ -45,8 +45,6 @@ public final class RaftStallWatchdog {
   private final PeerTimeoutDetector contactTimer;
 
   /**
-   * Creates the watchdog for a Raft server.
-   *
    * @param mayStand whether this member may currently stand for election
    */
   public RaftStallWatchdog(

@@ -266,7 +266,6 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
             : CompactedLogEntryFilter.dropLeadingEntries(request, entriesToSkip));
   }
 
-  /** Wraps a request handler so that it fails while this member has not joined a cluster. */
   private <Q, A> Function<Q, CompletableFuture<A>> rejectRequestsUntilClusterJoined(
       Function<Q, CompletableFuture<A>> handler) {
     return request -> {

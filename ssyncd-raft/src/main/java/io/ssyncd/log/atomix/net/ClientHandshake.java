@@ -17,7 +17,6 @@ import org.jspecify.annotations.Nullable;
  * must name that member before any data is sent.
  */
 final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
-  /** The timeout for the handshake on a plain-text connection. */
   private static final long PLAIN_TIMEOUT_MILLIS = 1000;
 
   /**
@@ -80,7 +79,6 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
                 + audience.choose("cluster.allow setting", "allow(...) ranges"));
   }
 
-  /** Adds the handshake handlers to a new channel's pipeline. */
   void addHandlersToPipeline(Channel channel) {
     if (tls != null) {
       channel.pipeline().addLast("tls", tls.newClientHandler(channel.alloc()));

@@ -39,7 +39,6 @@ record HandshakeRequest(String cluster, String from, String to) {
     return new HandshakeRequest("", name, "");
   }
 
-  /** Returns whether the handshake comes from a host that wants to join the cluster. */
   boolean isJoinRequest() {
     return cluster.isEmpty() && to.isEmpty();
   }

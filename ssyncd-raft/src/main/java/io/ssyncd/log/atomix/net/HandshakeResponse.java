@@ -40,7 +40,6 @@ record HandshakeResponse(int code, String text) {
     return code == 3;
   }
 
-  /** Returns whether the handshake was rejected because the requester is not a member. */
   boolean isRejectedAsNonMember() {
     return code == 2;
   }

@@ -70,7 +70,6 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     this.key = authentication.key();
   }
 
-  /** Adds the handshake and request handlers to a new channel's pipeline. */
   void addHandlersToPipeline(Channel channel) {
     channel
         .pipeline()

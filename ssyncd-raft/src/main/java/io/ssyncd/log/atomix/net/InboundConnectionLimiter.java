@@ -121,14 +121,12 @@ final class InboundConnectionLimiter {
     return all.size() > MAX_PER_MEMBER ? all.removeFirst() : null;
   }
 
-  /** Stops tracking a closed connection. */
   synchronized void onClosed(Channel channel) {
     silent.remove(channel);
     handshaking.remove(channel);
     connectionsByMember.values().forEach(all -> all.remove(channel));
   }
 
-  /** Returns all open incoming connections. */
   synchronized List<Channel> openChannels() {
     List<Channel> all = new ArrayList<>(silent);
     all.addAll(handshaking);

@@ -10,7 +10,6 @@ import java.util.concurrent.CompletableFuture;
  */
 @FunctionalInterface
 public interface JoinService {
-  /** The message subject of a join request. */
   String SUBJECT = "ssyncd-introduce";
 
   /**

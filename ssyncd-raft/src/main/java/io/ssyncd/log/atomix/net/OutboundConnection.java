@@ -309,7 +309,6 @@ final class OutboundConnection {
     }
   }
 
-  /** Opens a replacement connection if the current one was made with an older certificate. */
   void reconnectIfCertificateWasRenewed() {
     long now = System.nanoTime();
     synchronized (lock) {

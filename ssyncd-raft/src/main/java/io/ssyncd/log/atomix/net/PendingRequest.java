@@ -6,7 +6,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 /**
  * A request that is waiting for its response.
  *
- * @param frame the request frame
  * @param sentAtNanos the {@link System#nanoTime} at which the request was submitted
  * @param deadlineNanos the {@link System#nanoTime} at which the request times out
  * @param written whether the frame has been written to the connection. The caller and a newly

@@ -21,8 +21,6 @@ final class RejectedPeerLog {
   private final MinuteRation rateLimiter = new MinuteRation(MAX_WARNINGS_PER_MINUTE);
 
   /**
-   * Creates the rate-limited log of failed connections.
-   *
    * @param self the local member's name, for log messages
    */
   RejectedPeerLog(String self) {

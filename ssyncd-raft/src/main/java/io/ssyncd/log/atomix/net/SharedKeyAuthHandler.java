@@ -19,8 +19,6 @@ final class SharedKeyAuthHandler extends SimpleChannelInboundHandler<ByteBuf> {
   private KeyExchange.@Nullable ServerSide exchange;
 
   /**
-   * Creates the authentication handler for one incoming connection.
-   *
    * @param refuse sends a handshake rejection and closes the connection
    */
   SharedKeyAuthHandler(

@@ -8,7 +8,6 @@ import org.jspecify.annotations.Nullable;
  * wire. Called on any thread, so it must not block.
  */
 public interface SubjectRouter {
-  /** Finds no handler for any subject. */
   SubjectRouter REFUSE_ALL =
       new SubjectRouter() {
         @Override

@@ -165,7 +165,6 @@ public final class Tls {
     handshakeExecutor.shutdownNow();
   }
 
-  /** Returns a counter that is incremented at each certificate reload. */
   long certificateReloadCount() {
     return active.reloadCount;
   }

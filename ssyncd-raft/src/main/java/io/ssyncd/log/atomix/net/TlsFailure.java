@@ -35,7 +35,6 @@ final class TlsFailure {
     return false;
   }
 
-  /** Returns the message for a TLS handshake that timed out. */
   static String timeoutMessage(long millis) {
     return "the TLS handshake did not complete within "
         + millis

@@ -387,7 +387,6 @@ public final class Transport {
     router = subjectRouter;
   }
 
-  /** Registers the handler for incoming requests with this subject. */
   public void registerHandler(String subject, TransportRequestHandler handler) {
     handlers.put(subject, handler);
   }
@@ -397,7 +396,6 @@ public final class Transport {
     joinService = joinRequestHandler;
   }
 
-  /** Removes the handler for incoming requests with this subject. */
   public void unregisterHandler(String subject) {
     handlers.remove(subject);
   }
@@ -426,12 +424,10 @@ public final class Transport {
     return rejectedPeerLog.nonMembers.addresses(System.nanoTime());
   }
 
-  /** Returns the transport's event counters. */
   public TransportCounters counters() {
     return counters;
   }
 
-  /** Returns the current TLS and network problems that need an operator's attention. */
   public List<LogWarning> tlsAndNetworkWarnings() {
     List<LogWarning> all =
         new ArrayList<>(tls == null ? List.of() : tls.certificateAndKeyWarnings());

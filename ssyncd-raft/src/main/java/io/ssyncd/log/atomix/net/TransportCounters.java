@@ -21,7 +21,6 @@ public final class TransportCounters {
   /** Messages that were not sent because the request queue or the send buffer was full. */
   final LongAdder droppedMessages = new LongAdder();
 
-  /** Requests that timed out without a response. */
   final LongAdder timeouts = new LongAdder();
 
   /** Outgoing connections established to other members. */

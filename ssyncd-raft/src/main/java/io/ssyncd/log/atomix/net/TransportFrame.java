@@ -19,7 +19,6 @@ import java.nio.charset.StandardCharsets;
  * @param frameType the frame type, one of this class's constants
  * @param id the request ID, which matches a response to its request
  * @param subject selects the handler of a request; empty in a response
- * @param payload the message body
  */
 record TransportFrame(byte frameType, long id, String subject, byte[] payload) {
   static final byte REQUEST = 1;

@@ -20,7 +20,6 @@ public record PeerProbeMessage(
     long sentMicros, long receivedMicros, long respondedMicros, byte[] statusMessage) {
   private static final byte VERSION = 1;
 
-  /** The maximum size of an encoded probe. */
   public static final int MAX_BYTES = 1 + 3 * Long.BYTES + ReplicatedLog.MAX_NOTICE_BYTES;
 
   public byte[] encode() {

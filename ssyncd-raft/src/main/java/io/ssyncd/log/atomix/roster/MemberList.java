@@ -30,7 +30,6 @@ import java.util.TreeMap;
 public record MemberList(long index, SortedMap<String, MemberAddress> members) {
   private static final byte VERSION = 1;
 
-  /** The maximum size of an encoded member list. */
   public static final int MAX_BYTES = 10 + LogConfig.MAX_MEMBERS * (256 + 256 + 3);
 
   public MemberList {

@@ -23,7 +23,6 @@ public sealed interface MemberListChange {
   /** Adds a member, or changes the address of an existing member. */
   record AddOrUpdateMember(String name, MemberAddress address) implements MemberListChange {}
 
-  /** Removes a member from the cluster. */
   record RemoveMember(String name) implements MemberListChange {}
 
   /**
@@ -35,10 +34,8 @@ public sealed interface MemberListChange {
   /** Gives an identity to a cluster that an older release formed. Only the first one counts. */
   record AdoptIdentity(ClusterIdentity identity) implements MemberListChange {}
 
-  /** The format version of an encoded membership change. */
   byte VERSION = 1;
 
-  /** The maximum size of an encoded membership change. */
   int MAX_BYTES = 2 + MemberList.MAX_BYTES;
 
   /** Encodes this change as the payload of a log entry. */

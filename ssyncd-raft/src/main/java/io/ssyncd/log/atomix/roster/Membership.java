@@ -109,7 +109,6 @@ public final class Membership implements ClusterMembershipService {
     return memberList;
   }
 
-  /** Returns whether the member list contains the local member. */
   public boolean includesLocalMember() {
     return memberList.contains(config.member());
   }

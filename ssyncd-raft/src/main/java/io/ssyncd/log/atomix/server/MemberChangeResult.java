@@ -7,7 +7,6 @@ import java.nio.charset.StandardCharsets;
 /**
  * The leader's response to a membership change request.
  *
- * @param code the result
  * @param failureReason the reason for a failure, for the operator; empty on success
  */
 public record MemberChangeResult(ResultCode code, String failureReason) {

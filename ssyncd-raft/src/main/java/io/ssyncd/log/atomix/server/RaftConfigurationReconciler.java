@@ -73,8 +73,6 @@ public final class RaftConfigurationReconciler {
   private long retryAtNanos = System.nanoTime();
 
   /**
-   * Creates a reconciler.
-   *
    * @param submitOperation proposes a membership change or a read barrier to the Raft log on behalf
    *     of this member
    */

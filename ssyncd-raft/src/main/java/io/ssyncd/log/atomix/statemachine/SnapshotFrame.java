@@ -44,7 +44,6 @@ public final class SnapshotFrame {
 
   private SnapshotFrame() {}
 
-  /** Writes the header with the last index that the state machine has applied. */
   static void writeHeader(BufferOutput<?> to, long lastAppliedIndex) {
     to.writeInt(MAGIC);
     to.writeInt(VERSION);

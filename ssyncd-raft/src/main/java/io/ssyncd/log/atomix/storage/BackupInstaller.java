@@ -54,7 +54,6 @@ public final class BackupInstaller {
     this.state = state;
   }
 
-  /** Returns whether the member that owns a log directory has joined a cluster. */
   public static boolean hasJoinedCluster(Path directory) {
     return !Files.exists(marker(directory).path()) && RaftConfigurationFile.isStored(directory);
   }

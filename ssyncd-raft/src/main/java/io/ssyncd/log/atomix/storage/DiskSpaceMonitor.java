@@ -33,7 +33,6 @@ public final class DiskSpaceMonitor implements Runnable {
     this.halt = halt;
   }
 
-  /** Returns the current warning about low disk space, or empty if there is enough space. */
   public Optional<String> lowSpaceWarning() {
     return lowSpaceWarning;
   }

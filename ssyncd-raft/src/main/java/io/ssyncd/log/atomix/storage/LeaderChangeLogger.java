@@ -25,9 +25,6 @@ public final class LeaderChangeLogger {
   private long term;
 
   /**
-   * Creates the logger for leader changes.
-   *
-   * @param self this member's name
    * @param inContact tests whether this member had recent contact with the named leader. For this
    *     member's own name, it tests whether a quorum responded recently.
    */

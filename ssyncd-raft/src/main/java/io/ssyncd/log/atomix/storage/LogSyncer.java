@@ -63,7 +63,6 @@ public final class LogSyncer {
     this.dirty = disk != null;
   }
 
-  /** Records that the log has changes that are not synced yet. */
   synchronized void markLogUnsynced() {
     dirty = disk != null;
   }

@@ -72,7 +72,6 @@ public final class RaftConfigurationFile {
    * Compares the membership file with its backup, and restores the file if they differ. Creates the
    * backup if it is missing. Call this only for a member that has a Raft log.
    *
-   * @param directory the log directory
    * @throws LogRefusedException if neither the file nor its backup is valid, or the repair cannot
    *     be written
    */

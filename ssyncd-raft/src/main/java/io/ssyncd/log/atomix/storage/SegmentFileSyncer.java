@@ -27,7 +27,6 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
 
   /** The fsync operations, which tests can replace. */
   public interface FsyncOperations {
-    /** Syncs the content of a file to disk. */
     void syncFile(Path file) throws IOException;
 
     /** Syncs a directory, so that file creations and deletions survive a power failure. */

@@ -15,7 +15,6 @@ final class SnapshotFiles {
 
   private SnapshotFiles() {}
 
-  /** Returns the path of the complete snapshot with the given log index. */
   static Path snapshotPath(Path directory, long index) {
     return directory.resolve(LogFiles.PREFIX + "-" + index + SUFFIX);
   }

@@ -116,10 +116,6 @@ public final class SnapshotTaker {
     writer.allowCoreThreadTimeOut(true);
   }
 
-  /**
-   * Finalises a written snapshot if it is ready, or starts a new snapshot if one is due or
-   * requested.
-   */
   public void finalizeOrStartSnapshotIfDue() {
     WrittenSnapshot pending = awaitingFinalization;
     if (pending != null) {
@@ -234,7 +230,6 @@ public final class SnapshotTaker {
         writer);
   }
 
-  /** Submits a task to an executor, and drops the task if the executor has been shut down. */
   private static void executeUnlessStopped(Runnable task, Executor executor) {
     try {
       executor.execute(task);
