@@ -35,7 +35,6 @@ public record Dataset(
    */
   public static final Pattern NAME_PATTERN = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_-]{0,47}");
 
-  /** The file system that stores a dataset. */
   public enum FileSystem {
     ZFS,
     BTRFS

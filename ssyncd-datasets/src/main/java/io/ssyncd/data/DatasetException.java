@@ -7,11 +7,9 @@ import java.nio.file.FileSystemException;
 public final class DatasetException extends IOException {
   private static final long serialVersionUID = 1;
 
-  /** The category of a failure. */
   public enum FailureReason {
     /** The operation is not allowed, so retrying will not help. */
     REFUSED,
-    /** The disk is full. */
     FULL,
     /** A process is using the dataset. */
     BUSY,
@@ -29,7 +27,6 @@ public final class DatasetException extends IOException {
     this.reason = reason;
   }
 
-  /** Creates an exception with the reason {@link FailureReason#REFUSED}. */
   public static DatasetException refused(String message) {
     return new DatasetException(FailureReason.REFUSED, message);
   }

@@ -25,7 +25,6 @@ public record DatasetReplicationConfig(
     long bytesPerSecond,
     int streams,
     List<Dataset> sets) {
-  /** The maximum value of {@link #streams}. */
   public static final int MAX_STREAMS = 8;
 
   public DatasetReplicationConfig {

@@ -20,7 +20,6 @@ public interface Datasets extends AutoCloseable {
    * Starts replicating a dataset. The data that applications use on this member becomes the first
    * snapshot. This member must be the leader.
    *
-   * @param datasetName the dataset's name
    * @param restartIfAlreadyStarted whether to start over if the dataset is already replicated; the
    *     other members then keep their old replicas as separate copies for the operator
    */

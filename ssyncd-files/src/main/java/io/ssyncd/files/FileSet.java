@@ -55,7 +55,6 @@ public record FileSet(
     this(name, path, members, check, reload, auto, exclude, settle, keep, List.of());
   }
 
-  /** Returns whether the given member holds a copy of this file set. */
   public boolean isReplicatedTo(String member, boolean isWitness) {
     return members.isEmpty() ? !isWitness : members.contains(member);
   }

@@ -163,7 +163,6 @@ public final class FileSetContentValidator {
     }
   }
 
-  /** Checks one file against the file size limit. */
   public static void checkSize(String path, long size) throws FileSetRefusedException {
     if (size > MAX_FILE_BYTES) {
       throw new FileSetRefusedException(

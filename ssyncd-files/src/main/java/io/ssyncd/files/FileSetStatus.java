@@ -41,7 +41,6 @@ public record FileSetStatus(
       boolean inSync,
       long lastFullScanMs,
       String mismatchReason) {
-    /** Returns the status of a member that has not reported on this file set. */
     public static MemberCopyStatus forMemberWithoutReport(String name, boolean reachable) {
       return new MemberCopyStatus(
           name,

@@ -23,7 +23,6 @@ public record FileSetVersion(
     RolloutState state,
     @Nullable String why) {
 
-  /** The stages of a version's rollout. */
   public enum RolloutState {
     /** The members are fetching and checking the version. */
     STAGED,

@@ -90,7 +90,6 @@ public interface FileSets extends AutoCloseable {
    */
   byte[] readFileContent(String set, Hash hash, int maxBytes) throws IOException;
 
-  /** Returns the current warnings about file sets. */
   List<Warning> warnings();
 
   /**

@@ -20,7 +20,6 @@ public record Hash(Bytes bytes) implements Comparable<Hash> {
     }
   }
 
-  /** Computes the hash of a byte array. */
   public static Hash of(byte[] contents) {
     return new Hash(Bytes.of(newDigest().digest(contents)));
   }

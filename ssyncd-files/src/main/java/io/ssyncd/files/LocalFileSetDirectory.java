@@ -14,7 +14,6 @@ import java.util.function.Supplier;
  * Version numbers are Raft log indexes.
  */
 public interface LocalFileSetDirectory extends AutoCloseable {
-  /** Returns the file set's configuration. */
   FileSet fileSetConfig();
 
   /**
@@ -84,7 +83,6 @@ public interface LocalFileSetDirectory extends AutoCloseable {
   /** Reads the live directory for an ad hoc query, without affecting when the next scan is due. */
   Manifest readManifestOfLiveDirectory() throws IOException, FileSetRefusedException;
 
-  /** Scans the live directory and returns its manifest. */
   Manifest scan(ScanDepth depth) throws IOException, FileSetRefusedException;
 
   /**
@@ -199,7 +197,6 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    */
   long resumeInterruptedInstall() throws IOException;
 
-  /** Adds the current content of each locally edited file to the {@link LocalEditHistory}. */
   void recordLocalEditsInHistory() throws IOException, FileSetRefusedException;
 
   /**
@@ -233,7 +230,6 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    */
   void markPublishedVersionAsInstalled(long version, Manifest publishedManifest) throws IOException;
 
-  /** Discards a staged version. */
   void discardStagedVersion(long version) throws IOException;
 
   /**

@@ -37,7 +37,6 @@ public record TreeEntry(
     LINK
   }
 
-  /** Returns whether both entries are equal apart from their modification time. */
   public boolean equalsIgnoringTime(@Nullable TreeEntry other) {
     return other != null
         && path.equals(other.path)

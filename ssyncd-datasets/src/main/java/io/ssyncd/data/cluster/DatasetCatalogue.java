@@ -53,10 +53,6 @@ record DatasetCatalogue(
       boolean diverged,
       @Nullable Generation offeredOrRollbackTarget,
       long lastContactMs) {
-    /**
-     * Creates the state of a replica that has not diverged: its newest snapshot is part of the
-     * history of the leader's dataset.
-     */
     static ReplicaState ofNonDivergedReplica(
         @Nullable Generation newestGeneration,
         @Nullable Generation offeredGeneration,

@@ -51,7 +51,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
     void run() throws IOException;
   }
 
-  /** Creates the service. Replication begins when the member starts. */
+  /** Replication begins when the member starts. */
   public DatasetClusterService(
       DatasetReplicationConfig config,
       LogConfig logConfig,

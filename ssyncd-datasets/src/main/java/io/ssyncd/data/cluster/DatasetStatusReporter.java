@@ -36,7 +36,6 @@ record DatasetStatusReporter(DatasetClusterGateway cluster, Map<String, DatasetW
     return names;
   }
 
-  /** Returns whether the dataset is writable on the current leader. */
   boolean isDatasetWritableOnLeader(String datasetName) {
     DatasetCatalogue catalogue = cluster.findCatalogue(datasetName);
     return catalogue != null

@@ -67,7 +67,6 @@ final class DatasetWorker {
   /** The error of the last replication step, or null if that step succeeded. */
   private volatile @Nullable Exception failure;
 
-  /** The driver's most recent report about the disk. */
   private volatile DatasetDriver.DiskStatus diskStatus = DatasetDriver.DiskStatus.UNKNOWN;
 
   /**
@@ -336,7 +335,6 @@ final class DatasetWorker {
     }
   }
 
-  /** Runs one replication cycle, and returns the delay until the next one. */
   private Duration runCycleAndGetNextDelay() {
     long epoch = cluster.currentLeaderEpoch();
     long began = System.nanoTime();
@@ -458,8 +456,6 @@ final class DatasetWorker {
   /**
    * Starts replicating this member's copy of the dataset to the other members, and returns the
    * newest snapshot.
-   *
-   * @param restartIfAlreadyStarted whether to start over if the dataset is already replicated
    */
   private Generation startReplication(boolean restartIfAlreadyStarted) throws IOException {
     cluster.awaitCommittedEntriesApplied();

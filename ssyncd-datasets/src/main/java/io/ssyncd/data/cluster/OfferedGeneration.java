@@ -3,10 +3,5 @@ package io.ssyncd.data.cluster;
 import io.ssyncd.data.Generation;
 import io.ssyncd.data.SnapshotOffer;
 
-/**
- * A complete snapshot that a member offers for transfer.
- *
- * @param generation the snapshot's metadata
- * @param offer supplies the snapshot's data
- */
+/** A complete snapshot that a member offers for transfer. */
 record OfferedGeneration(Generation generation, SnapshotOffer offer) {}

@@ -82,7 +82,6 @@ final class BtrfsPreservedCopies {
     }
   }
 
-  /** Moves data that is not safe to delete into a preserved copy, and logs the reason. */
   void preserveInsteadOfDeleting(Path path, DeletionSafetyProof failedSafetyCheck, long epoch)
       throws IOException {
     log.warn(

@@ -36,7 +36,7 @@ final class CommandOutputCache {
     invalidate();
   }
 
-  /** Clears the cache. Call this whenever the pool may have changed. */
+  /** Call this whenever the pool may have changed. */
   synchronized void invalidate() {
     cache.clear();
   }

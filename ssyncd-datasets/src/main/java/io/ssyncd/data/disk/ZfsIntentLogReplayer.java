@@ -37,7 +37,6 @@ final class ZfsIntentLogReplayer {
     this.pool = pool;
   }
 
-  /** Replays a dataset's intent log unless this process has already done so. */
   void replayIntentLogOncePerProcess(ZfsDatasetInfo dataset) throws IOException {
     if (!replayed.contains(dataset.guid())) {
       replayIntentLogUnlessEncrypted(dataset);

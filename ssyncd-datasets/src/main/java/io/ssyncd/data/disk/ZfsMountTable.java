@@ -19,7 +19,6 @@ record ZfsMountTable(Path procDirectory) {
   /**
    * One line of the mount table.
    *
-   * @param parentMountId the ID of the parent mount
    * @param source for ZFS, the name of the dataset or snapshot
    */
   record Mount(String id, String parentMountId, String mountPoint, String source) {

@@ -129,8 +129,8 @@ final class ZfsPool {
   }
 
   /**
-   * Discards the cached listings. Call this before a destructive command, because another tool may
-   * have taken snapshots since the last listing.
+   * Call this before a destructive command, because another tool may have taken snapshots since the
+   * last listing.
    */
   void invalidateCache() {
     zfs.outputCache.invalidate();

@@ -72,7 +72,6 @@ final class ZfsReplicaUpdater {
   /**
    * The planned transfer of one offered dataset.
    *
-   * @param receivingDatasetName the name of the receiving dataset
    * @param existingReceivingDataset the existing receiving dataset; null if it is new
    * @param baseSnapshotGuid the GUID of the incremental base snapshot; empty for a full transfer
    */

@@ -55,7 +55,6 @@ final class DatasetConnection {
     this.member = member;
   }
 
-  /** Returns the name of the member at the other end. */
   String peerMemberName() {
     return member;
   }

@@ -71,7 +71,6 @@ public final class DatasetStreamServer implements AutoCloseable {
     Threads.startDaemon("data-port", this::runAcceptLoop);
   }
 
-  /** Returns the port on which the server listens. */
   public int port() {
     return listener.getLocalPort();
   }

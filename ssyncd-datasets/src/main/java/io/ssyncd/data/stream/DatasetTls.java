@@ -34,7 +34,7 @@ public final class DatasetTls {
   private String fingerprint = "";
   private @Nullable SSLContext context;
 
-  /** Creates the TLS setup. The files are first read at the first handshake. */
+  /** The files are first read at the first handshake. */
   public DatasetTls(TlsFiles files, MemberName self) {
     this.files = files;
     this.self = self;

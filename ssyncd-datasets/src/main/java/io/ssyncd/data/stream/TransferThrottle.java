@@ -16,8 +16,6 @@ public final class TransferThrottle {
   private long paidUntilNanos = System.nanoTime();
 
   /**
-   * Creates a throttle.
-   *
    * @param bytesPerSecond the rate limit; 0 for no limit
    */
   public TransferThrottle(int streams, long bytesPerSecond) {

@@ -82,7 +82,6 @@ final class FileSetContentStore {
     return cacheManifest(manifestHash, read);
   }
 
-  /** Returns whether the manifest and all of its file contents are stored on this host. */
   boolean hasManifestAndAllItsBlobs(Hash manifestHash) throws IOException {
     return blobs.has(manifestHash)
         && blobs.findMissing(loadManifest(manifestHash).contentHashes()).isEmpty();
@@ -136,15 +135,10 @@ final class FileSetContentStore {
     pins.put(fileSetName + '/' + pinPurpose, manifestHash);
   }
 
-  /**
-   * Stops protecting the manifest that the file set had pinned for the purpose {@code pinPurpose},
-   * so that the manifest may be garbage-collected.
-   */
   void unpinManifest(String fileSetName, String pinPurpose) {
     pins.remove(fileSetName + '/' + pinPurpose);
   }
 
-  /** Runs an operation while garbage collection of blobs is suspended. */
   <T, E extends Exception> T runWithGarbageCollectionSuspended(BlobWriteOperation<T, E> operation)
       throws IOException, E {
     gcLock.readLock().lock();

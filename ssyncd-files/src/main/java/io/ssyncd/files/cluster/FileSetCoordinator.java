@@ -60,7 +60,6 @@ final class FileSetCoordinator {
   private Set<Hash> retainedManifests = Set.of();
   private Future<?> next = CompletableFuture.completedFuture(null);
 
-  /** Creates the coordinator, which runs its tasks on {@code loop}. */
   FileSetCoordinator(LocalFileSets sets, ScheduledExecutorService loop) {
     this.sets = sets;
     this.context = sets.sharedDependencies();

@@ -33,7 +33,6 @@ sealed interface FileSetLogEntry {
 
   String fileSetName();
 
-  /** Truncates a string to {@link #MAX_TEXT_LENGTH} characters. */
   static String truncate(String text) {
     return text.length() <= MAX_TEXT_LENGTH ? text : text.substring(0, MAX_TEXT_LENGTH - 3) + "...";
   }
@@ -89,7 +88,6 @@ sealed interface FileSetLogEntry {
     }
   }
 
-  /** Serialises this entry for the Raft log. */
   default Bytes encode() {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (DataOutputStream out = new DataOutputStream(bytes)) {

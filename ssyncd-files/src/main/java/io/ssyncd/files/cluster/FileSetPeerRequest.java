@@ -30,7 +30,6 @@ record FileSetPeerRequest(
    */
   static final int CHUNK_BYTES = 64 * 1024;
 
-  /** The maximum number of file contents in one request. */
   static final int MAX_BLOBS_PER_REQUEST = 255;
 
   private static final Hash NO_MANIFEST = Hash.of(new byte[0]);

@@ -52,8 +52,6 @@ final class FileSetPeerStates {
       SortedMap<String, FileSetMemberState> states, long atNanos, Bytes stateDigest) {}
 
   /**
-   * Creates an empty cache.
-   *
    * @param localStates supplies the state of this member's file sets
    */
   FileSetPeerStates(

@@ -69,8 +69,6 @@ final class FileSetPublisher {
   }
 
   /**
-   * Creates the publisher.
-   *
    * @param publishBlocker supplies the reason why publishing is blocked, or an empty string if it
    *     is allowed
    * @param setExecutor runs callbacks on the file set's thread
@@ -113,7 +111,6 @@ final class FileSetPublisher {
     publish(collector, source, new PublishOptions(note, dryRun), done);
   }
 
-  /** Publishes the edits that the last scan of the live directory found. */
   void publishEditsFromLastScan(CompletableFuture<FileSetVersion> done) {
     publish(
         tree::prepareScannedFilesForPublishing,

@@ -29,8 +29,6 @@ final class FileSetRolloutPlanner {
   private final Map<String, Integer> done = new HashMap<>();
 
   /**
-   * Creates the planner for one file set.
-   *
    * @param states returns the set's state on a member, or null if it is unknown
    * @param reload requests that a member reload its service with a version; may be called
    *     repeatedly

@@ -83,7 +83,6 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
     }
   }
 
-  /** Returns the names of the settings whose values differ on the other member. */
   List<String> namesOfDifferingSettings(FileSetSettingsDigest other) {
     return IntStream.range(0, KEYS.size())
         .filter(key -> !settingHashes.get(key).equals(other.settingHashes.get(key)))

@@ -95,7 +95,6 @@ record FileSetVersionHistory(
     return all.stream().filter(each -> each.number() > number).findFirst().orElse(null);
   }
 
-  /** Returns the outcome that applying a log entry would have, without applying it. */
   Outcome predictOutcomeOfApplying(FileSetLogEntry entry) {
     if (entry instanceof FileSetLogEntry.StageVersion stage) {
       FileSetVersion next = firstVersionAfter(stage.precedingVersion());

@@ -89,8 +89,6 @@ final class FileSetVersionInstaller {
   private long repairRetryAtNanos = System.nanoTime();
 
   /**
-   * Creates the installer.
-   *
    * @param reportState publishes this member's state to the other members; called before slow
    *     operations
    */
@@ -119,7 +117,6 @@ final class FileSetVersionInstaller {
     return preparationProgress;
   }
 
-  /** Returns the progress of the latest reload of the service that uses the file set. */
   MemberRolloutProgress reloadProgress() {
     return reloadProgress;
   }
@@ -420,7 +417,6 @@ final class FileSetVersionInstaller {
     }
   }
 
-  /** Deletes the staged version unless its number is {@code versionToKeep}. */
   private void discardStagedVersionsExcept(long versionToKeep) throws IOException {
     long last = preparationProgress.version();
     if (last != 0 && last != versionToKeep) {

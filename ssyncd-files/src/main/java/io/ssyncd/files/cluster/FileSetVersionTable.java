@@ -46,8 +46,6 @@ final class FileSetVersionTable implements StateMachine {
   private volatile SortedMap<String, FileSetVersionHistory> sets = Collections.emptySortedMap();
 
   /**
-   * Creates an empty table.
-   *
    * @param onSetChanged called with the name of each file set whose versions change
    */
   FileSetVersionTable(Consumer<String> onSetChanged) {
@@ -65,7 +63,6 @@ final class FileSetVersionTable implements StateMachine {
     restoredIndex = index;
   }
 
-  /** Returns the version histories by file set name. */
   SortedMap<String, FileSetVersionHistory> historiesByFileSet() {
     return sets;
   }

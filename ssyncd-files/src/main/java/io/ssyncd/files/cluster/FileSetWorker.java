@@ -116,7 +116,7 @@ final class FileSetWorker implements AutoCloseable {
     return name;
   }
 
-  /** Returns the local directory. Only the file set's thread may call its blocking methods. */
+  /** Only the file set's thread may call its blocking methods. */
   LocalFileSetDirectory localDirectory() {
     return tree;
   }
@@ -162,7 +162,7 @@ final class FileSetWorker implements AutoCloseable {
     return done;
   }
 
-  /** Returns the publisher of new versions. Only the file set's thread may use it. */
+  /** Only the file set's thread may use it. */
   FileSetPublisher publisher() {
     return publishing;
   }
@@ -186,7 +186,7 @@ final class FileSetWorker implements AutoCloseable {
     return edits;
   }
 
-  /** Returns the state that is reported to other members. Never blocks. */
+  /** Never blocks. */
   FileSetMemberState stateReportedToPeers() {
     return state;
   }

@@ -73,7 +73,7 @@ final class LocalFileSets implements AutoCloseable {
     peers = new FileSetPeerStates(link, this::localFileSetStates, timings);
   }
 
-  /** Adds a file set. Must be called before {@link #start}. */
+  /** Must be called before {@link #start}. */
   void add(FileSet set) {
     if (sets.containsKey(set.name())) {
       throw new IllegalArgumentException("two file sets have the name " + set.name());
@@ -130,7 +130,6 @@ final class LocalFileSets implements AutoCloseable {
     return shared;
   }
 
-  /** Returns this host's file sets by name. */
   SortedMap<String, FileSetWorker> workersByName() {
     return Collections.unmodifiableSortedMap(sets);
   }
@@ -168,7 +167,6 @@ final class LocalFileSets implements AutoCloseable {
 
   // ---- Other members' requests; disk reads run on their own executor, so nothing blocks ----
 
-  /** Returns the current state of each of this host's file sets, by name. */
   private SortedMap<String, FileSetMemberState> localFileSetStates() {
     SortedMap<String, FileSetMemberState> states = new TreeMap<>();
     sets.forEach((name, set) -> states.put(name, set.stateReportedToPeers()));

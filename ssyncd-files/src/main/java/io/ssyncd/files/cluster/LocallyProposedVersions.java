@@ -69,7 +69,6 @@ final class LocallyProposedVersions {
         .anyMatch(each -> wasVersionCreatedByProposal(versions, version, each));
   }
 
-  /** Returns whether this member proposed the version from its live directory. */
   boolean wasProposedFromLiveDirectory(FileSetVersionHistory versions, FileSetVersion version) {
     return wasProposedFrom(versions, version, ProposedFilesOrigin.LIVE_DIRECTORY);
   }

@@ -149,7 +149,6 @@ final class ConflictCopies {
     return paths;
   }
 
-  /** Syncs the conflict copies and the index that lists them to disk. */
   void syncCopiesAndIndexToDisk() throws IOException {
     records.sync();
   }

@@ -66,7 +66,7 @@ public final class DiskBlobStore implements BlobStore {
   }
 
   /**
-   * Creates a store. The directory is created on first use.
+   * The directory is created on first use.
    *
    * @param minFreeBytes the number of bytes that must stay free, because the Raft log is on the
    *     same disk
@@ -240,7 +240,6 @@ public final class DiskBlobStore implements BlobStore {
     }
   }
 
-  /** Opens a stored blob from its first byte. */
   InputStream open(Hash hash) throws IOException {
     return open(hash, 0);
   }

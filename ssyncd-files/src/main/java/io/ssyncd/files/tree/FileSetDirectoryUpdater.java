@@ -189,7 +189,6 @@ final class FileSetDirectoryUpdater {
     return abandoned;
   }
 
-  /** Returns whether the update saved any local edit as a conflict copy. */
   boolean hasSavedConflictCopies() {
     return savedConflictCopy;
   }

@@ -72,8 +72,6 @@ final class FileSetScanResult {
   private long bytes;
 
   /**
-   * Creates an empty result.
-   *
    * @param root the attributes of the top directory
    * @param mountPoints the mount points below the top directory
    * @param version the version that the directory holds

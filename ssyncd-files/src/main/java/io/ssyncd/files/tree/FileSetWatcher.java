@@ -200,7 +200,6 @@ final class FileSetWatcher implements Closeable {
     return forced || (!changed && fullyWatched);
   }
 
-  /** Processes the pending inotify events. */
   void processEvents() {
     processEventsDuringScan();
     if (!changed && hasQuietPeriodElapsed()) {

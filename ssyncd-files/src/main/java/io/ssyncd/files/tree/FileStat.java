@@ -57,7 +57,6 @@ record FileStat(
     return mode & 0777;
   }
 
-  /** Returns whether a directory has the sticky bit and is writable by its group or by others. */
   boolean isStickyAndWritableByNonOwners() {
     return (mode & 01000) != 0 && (mode & 0022) != 0;
   }

@@ -37,23 +37,18 @@ final class NativeFiles {
    * implementation.
    */
   public interface LibC {
-    /** Opens a file; see open(2). */
     int open(String path, int flags);
 
-    /** Opens a file relative to a directory; see openat(2). The path must end with a zero byte. */
+    /** The path must end with a zero byte. */
     int openat(int directory, byte[] path, int flags);
 
-    /** Reads an extended attribute; see lgetxattr(2). */
     @ssize_t
     long lgetxattr(byte[] path, String name, byte[] value, @size_t long size);
 
-    /** Sets an extended attribute; see lsetxattr(2). */
     int lsetxattr(byte[] path, String name, byte[] value, @size_t long size, int flags);
 
-    /** Removes an extended attribute; see lremovexattr(2). */
     int lremovexattr(byte[] path, String name);
 
-    /** Returns the effective user ID; see geteuid(2). */
     int geteuid();
 
     /**
@@ -61,13 +56,11 @@ final class NativeFiles {
      */
     int fcntl(int fd, int command, long argument);
 
-    /** Flushes a file system to disk; see syncfs(2). */
     int syncfs(int fd);
 
-    /** Yields the CPU; see sched_yield(2). The call always succeeds. */
+    /** The call always succeeds. */
     int sched_yield();
 
-    /** Closes a file descriptor; see close(2). */
     int close(int fd);
   }
 

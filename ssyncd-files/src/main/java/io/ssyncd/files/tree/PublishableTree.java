@@ -115,7 +115,6 @@ final class PublishableTree {
     return false;
   }
 
-  /** Returns a copy that also leaves the given paths unpublished. */
   PublishableTree withPathsLeftUnpublished(Collection<String> pathsToOmit)
       throws FileSetRefusedException {
     return new PublishableTree(scan, base, causes, pathsToOmit);

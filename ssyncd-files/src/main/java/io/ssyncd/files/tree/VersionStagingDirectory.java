@@ -192,7 +192,6 @@ final class VersionStagingDirectory {
     return root.resolve(FileSetContentValidator.parentPath(path));
   }
 
-  /** Creates an entry and its parent directories in the staging directory. */
   private void stageEntryWithParents(TreeEntry entry) throws IOException {
     Path to = tempRoot.resolve(entry.path());
     String above = FileSetContentValidator.parentPath(entry.path());

@@ -112,7 +112,7 @@ final class FarmConfigReader {
         : "";
   }
 
-  /** Parses the Name directive. As in Pound, trailing blanks are part of the name. */
+  /** As in Pound, trailing blanks are part of the name. */
   private static String parseFarmName(PoundConfigLine line) throws FarmConfigException {
     try {
       return Scope.farm(PoundConfigLine.reinterpretLatin1AsUtf8(line.rest())).name();

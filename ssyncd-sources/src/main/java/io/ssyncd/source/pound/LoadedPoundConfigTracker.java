@@ -63,7 +63,6 @@ final class LoadedPoundConfigTracker {
     this.cache = cache;
   }
 
-  /** Records the current contents of pound.cfg. */
   void onPoundConfigRead(PoundFarm currentConfig) {
     ConfigVersion before = versions.peekFirst();
     Instant at = Instant.now();

@@ -57,10 +57,6 @@ public final class Mirror {
     }
   }
 
-  /**
-   * Creates an empty local copy of a Pound's sessions, which holds at most {@code capacity}
-   * sessions.
-   */
   Mirror(String farm, int capacity) {
     this.farm = farm;
     this.capacity = capacity;
@@ -136,7 +132,6 @@ public final class Mirror {
     return decodeSession(cursor.bytes(), cursor.offset(), cursor.length());
   }
 
-  /** Returns the number of sessions. */
   public synchronized int size() {
     return encodedSessions().size();
   }
@@ -175,7 +170,6 @@ public final class Mirror {
     return encodedSessions().get(encodeKey(key), (from, at, length) -> true) != null;
   }
 
-  /** Returns the number of sessions in the given service. */
   synchronized int size(ServiceId service) {
     return countByService.getOrDefault(service, 0);
   }

@@ -66,7 +66,6 @@ final class PoundConfigDigest {
     pendingServices.clear();
   }
 
-  /** Returns the digest in hexadecimal. */
   String toHex() {
     services.sort(null);
     try {

@@ -116,7 +116,6 @@ public final class PoundConnection {
     this.sendQueue = socket.newQueueInspectorForSenderThread();
   }
 
-  /** Returns the connected Pound process. */
   public Peer peer() {
     return peer;
   }
@@ -135,7 +134,6 @@ public final class PoundConnection {
     return sendsBeforeLastDump == sends.get();
   }
 
-  /** Returns whether a dump is in progress. */
   public boolean isDumping() {
     return dump != null;
   }
@@ -244,7 +242,7 @@ public final class PoundConnection {
 
   /** A callback that the reader thread invokes after each completed dump. */
   interface DumpHandler {
-    /** Handles a completed dump. Returns false to close the connection. */
+    /** Returns false to close the connection. */
     boolean onDumpComplete(Dump dump);
   }
 
@@ -485,7 +483,7 @@ public final class PoundConnection {
 
   // ---- Sending: one thread at a time, in writes that the kernel does not split ----
 
-  /** Stops sending. No data is sent after this method returns. */
+  /** No data is sent after this method returns. */
   private void stopSending() {
     open = false;
     // Acquire and release the lock to wait for any write in progress. Such a write returns within

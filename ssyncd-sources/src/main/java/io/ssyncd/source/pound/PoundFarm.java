@@ -35,8 +35,6 @@ public final class PoundFarm {
   private final long shortestTtlMs;
 
   /**
-   * Creates a farm from the results of parsing its pound.cfg.
-   *
    * @param names the identity (name, port and so on) of each service that pound.cfg declares inside
    *     a listener
    * @param globalBackends the backends of the sticky services that pound.cfg declares outside any
@@ -193,7 +191,6 @@ public final class PoundFarm {
                             && each.disabled());
   }
 
-  /** Returns a human-readable name for a listener, service or backend. */
   String displayName(PoundctlStatusParser.PoundComponentIndexes component) {
     String port = "port " + (listenerStableId(component.listener()) - HttpKey.FIRST_LABEL);
     if (component.service() < 0) {

@@ -66,7 +66,6 @@ final class PoundFrameHandler {
     return restored;
   }
 
-  /** Notifies the deletion callback that Pound no longer has the session. */
   void notifySessionDeleted(HttpKey key) {
     deletionCallback.accept(key);
   }

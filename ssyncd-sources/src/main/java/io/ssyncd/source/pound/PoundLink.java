@@ -150,7 +150,6 @@ public final class PoundLink implements AutoCloseable {
     return frames;
   }
 
-  /** Returns the path of Pound's session socket. */
   Path socketPath() {
     return path;
   }
@@ -501,14 +500,12 @@ public final class PoundLink implements AutoCloseable {
     problem = reason;
   }
 
-  /** Records that Pound sent data that is not a valid frame. */
   private void onProtocolError(Warning warning) {
     malformed.incrementAndGet();
     lastProtocolError = new ProtocolError(warning, System.nanoTime());
     log.warn("Farm {}: {}", config.farm(), warning.text());
   }
 
-  /** Returns the current warnings about the connection to Pound. */
   private List<Warning> connectionWarnings(@Nullable PoundConnection now) {
     List<Warning> all = new ArrayList<>();
     Warning current = problem;

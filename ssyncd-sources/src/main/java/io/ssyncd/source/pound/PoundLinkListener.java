@@ -10,7 +10,6 @@ import org.jspecify.annotations.Nullable;
  * socket is not read.
  */
 interface PoundLinkListener {
-  /** A listener that ignores all events. */
   PoundLinkListener NONE = new PoundLinkListener() {};
 
   /** Called after connecting to a Pound process, before its first dump arrives. */

@@ -132,10 +132,6 @@ final class PoundPendingDeletions {
     }
   }
 
-  /**
-   * Returns how many of the service's session deletions are still waiting to be submitted for
-   * replication.
-   */
   int unsubmittedDeletionCount(Mirror.ServiceId service) {
     return unreportedByService.getOrDefault(service, 0);
   }
@@ -178,7 +174,6 @@ final class PoundPendingDeletions {
     return due;
   }
 
-  /** Records that the session's deletion was submitted for replication. */
   void markDeletionSubmittedToCluster(HttpKey key) {
     PendingDeletion entry = pending.get(key);
     if (entry != null && !entry.reported) {
@@ -201,10 +196,6 @@ final class PoundPendingDeletions {
         });
   }
 
-  /**
-   * Returns the keys of the sessions whose deletion was submitted for replication, but is not yet
-   * known to be committed.
-   */
   List<HttpKey> submittedButUncommittedKeys() {
     List<HttpKey> reportedKeys = new ArrayList<>();
     pending.forEach(

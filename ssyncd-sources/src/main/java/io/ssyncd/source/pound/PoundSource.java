@@ -585,7 +585,6 @@ public final class PoundSource implements SessionSource {
 
   // ---- Publishing to the ingest queue; the caller must hold the lock ----
 
-  /** The publisher's lifecycle state. */
   private enum PublisherState {
     /** The source is stopped, so no session changes are published. */
     STOPPED,
@@ -775,14 +774,12 @@ public final class PoundSource implements SessionSource {
     return moved >= interval || !duringSessionDump && moved <= -interval;
   }
 
-  /** Handles Pound's report that it deleted a session. */
   private void onPoundDeletedSession(HttpKey key, @Nullable Mirrored lastKnownSession) {
     if (publishOrDelayDeletion(key, lastKnownSession)) {
       deletes.cancelPendingDeletionsIfServiceEmptied(key);
     }
   }
 
-  /** Handles sessions that a dump showed to be no longer in Pound. */
   private void onSessionsMissingFromDump(Collection<Mirrored> sessions) {
     List<Mirrored> early =
         sessions.stream()
@@ -813,7 +810,6 @@ public final class PoundSource implements SessionSource {
     return true;
   }
 
-  /** Publishes the delayed deletions that are now due. */
   private void publishDueDeletions() {
     delayedDeletes.keysDueForDeletion(config.clock().steadyMillis()).forEach(this::publishDeletion);
   }

@@ -84,18 +84,15 @@ final class PoundStableIdMapper {
       }
     }
 
-    /** Converts a session key of this service from pound.cfg positions to labels (stable IDs). */
     HttpKey toKeyWithStableIds(HttpKey positionalKey) {
       return new HttpKey(positionalKey.farm(), port, label, positionalKey.key());
     }
 
-    /** Converts a session key of this service from labels (stable IDs) to pound.cfg positions. */
     HttpKey toPositionalKey(HttpKey keyWithStableIds) {
       return new HttpKey(keyWithStableIds.farm(), listener, service, keyWithStableIds.key());
     }
   }
 
-  /** Computes labels (stable IDs) for only the services that have sticky sessions. */
   static PoundStableIdMapper forServicesWithStickySessions(
       FarmConfig config, List<PoundServiceIdentity> services) {
     return new PoundStableIdMapper(
@@ -110,7 +107,6 @@ final class PoundStableIdMapper {
     return config.listeners().get(service.listener()).services().get(service.service());
   }
 
-  /** Computes labels (stable IDs) for the given services of a farm. */
   PoundStableIdMapper(FarmConfig config, List<PoundServiceIdentity> services) {
     Map<String, Integer> equal = new HashMap<>();
     Map<ServiceWithStableIds, List<ServiceKey>> texts = new LinkedHashMap<>();
@@ -175,7 +171,6 @@ final class PoundStableIdMapper {
     return byLabel.get(ServiceKey.of(keyWithStableIds));
   }
 
-  /** Returns whether the key's labels (stable IDs) match more than one service. */
   boolean matchesSeveralServices(HttpKey keyWithStableIds) {
     return ambiguous.contains(ServiceKey.of(keyWithStableIds));
   }

@@ -32,10 +32,8 @@ final class SocketQueueInspector {
    * jnr-ffi generates its implementation.
    */
   public interface LibC {
-    /** See {@code man 2 ioctl}. */
     int ioctl(int fd, long request, IntByReference value);
 
-    /** See {@code man 2 poll}. */
     int poll(Pointer descriptors, long count, int timeoutMs);
   }
 

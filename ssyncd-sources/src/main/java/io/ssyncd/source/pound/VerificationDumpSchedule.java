@@ -54,7 +54,6 @@ final class VerificationDumpSchedule {
   private @Nullable Long dumpNanos;
   private boolean lostSessions;
 
-  /** Records that Pound reported the deletion of an expired session. */
   synchronized void onSessionExpired(long nowNanos) {
     sweepNanos = nowNanos;
   }
