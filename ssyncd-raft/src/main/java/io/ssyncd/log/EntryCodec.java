@@ -93,8 +93,8 @@ public final class EntryCodec {
   public static final int MAX_MUTATIONS = 4096;
 
   /**
-   * The maximum number of distinct scopes (Pound farms, xt_recent tables and nftables maps) in one
-   * batch.
+   * The maximum number of distinct scopes (Pound farms, stick tables, xt_recent tables and nftables
+   * maps) in one batch.
    */
   public static final int MAX_SCOPES = 512;
 

@@ -15,9 +15,9 @@ import java.util.SortedMap;
 import java.util.function.Predicate;
 
 /**
- * An endpoint is ssyncd's adapter for one local store of session records: a Pound farm, or this
- * host's kernel tables or maps. It provides a source that reads the records and a sink that writes
- * them. The source and the sink may share state.
+ * An endpoint is ssyncd's adapter for one local store of session records: a Pound farm, HAProxy's
+ * stick tables, or this host's kernel tables or maps. It provides a source that reads the records
+ * and a sink that writes them. The source and the sink may share state.
  */
 public interface Endpoint extends HostRecords, AutoCloseable {
   /** Returns the source that reports record changes in the local proxy or kernel. */
@@ -46,8 +46,8 @@ public interface Endpoint extends HostRecords, AutoCloseable {
 
   /**
    * Deletes records from the local proxy or kernel after an operator has cleared them from the
-   * cluster. Kernel tables support this, but Pound does not. Called on the same thread as {@link
-   * SessionSink#write}.
+   * cluster. HAProxy and the kernel support this, but Pound does not. Called on the same thread as
+   * {@link SessionSink#write}.
    *
    * @param scopes the farms, tables or maps to clear, or empty for all
    * @return the number of deleted records for each of them
@@ -60,8 +60,8 @@ public interface Endpoint extends HostRecords, AutoCloseable {
 
   /**
    * Deletes individual records from the local proxy or kernel after an operator has purged them
-   * from the cluster. Kernel tables support this, but Pound does not. Called on the same thread as
-   * {@link SessionSink#write}.
+   * from the cluster. HAProxy and the kernel support this, but Pound does not. Called on the same
+   * thread as {@link SessionSink#write}.
    *
    * @return the number of records that existed and were deleted
    * @throws IOException if a record cannot be deleted

@@ -1,8 +1,8 @@
 package io.ssyncd.node;
 
 /**
- * A metric ("figure") about one local Pound farm, or about the kernel's tables or maps. It is shown
- * in {@code status} and exported to Prometheus.
+ * A metric ("figure") about one local Pound farm, about HAProxy, or about the kernel's tables or
+ * maps. It is shown in {@code status} and exported to Prometheus.
  *
  * @param name the Prometheus name without a prefix, such as {@code jiffies_error_seconds}
  * @param help a sentence that describes the metric

@@ -3,9 +3,9 @@ package io.ssyncd.node;
 import java.util.Locale;
 
 /**
- * The reason why a record was not written to Pound or the kernel. The names are part of the output
- * of {@code write -o json}. Later releases may add constants, so a {@code switch} needs a {@code
- * default}.
+ * The reason why a record was not written to the proxy or the kernel. The names are part of the
+ * output of {@code write -o json}. Later releases may add constants, so a {@code switch} needs a
+ * {@code default}.
  */
 public enum Reason {
   /**

@@ -14,7 +14,7 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 
 /**
- * The result of writing the records of one farm, table or map to Pound or the kernel.
+ * The result of writing the records of one farm, table or map to the proxy or the kernel.
  *
  * @param scope the farm, table or map
  * @param applied the number of records that were written, and verified by reading them back
@@ -54,7 +54,7 @@ public record ScopeReport(
   }
 
   /**
-   * Returns the number of records that were not written to Pound or the kernel, summed over all
+   * Returns the number of records that were not written to the proxy or the kernel, summed over all
    * {@linkplain Reason reasons} except expiry. {@link Reason#EXPIRED} records are excluded, because
    * they need neither a write nor an operator's action.
    */
@@ -154,13 +154,13 @@ public record ScopeReport(
       return addExample(examples, "", () -> example);
     }
 
-    /** Counts a record that was not written to Pound or the kernel for the given reason. */
+    /** Counts a record that was not written to the proxy or the kernel for the given reason. */
     public Tally refused(Reason reason, String example) {
       return refused(reason, () -> example);
     }
 
     /**
-     * Counts a record that was not written to Pound or the kernel for the given reason.
+     * Counts a record that was not written to the proxy or the kernel for the given reason.
      *
      * @param example describes the record; called only until the limit of examples is reached
      */
@@ -190,7 +190,7 @@ public record ScopeReport(
       return addExample(planned, verb + " ", record);
     }
 
-    /** Adds a note about data that Pound or the kernel cannot store. */
+    /** Adds a note about data that the proxy or the kernel cannot store. */
     public Tally note(String note) {
       notes.add(note);
       return this;

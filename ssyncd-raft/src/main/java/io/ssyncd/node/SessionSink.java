@@ -10,7 +10,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 
 /**
- * Writes replicated records to a local destination: a Pound proxy or the kernel's tables.
+ * Writes replicated records to a local destination: a proxy or the kernel's tables.
  *
  * <p>{@link #write} may block for a long time and is called by one thread at a time. It must throw
  * {@link InterruptedException} when that thread is interrupted.
@@ -20,7 +20,7 @@ public interface SessionSink {
   Feed feed();
 
   /**
-   * Brings Pound or the kernel up to date: reads the current records, writes the missing or
+   * Brings the proxy or the kernel up to date: reads the current records, writes the missing or
    * outdated ones, and reads them back.
    *
    * @param order the records to write, the write options, and a check of whether the write may

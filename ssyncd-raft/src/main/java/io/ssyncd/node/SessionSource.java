@@ -5,9 +5,9 @@ import io.ssyncd.session.SessionRecord;
 import java.util.List;
 
 /**
- * Reads record changes from a local Pound proxy or the kernel's tables. A source is started only on
- * the leader, after the replicated state was written locally. At all other times the source is
- * stopped or, if it {@linkplain #canReportLocalChangesAsFollower supports that}, in standby mode.
+ * Reads record changes from a local proxy or the kernel's tables. A source is started only on the
+ * leader, after the replicated state was written locally. At all other times the source is stopped
+ * or, if it {@linkplain #canReportLocalChangesAsFollower supports that}, in standby mode.
  *
  * <p>One thread calls {@link #start}, {@link #startReportingLocalChangesAsFollower}, {@link #stop}
  * and {@link #resync}. These methods must return quickly and never wait for the proxy or the

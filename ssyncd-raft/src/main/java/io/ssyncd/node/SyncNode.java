@@ -188,9 +188,9 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Returns how closely this host's Pound and kernel have followed the replicated state. While this
-   * member is a follower, it periodically writes the replicated records to both (standby sync).
-   * Never blocks.
+   * Returns how closely this host's proxies and kernel have followed the replicated state. While
+   * this member is a follower, it periodically writes the replicated records to both (standby
+   * sync). Never blocks.
    */
   public FollowedSinks followed() {
     return requireStartedComponents().standbySync.standbySyncStatus();
@@ -233,7 +233,7 @@ public final class SyncNode implements AutoCloseable {
 
   /**
    * Exchanges the running configuration for a reloaded one. This updates the replicated farms, the
-   * factories that open access to Pound and the kernel, the record limits, the standby sync
+   * factories that open access to the proxies and the kernel, the record limits, the standby sync
    * settings, and the expected member list. If a farm is reopened, all its sessions are written to
    * its proxy and read from the proxy again.
    *
@@ -262,7 +262,7 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Writes the replicated state to this host's Pound and kernel. Concurrent requests run one at a
+   * Writes the replicated state to this host's proxies and kernel. Concurrent requests run one at a
    * time.
    *
    * @return the report; the future fails only on an internal error
@@ -283,8 +283,8 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Deletes records from the replicated state and from the kernel tables of every running member.
-   * Pound keeps its sessions, because it has no delete operation.
+   * Deletes records from the replicated state and from the stick tables and kernel tables of every
+   * running member. Pound keeps its sessions, because it has no delete operation.
    *
    * @param kind the record kind to clear
    * @param scope the farm, table or map to clear; null for all of the kind
@@ -297,10 +297,10 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Erases records permanently. Deletes them from the replicated state and from the kernel tables
-   * of running members, then compacts every member's Raft log so that no file contains them.
-   * Pound's sessions and snapshot files saved by operators are not affected. Blocks for several
-   * seconds.
+   * Erases records permanently. Deletes them from the replicated state and from the stick tables
+   * and kernel tables of running members, then compacts every member's Raft log so that no file
+   * contains them. Pound's sessions and snapshot files saved by operators are not affected. Blocks
+   * for several seconds.
    *
    * @param recordFilter selects among the current records
    * @param dryRun whether to only count the matching records

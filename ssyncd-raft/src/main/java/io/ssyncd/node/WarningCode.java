@@ -33,9 +33,9 @@ public enum WarningCode {
   FEED_REFUSED,
   /** More farms and record kinds are started than one member supports. */
   TOO_MANY_FEEDS,
-  /** A write to Pound or the kernel failed and will be retried. */
+  /** A write to the proxy or the kernel failed and will be retried. */
   SINK_FAILED,
-  /** A write to Pound or the kernel restored only some of the records. */
+  /** A write to the proxy or the kernel restored only some of the records. */
   SINK_PARTIAL,
   /** The cluster holds records that this member would not restore after a failover. */
   NOT_WRITTEN,
@@ -65,10 +65,10 @@ public enum WarningCode {
   NOTIFY_FIFO,
   /** This member served clients without a quorum and has sessions that are not replicated. */
   SERVED_ALONE,
-  /** Clients are creating sessions in a follower's Pound. */
+  /** Clients are creating sessions in a follower's proxy. */
   FOLLOWER_TRAFFIC,
   /**
-   * Replicated records are not being written to this follower's Pound or kernel, or have been
+   * Replicated records are not being written to this follower's proxy or kernel, or have been
    * written only in part.
    */
   NOT_KEPT_CURRENT,

@@ -5,8 +5,8 @@ import io.ssyncd.table.TableView;
 import java.util.Set;
 
 /**
- * An order (instruction) to write replicated records to Pound or the kernel, with the parameters of
- * that write.
+ * An order (instruction) to write replicated records to the proxy or the kernel, with the
+ * parameters of that write.
  *
  * @param table the replicated state to write
  * @param scopes the farms, tables or maps to write; empty for all that the destination handles

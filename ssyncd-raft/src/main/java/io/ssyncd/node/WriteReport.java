@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The result of an operator's write of the replicated state to Pound and the kernel.
+ * The result of an operator's write of the replicated state to the proxies and the kernel.
  *
  * @param result the overall outcome
  * @param dryRun whether this was a dry run

@@ -6,7 +6,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An operator's request to write the replicated state to this host's Pound or kernel.
+ * An operator's request to write the replicated state to this host's proxy or kernel.
  *
  * @param kinds the record kinds to write
  * @param scope the only farm, table or map to write; null for all

@@ -8,8 +8,8 @@ import java.util.UUID;
  * leader proposes its first log entry (OPEN). It ends when the member steps down or a different
  * OPEN entry is applied.
  *
- * <p>Writes to Pound and the kernel check this object, and abort when the period has ended or the
- * leader's lease has expired. The node thread renews the lease while a quorum responds. After a
+ * <p>Writes to the proxies and the kernel check this object, and abort when the period has ended or
+ * the leader's lease has expired. The node thread renews the lease while a quorum responds. After a
  * process pause, writes therefore stop until a quorum confirms the leadership.
  *
  * <p>Thread-safe.
@@ -61,8 +61,8 @@ public final class LeaderTerm implements WriteOrder.Fence {
   }
 
   /**
-   * Marks this period of leadership as ended, which aborts the leader's writes to Pound and the
-   * kernel.
+   * Marks this period of leadership as ended, which aborts the leader's writes to the proxies and
+   * the kernel.
    */
   public void end() {
     ended = true;

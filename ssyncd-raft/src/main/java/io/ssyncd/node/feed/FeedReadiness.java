@@ -23,8 +23,8 @@ public final class FeedReadiness {
   private static final Duration MIN_STANDBY_UPTIME = Duration.ofSeconds(10);
 
   /**
-   * The local Pound proxy counts as serving clients for this long after a client request last
-   * changed one of its sticky sessions.
+   * The local proxy counts as serving clients for this long after a client request last changed one
+   * of its sticky sessions.
    */
   private static final Duration RECENT_TRAFFIC = Duration.ofSeconds(2);
 

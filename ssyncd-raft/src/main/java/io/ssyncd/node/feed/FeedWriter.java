@@ -20,9 +20,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs all blocking operations on one local Pound proxy or group of kernel tables, one at a time
- * and in the order of submission. Records the outcome of each write in {@link
- * SinkWriteHealthTracker} and {@link UnwrittenRecordEstimator}.
+ * Runs all blocking operations on one local proxy or group of kernel tables, one at a time and in
+ * the order of submission. Records the outcome of each write in {@link SinkWriteHealthTracker} and
+ * {@link UnwrittenRecordEstimator}.
  *
  * <p>Any thread may submit work. The work runs on a dedicated thread, {@code
  * ssyncd-write-KIND-NAME}.
@@ -31,8 +31,8 @@ public final class FeedWriter {
   private static final Logger log = LoggerFactory.getLogger(LocalFeed.class);
 
   /**
-   * The reason for a write to Pound or the kernel. It determines how a failed or cancelled write is
-   * reported.
+   * The reason for a write to the proxy or the kernel. It determines how a failed or cancelled
+   * write is reported.
    */
   public enum WriteTrigger {
     /** A new leader's write, which is retried until it succeeds or the term ends. */
@@ -82,8 +82,8 @@ public final class FeedWriter {
   }
 
   /**
-   * Queues a write to Pound or the kernel. The write stops as soon as it is no longer permitted,
-   * for example after a loss of leadership. Its outcome is recorded in {@link
+   * Queues a write to the proxy or the kernel. The write stops as soon as it is no longer
+   * permitted, for example after a loss of leadership. Its outcome is recorded in {@link
    * SinkWriteHealthTracker} before any caller sees it.
    */
   public CancellableTask<List<ScopeReport>> enqueueWriteToProxyOrKernel(
@@ -195,8 +195,8 @@ public final class FeedWriter {
   }
 
   /**
-   * Stops all writes, closes the access to Pound or the kernel, and then calls {@code onClosed}.
-   * Closing runs on the writer thread, because it can block on the proxy.
+   * Stops all writes, closes the access to the proxy or the kernel, and then calls {@code
+   * onClosed}. Closing runs on the writer thread, because it can block on the proxy.
    */
   void close(Runnable onClosed) {
     tasks.close(

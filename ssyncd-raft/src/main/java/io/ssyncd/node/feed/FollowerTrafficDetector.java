@@ -12,7 +12,7 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects that clients keep using a follower's Pound, and reports whether their sessions are
+ * Detects that clients keep using a follower's proxy, and reports whether their sessions are
  * forwarded to the leader.
  *
  * <p>Session events alone do not prove client traffic. Pound also sends them when ssyncd lists or
@@ -46,7 +46,7 @@ public final class FollowerTrafficDetector {
   }
 
   /**
-   * Samples the number of session events from each local Pound, and updates the warning that
+   * Samples the number of session events from each local proxy, and updates the warning that
    * clients are using a follower. Call at least once per sampling window.
    */
   public void sampleTrafficAndUpdateWarning(boolean isLeader, List<LocalFeed> feeds) {

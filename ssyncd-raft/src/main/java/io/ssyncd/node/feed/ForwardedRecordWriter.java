@@ -26,7 +26,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes records to the leader's own Pound or kernel after standbys have created them and forwarded
+ * Writes records to the leader's own proxy or kernel after standbys have created them and forwarded
  * them to the leader. Runs on the leader, even while the replication of the leader's local changes
  * is paused.
  *
@@ -76,7 +76,7 @@ final class ForwardedRecordWriter {
   }
 
   /**
-   * Returns the number of forwarded records that are not yet written to Pound or the kernel. If
+   * Returns the number of forwarded records that are not yet written to the proxy or the kernel. If
    * this number stays above 0, the leader reports that it is catching up.
    *
    * <p>Returns 0 while writes are postponed to protect a busy Pound; see {@link

@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs the leader's replication of one farm, or one group of kernel tables or maps, for one term.
- * The leader first writes the replicated records to its Pound or kernel, with retries. It then
+ * The leader first writes the replicated records to its proxy or kernel, with retries. It then
  * replicates the local changes.
  *
  * <p>Each term gets a new instance, so that callbacks from an old term have no effect. Confined to
@@ -64,7 +64,7 @@ public final class LeaderFeed {
 
   /**
    * A new leader's progress with one farm or record kind. The leader first restores the replicated
-   * records to Pound or the kernel, and then replicates local changes.
+   * records to the proxy or the kernel, and then replicates local changes.
    */
   enum PromotionPhase {
     /**
@@ -72,13 +72,13 @@ public final class LeaderFeed {
      * configured order.
      */
     WAITING,
-    /** The replicated records are being written to Pound or the kernel. */
+    /** The replicated records are being written to the proxy or the kernel. */
     WRITING,
     /** The write failed and will be tried again. */
     RETRYING,
     /**
-     * The replicated records have been written to Pound or the kernel, but the replication of local
-     * changes has not started or is paused.
+     * The replicated records have been written to the proxy or the kernel, but the replication of
+     * local changes has not started or is paused.
      */
     WRITTEN,
     /** Local changes are being read and committed to the Raft log. */
@@ -152,8 +152,8 @@ public final class LeaderFeed {
   }
 
   /**
-   * Returns whether this term's first write to Pound or the kernel has succeeded, has failed, or
-   * has been running for longer than the timeout.
+   * Returns whether this term's first write to the proxy or the kernel has succeeded, has failed,
+   * or has been running for longer than the timeout.
    */
   boolean isDoneWaitingForInitialRestore(Duration timeout) {
     return writeAttempted
@@ -163,7 +163,9 @@ public final class LeaderFeed {
             && System.nanoTime() - writeStartNanos > timeout.toNanos();
   }
 
-  /** Returns whether the replicated records were written to Pound or the kernel in this term. */
+  /**
+   * Returns whether the replicated records were written to the proxy or the kernel in this term.
+   */
   boolean areRecordsRestored() {
     return phase == PromotionPhase.WRITTEN || phase == PromotionPhase.INGESTING;
   }
@@ -257,8 +259,8 @@ public final class LeaderFeed {
   }
 
   /**
-   * Retries the failed write to Pound or the kernel. If the leader's lease has expired, schedules
-   * another retry instead.
+   * Retries the failed write to the proxy or the kernel. If the leader's lease has expired,
+   * schedules another retry instead.
    */
   private void retryWrite() {
     if (phase != PromotionPhase.RETRYING) {
@@ -272,8 +274,8 @@ public final class LeaderFeed {
   }
 
   /**
-   * Starts replicating local changes once the replicated records have been written to Pound or the
-   * kernel. Does nothing before that, or if replication is already running.
+   * Starts replicating local changes once the replicated records have been written to the proxy or
+   * the kernel. Does nothing before that, or if replication is already running.
    */
   void startIngest() {
     if (phase != PromotionPhase.WRITTEN || rebasingTimestamps || !ensureTimestampsUseLocalClock()) {
@@ -354,7 +356,7 @@ public final class LeaderFeed {
   }
 
   /**
-   * Permanently stops replicating local changes, and cancels the running write to Pound or the
+   * Permanently stops replicating local changes, and cancels the running write to the proxy or the
    * kernel.
    *
    * @return a future that completes when the write has ended

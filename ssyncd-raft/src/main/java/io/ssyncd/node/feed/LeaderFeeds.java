@@ -22,7 +22,7 @@ import java.util.function.Function;
  * Coordinates the replication of all farms and record kinds during one leader term. Confined to the
  * node thread.
  *
- * <p>The leader restores records to Pound and the kernel one record kind at a time, in the
+ * <p>The leader restores records to the proxies and the kernel one record kind at a time, in the
  * configured order. The writes of one kind run in parallel. A slow write delays later kinds by at
  * most {@code promotion.deadline}.
  */
@@ -60,8 +60,8 @@ public final class LeaderFeeds {
   }
 
   /**
-   * Adds a farm or record kind whose replication has started. Does nothing if its access to Pound
-   * or the kernel could not be opened.
+   * Adds a farm or record kind whose replication has started. Does nothing if its access to the
+   * proxy or the kernel could not be opened.
    */
   public void add(LocalFeed localFeed) {
     if (localFeed.isOpen()) {
@@ -82,8 +82,8 @@ public final class LeaderFeeds {
   }
 
   /**
-   * Starts the waiting writes to Pound and the kernel whose turn has come. Record kinds are written
-   * in the configured order. A kind's turn comes when all writes of the earlier kinds have
+   * Starts the waiting writes to the proxies and the kernel whose turn has come. Record kinds are
+   * written in the configured order. A kind's turn comes when all writes of the earlier kinds have
    * succeeded, failed or taken too long.
    */
   public void startPendingRestores() {
@@ -114,8 +114,8 @@ public final class LeaderFeeds {
   }
 
   /**
-   * Returns how many records the last writes to Pound and the kernel failed to restore. Each of
-   * these records was either not written, or was missing or different when read back.
+   * Returns how many records the last writes to the proxies and the kernel failed to restore. Each
+   * of these records was either not written, or was missing or different when read back.
    */
   public long countUnrestoredRecords() {
     return feeds.values().stream().mapToLong(LeaderFeed::countUnrestoredRecords).sum();
@@ -128,7 +128,7 @@ public final class LeaderFeeds {
 
   /**
    * Starts or pauses the replication of this leader's local changes. Replication starts only for
-   * the farms and record kinds whose records have already been restored to Pound or the kernel.
+   * the farms and record kinds whose records have already been restored to the proxy or the kernel.
    */
   public void setIngesting(boolean shouldIngest) {
     for (LeaderFeed feed : feeds.values()) {
@@ -169,7 +169,7 @@ public final class LeaderFeeds {
 
   /**
    * Commits the records that a member forwarded, if they are newer than the replicated records, and
-   * then writes them to this host's Pound or kernel.
+   * then writes them to this host's proxy or kernel.
    *
    * @return a future that completes with false if the sender must retry, for example because a
    *     queue is full or the term has ended
@@ -211,7 +211,8 @@ public final class LeaderFeeds {
   }
 
   /**
-   * Stops replicating all local changes, and cancels the running writes to Pound and the kernel.
+   * Stops replicating all local changes, and cancels the running writes to the proxies and the
+   * kernel.
    *
    * @return a future that completes when all writes have ended
    */

@@ -74,8 +74,8 @@ public final class LocalChangeForwardingSwitch {
 
   /**
    * Local records that were last used before this time are not forwarded to the leader. In
-   * milliseconds, on the clock that timestamps the records. Set when ssyncd starts watching Pound
-   * or the kernel for changes, and kept when this member switches between leader and standby.
+   * milliseconds, on the clock that timestamps the records. Set when ssyncd starts watching the
+   * proxy or the kernel for changes, and kept when this member switches between leader and standby.
    */
   private long sinceMs;
 

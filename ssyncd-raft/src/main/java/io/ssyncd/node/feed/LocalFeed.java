@@ -40,7 +40,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class LocalFeed {
   /**
-   * The interval between checks of whether Pound or the kernel would reject any replicated records.
+   * The interval between checks of whether the proxy or the kernel would reject any replicated
+   * records.
    */
   private static final Duration COMPATIBILITY_CHECK_INTERVAL = Duration.ofSeconds(10);
 
@@ -50,7 +51,7 @@ public final class LocalFeed {
   private static final Logger log = LoggerFactory.getLogger(LocalFeed.class);
 
   /**
-   * The time allowed for the first connection to Pound or the kernel. Until it has passed, a
+   * The time allowed for the first connection to the proxy or the kernel. Until it has passed, a
    * missing connection does not count as a failure.
    */
   private static final Duration CONNECT_GRACE = Duration.ofSeconds(20);
@@ -72,7 +73,7 @@ public final class LocalFeed {
   private volatile boolean ingesting;
 
   /**
-   * @param endpoint reads and writes the local Pound or kernel; null if it could not be opened
+   * @param endpoint reads and writes the local proxy or kernel; null if it could not be opened
    * @param openError why {@code endpoint} could not be opened; null if it is open
    * @param timer enforces {@code writeTimeout}
    * @param writeTimeout the timeout of a write, including its time in the queue
@@ -131,7 +132,7 @@ public final class LocalFeed {
   }
 
   /**
-   * Runs a non-blocking query on the {@link Endpoint}, which accesses the local Pound or kernel.
+   * Runs a non-blocking query on the {@link Endpoint}, which accesses the local proxy or kernel.
    * Returns {@code fallback} if the endpoint is not open or the query throws an exception. The
    * exception is logged.
    */
@@ -140,7 +141,7 @@ public final class LocalFeed {
   }
 
   /**
-   * Runs a non-blocking action on the {@link Endpoint}, which accesses the local Pound or kernel.
+   * Runs a non-blocking action on the {@link Endpoint}, which accesses the local proxy or kernel.
    * Does nothing if the endpoint is not open. An exception is logged instead of thrown.
    */
   public void invokeEndpoint(Consumer<Endpoint> action) {
@@ -155,7 +156,7 @@ public final class LocalFeed {
         : null;
   }
 
-  /** Returns a warning if Pound or the kernel would reject the replicated records, or null. */
+  /** Returns a warning if the proxy or the kernel would reject the replicated records, or null. */
   @Nullable Warning incompatibilityWarning() {
     return queryEndpoint(Endpoint::unprepared, Optional.<Warning>empty()).orElse(null);
   }
@@ -297,7 +298,7 @@ public final class LocalFeed {
   }
 
   /**
-   * Returns the number of record changes seen in the local Pound or kernel, including changes that
+   * Returns the number of record changes seen in the local proxy or kernel, including changes that
    * no client caused.
    */
   long totalRecordChangeCount() {
@@ -312,7 +313,7 @@ public final class LocalFeed {
   // ---- Records that belong in the proxy or kernel ----
 
   /**
-   * Passes the changes of an applied log entry to the code that writes Pound or the kernel, and
+   * Passes the changes of an applied log entry to the code that writes the proxy or the kernel, and
    * adds the new or updated records to the count of unwritten records.
    *
    * @param mutations the entry's changes; empty if any record may have changed
@@ -376,10 +377,10 @@ public final class LocalFeed {
   }
 
   /**
-   * Returns whether the replicated records must be written to Pound or the kernel. That is the case
-   * if no write has completed yet, the last write failed or was aborted, or Pound has restarted
-   * since. Records that were refused or failed verification do not by themselves require another
-   * write.
+   * Returns whether the replicated records must be written to the proxy or the kernel. That is the
+   * case if no write has completed yet, the last write failed or was aborted, or the proxy has
+   * restarted since. Records that were refused or failed verification do not by themselves require
+   * another write.
    */
   public boolean needsWrite() {
     NodeStatus.SinkStatus now = health.status();
@@ -388,7 +389,7 @@ public final class LocalFeed {
   }
 
   /**
-   * Returns a message that says how many replicated records may be missing from this host's Pound
+   * Returns a message that says how many replicated records may be missing from this host's proxy
    * or kernel. Returns null unless the last write failed or this member, as a new leader, is still
    * restoring its records.
    */

@@ -39,7 +39,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Opens and closes an endpoint for each replicated farm and record kind. An endpoint is the plug-in
- * code that accesses the local Pound or kernel. Endpoints are open on every balancer, regardless of
+ * code that accesses the local proxy or kernel. Endpoints are open on every balancer, regardless of
  * its role.
  *
  * <p>A farm or record kind is replicated if it is configured or an operator has started it, unless
@@ -71,7 +71,7 @@ public final class LocalFeedRegistry implements HostRecords {
   private final SortedMap<Feed, LocalFeed> live = new TreeMap<>();
 
   /**
-   * The farms and record kinds whose access to Pound or the kernel is being closed. Each future
+   * The farms and record kinds whose access to the proxy or the kernel is being closed. Each future
    * completes when closing has finished.
    */
   private final SortedMap<Feed, CompletableFuture<Void>> closing = new TreeMap<>();
@@ -93,21 +93,21 @@ public final class LocalFeedRegistry implements HostRecords {
    */
   public interface FeedStartStopListener {
     /**
-     * Called after each attempt to open access to Pound or the kernel for a farm or record kind,
-     * even if the attempt failed.
+     * Called after each attempt to open access to the proxy or the kernel for a farm or record
+     * kind, even if the attempt failed.
      */
     void onOpened(LocalFeed feed);
 
     /**
-     * Called before the access to Pound or the kernel is closed for a farm or record kind. The
+     * Called before the access to the proxy or the kernel is closed for a farm or record kind. The
      * listener must not use {@code feed} afterwards.
      */
     void beforeEndpointCloses(LocalFeed feed);
   }
 
   /**
-   * @param writeTimeout the time after which a write to Pound or the kernel is interrupted
-   * @param promotionKinds the record kinds that a new leader restores to its Pound and kernel
+   * @param writeTimeout the time after which a write to the proxy or the kernel is interrupted
+   * @param promotionKinds the record kinds that a new leader restores to its proxies and kernel
    */
   public LocalFeedRegistry(
       List<Feed> configured,
@@ -136,7 +136,7 @@ public final class LocalFeedRegistry implements HostRecords {
    * Applies a reloaded configuration.
    *
    * @param feeds the farms and record kinds that the new configuration names
-   * @param endpointFactories the factories that open access to Pound or the kernel from now on
+   * @param endpointFactories the factories that open access to the proxy or the kernel from now on
    * @param shouldReopen selects the farms, or groups of tables or maps, to close and reopen
    */
   public void applyReloadedConfiguration(
@@ -153,7 +153,7 @@ public final class LocalFeedRegistry implements HostRecords {
 
   /**
    * Returns all farms and record kinds that are being replicated, in sorted order. Includes those
-   * whose access to Pound or the kernel could not be opened.
+   * whose access to the proxy or the kernel could not be opened.
    */
   public List<LocalFeed> allFeeds() {
     return publishedFeeds;
@@ -161,8 +161,8 @@ public final class LocalFeedRegistry implements HostRecords {
 
   /**
    * Returns the farms, and groups of tables or maps, that have one of the given record kinds. Omits
-   * those whose access to Pound or the kernel could not be opened. The result follows the order of
-   * {@code kinds}.
+   * those whose access to the proxy or the kernel could not be opened. The result follows the order
+   * of {@code kinds}.
    */
   public List<LocalFeed> listOpenFeedsOfKinds(Collection<Kind> kinds) {
     return kinds.stream()
@@ -235,7 +235,7 @@ public final class LocalFeedRegistry implements HostRecords {
   }
 
   /**
-   * Describes the records that may be missing from this host's Pound or kernel, because a new
+   * Describes the records that may be missing from this host's proxy or kernel, because a new
    * leader's restore is still running or the last write failed. Returns null if neither is the
    * case.
    */
@@ -251,8 +251,8 @@ public final class LocalFeedRegistry implements HostRecords {
   }
 
   /**
-   * Opens access to Pound or the kernel for each farm or record kind whose replication was started.
-   * Closes that access for each one whose replication was stopped.
+   * Opens access to the proxy or the kernel for each farm or record kind whose replication was
+   * started. Closes that access for each one whose replication was stopped.
    */
   public void reconcileEndpointsWithReplicationState() {
     if (closed) {
@@ -348,7 +348,7 @@ public final class LocalFeedRegistry implements HostRecords {
   }
 
   /**
-   * Closes the connection to one Pound, or to one group of kernel tables or maps. Closing can
+   * Closes the connection to one proxy, or to one group of kernel tables or maps. Closing can
    * block, so it runs on the connection's writer thread. The connection is not reopened until
    * closing has finished, because two connections to one Pound interfere with each other.
    */

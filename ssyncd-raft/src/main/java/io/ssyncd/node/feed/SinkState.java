@@ -1,7 +1,7 @@
 package io.ssyncd.node.feed;
 
 /**
- * The state of the writes to a Pound proxy or to kernel tables. The names are part of the output of
+ * The state of the writes to a proxy or to kernel tables. The names are part of the output of
  * {@code status -o json}.
  */
 public enum SinkState {
@@ -10,7 +10,9 @@ public enum SinkState {
    * result is obsolete.
    */
   IDLE,
-  /** This member is a new leader and is restoring the replicated records to Pound or the kernel. */
+  /**
+   * This member is a new leader and is restoring the replicated records to the proxy or the kernel.
+   */
   WRITING,
   /** All records were written and verified by reading them back. */
   VERIFIED,

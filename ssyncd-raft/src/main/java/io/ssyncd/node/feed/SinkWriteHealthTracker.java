@@ -26,7 +26,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks the state of a sink (a Pound proxy or kernel tables) from the results of the writes to it.
+ * Tracks the state of a sink (a proxy or kernel tables) from the results of the writes to it.
  * Thread-safe.
  */
 public final class SinkWriteHealthTracker {
@@ -111,7 +111,7 @@ public final class SinkWriteHealthTracker {
   }
 
   /**
-   * Records a completed write to Pound or the kernel.
+   * Records a completed write to the proxy or the kernel.
    *
    * @param fullWrite whether the write covered all tables; if not, the results of earlier writes
    *     are kept for the tables that this write skipped
@@ -192,8 +192,8 @@ public final class SinkWriteHealthTracker {
   }
 
   /**
-   * Records a failure that will be retried. Either a write to Pound or the kernel failed, or the
-   * replication of local changes could not be started after the write.
+   * Records a failure that will be retried. Either a write to the proxy or the kernel failed, or
+   * the replication of local changes could not be started after the write.
    */
   synchronized void onWriteFailed(Object writeToken, String error) {
     onWriteAborted(writeToken, error);

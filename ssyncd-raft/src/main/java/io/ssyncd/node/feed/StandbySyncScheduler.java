@@ -35,8 +35,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes replicated changes to a follower's Pound and kernel (standby sync), so that little is left
- * to write after a failover. Each write is incremental and verified. Writes are limited by the
+ * Writes replicated changes to a follower's proxies and kernel (standby sync), so that little is
+ * left to write after a failover. Each write is incremental and verified. Writes are limited by the
  * configured interval and CPU budget, and are cancelled as soon as this member is elected.
  *
  * <p>A record kind without an interval, by default HAProxy, is written as soon as a log entry is
@@ -63,8 +63,8 @@ public final class StandbySyncScheduler implements TableListener {
   private static final Duration RETRY = Duration.ofSeconds(2);
 
   /**
-   * The maximum delay before a failed write to Pound or the kernel is retried. It is short, because
-   * the member is not ready for a failover until a write succeeds.
+   * The maximum delay before a failed write to the proxy or the kernel is retried. It is short,
+   * because the member is not ready for a failover until a write succeeds.
    */
   private static final Duration RETRY_MAX = Duration.ofSeconds(5);
 
@@ -103,9 +103,9 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   /**
-   * Cancels the periodic writes to Pound and the kernel (standby sync) if this member is no longer
-   * a follower. Otherwise they would delay the writes with which this member, as a new leader,
-   * restores its records. Thread-safe.
+   * Cancels the periodic writes to the proxies and the kernel (standby sync) if this member is no
+   * longer a follower. Otherwise they would delay the writes with which this member, as a new
+   * leader, restores its records. Thread-safe.
    */
   public void cancelStandbySyncUnlessFollower(Role role) {
     if (role != Role.FOLLOWER) {
@@ -204,7 +204,7 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   /**
-   * Updates the set of farms and record kinds that this follower writes to Pound or the kernel.
+   * Updates the set of farms and record kinds that this follower writes to the proxy or the kernel.
    * After a farm or record kind is added, its first write covers all its records.
    */
   private void reconcileSyncTrackers() {
@@ -331,7 +331,7 @@ public final class StandbySyncScheduler implements TableListener {
             ? batch.mutations()
             : entry instanceof Entry.Purge purge ? purge.deletes() : List.of();
     if (!mutations.isEmpty()) {
-      // Report the changed records to the code that writes Pound and the kernel, even if this
+      // Report the changed records to the code that writes the proxies and the kernel, even if this
       // member is not a follower. After winning an election, the member must know which records
       // still need writing.
       feeds.allFeeds().forEach(local -> local.onRecordsChanged(mutations));

@@ -16,7 +16,7 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks a follower's periodic writes (standby sync) of one farm or record kind to Pound or the
+ * Tracks a follower's periodic writes (standby sync) of one farm or record kind to the proxy or the
  * kernel: what has changed since the last write, and when the next write is due.
  *
  * <p>The thread that applies log entries records changes, and any thread may read the status. All
@@ -42,8 +42,8 @@ final class StandbySyncTracker {
   private boolean fullSyncNeeded = true;
 
   /**
-   * The number of applied log entries that changed the records of this farm or record kind. Pound
-   * or the kernel is outdated while this count exceeds {@link #writtenChangeCount}. The count
+   * The number of applied log entries that changed the records of this farm or record kind. The
+   * proxy or the kernel is outdated while this count exceeds {@link #writtenChangeCount}. The count
    * starts at 1, because both count as outdated before the first write.
    */
   private long changeCount = 1;
@@ -52,7 +52,7 @@ final class StandbySyncTracker {
 
   /**
    * The {@link System#nanoTime} at which a write of all records became necessary, or null once that
-   * write has finished. Such a write is necessary at startup, and after Pound or the kernel has
+   * write has finished. Such a write is necessary at startup, and after the proxy or the kernel has
    * lost its records.
    */
   private @Nullable Long initialSyncSinceNanos = System.nanoTime();
@@ -118,7 +118,7 @@ final class StandbySyncTracker {
   synchronized void onLocalRecordsLost(Set<Scope> scopes, long nowNanos) {
     if (!scopes.isEmpty()) {
       // Count at least one change as unwritten, so that the status shows a lag until the lost
-      // records have been written to Pound or the kernel again.
+      // records have been written to the proxy or the kernel again.
       changeCount += changeCount == writtenChangeCount ? 1 : 0;
       initialSyncSinceNanos =
           initialSyncSinceNanos == null ? Long.valueOf(nowNanos) : initialSyncSinceNanos;
@@ -226,8 +226,8 @@ final class StandbySyncTracker {
     if (reports == null) {
       fullSyncNeeded = true;
     } else {
-      // Mark the changes as written only if Pound or the kernel accepted all records. Otherwise the
-      // status would show no lag although records are missing.
+      // Mark the changes as written only if the proxy or the kernel accepted all records. Otherwise
+      // the status would show no lag although records are missing.
       writtenChangeCount =
           local.health().describeRecordsThatFailedToRestore() == null
               ? changeCountAtWriteStart
@@ -259,8 +259,8 @@ final class StandbySyncTracker {
   }
 
   /**
-   * Returns whether Pound or the kernel has been waiting longer than {@code threshold} for a write
-   * of all records, as is needed at startup and after its records were lost.
+   * Returns whether the proxy or the kernel has been waiting longer than {@code threshold} for a
+   * write of all records, as is needed at startup and after its records were lost.
    */
   synchronized boolean isInitialSyncOverdue(long nowNanos, Duration threshold) {
     return initialSyncSinceNanos != null && nowNanos - initialSyncSinceNanos > threshold.toNanos();

@@ -9,7 +9,7 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Estimates how many replicated records have not yet been written to a local Pound or kernel table,
+ * Estimates how many replicated records have not yet been written to a local proxy or kernel table,
  * and how long writing them would take. The estimate counts changes instead of comparing tables, so
  * its cost does not depend on the table's size. Thread-safe; times come from {@link
  * System#nanoTime}.
@@ -65,7 +65,7 @@ final class UnwrittenRecordEstimator {
   private long written;
 
   /**
-   * How many times Pound or the kernel has lost all its records, for example in a restart. The
+   * How many times the proxy or the kernel has lost all its records, for example in a restart. The
    * daemon's start counts as one loss, because all records must be written then too.
    */
   private long losses = 1;
@@ -89,13 +89,13 @@ final class UnwrittenRecordEstimator {
   private @Nullable Long excessSinceNanos;
 
   /**
-   * The counter values at the start of a write to Pound or the kernel. If the write succeeds,
+   * The counter values at the start of a write to the proxy or the kernel. If the write succeeds,
    * everything up to these values counts as written. Changes that arrive during the write stay
    * pending.
    *
    * @param recordChangeCount the number of changes to the replicated records so far
-   * @param contentLossCount how many times Pound or the kernel has lost all its records so far, for
-   *     example in a restart
+   * @param contentLossCount how many times the proxy or the kernel has lost all its records so far,
+   *     for example in a restart
    */
   record BacklogAtWriteStart(long recordChangeCount, long contentLossCount, long startNanos) {}
 
@@ -210,9 +210,9 @@ final class UnwrittenRecordEstimator {
 
   /**
    * Returns how ready this host is for a failover, given the records that are not yet written to
-   * its Pound or kernel.
+   * its proxy or kernel.
    *
-   * @param totalRecords the number of replicated records that belong in that Pound or kernel
+   * @param totalRecords the number of replicated records that belong in that proxy or kernel
    * @param unsentRecords the number of records that the running write has yet to send; empty if
    *     unknown
    * @param wasReady whether the previous evaluation found no problem of any kind. Only then can a

@@ -1,10 +1,10 @@
 /**
- * Connects the replicated state to the local Pound proxies and kernel tables, on the leader and on
+ * Connects the replicated state to the local proxies and kernel tables, on the leader and on
  * followers. A feed is one farm, or the group of all tables or all maps. Internal API. Start with
  * {@link LocalFeedRegistry}.
  *
  * <p>A follower writes changed records about once per second (standby sync). Once per minute, it
- * also compares its Pound and kernel with the replicated records that have not changed. If its
+ * also compares its proxies and kernel with the replicated records that have not changed. If its
  * Pound serves no clients, the follower writes at full speed to be ready for a failover sooner.
  *
  * <p>Reading all sessions of a large farm back from Pound (a dump) would delay a failover. Above

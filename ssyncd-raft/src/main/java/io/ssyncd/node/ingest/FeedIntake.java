@@ -70,7 +70,8 @@ public final class FeedIntake implements Intake {
   /**
    * @param name the source's name, for log messages
    * @param onChangeQueued called on the source's thread after a change is queued
-   * @param onReplaced called on the source's thread when Pound has restarted
+   * @param onReplaced called on the source's thread when the proxy has restarted or a kernel table
+   *     needs its records written back
    * @param readsLabels whether all members can read session keys that name a Pound service by a
    *     stable ID (label) instead of by its position in pound.cfg
    */

@@ -56,7 +56,7 @@ public final class RecordLimiter {
 
   /**
    * Returns whether there is enough space to retry the rejected records of a kind, by reading them
-   * again from Pound or the kernel.
+   * again from the proxy or the kernel.
    */
   public boolean hasSpaceForRejectedRecords(Kind kind) {
     return !countLimit(kind).isFull() && !sizeLimit.isFull();

@@ -441,8 +441,9 @@ public final class NodeComponents {
   }
 
   /**
-   * Makes standby sync (a follower's continuous writes to Pound and the kernel) compare all records
-   * again. A new clock offset changes the timestamps that the records must have on this host.
+   * Makes standby sync (a follower's continuous writes to the proxies and the kernel) compare all
+   * records again. A new clock offset changes the timestamps that the records must have on this
+   * host.
    */
   private void onClockOffsetChanged() {
     standbySync.restored(table.appliedIndex());

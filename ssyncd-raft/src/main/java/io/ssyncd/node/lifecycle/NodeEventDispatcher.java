@@ -98,8 +98,8 @@ public final class NodeEventDispatcher {
   }
 
   /**
-   * Starts accessing this host's Pound proxies and kernel tables, and starts the periodic tasks.
-   * Call after the Raft log has started.
+   * Starts accessing this host's proxies and kernel tables, and starts the periodic tasks. Call
+   * after the Raft log has started.
    */
   public void openEndpointsAndStartPeriodicTasks() {
     // Applying the stored log can take seconds, which is not a stall of the node thread.
@@ -131,9 +131,9 @@ public final class NodeEventDispatcher {
   }
 
   /**
-   * Handles a Raft role change. Called on the Raft log's thread. Writes to Pound and the kernel
-   * that the new role does not permit are aborted immediately, and all other work is passed to the
-   * node thread.
+   * Handles a Raft role change. Called on the Raft log's thread. Writes to the proxies and the
+   * kernel that the new role does not permit are aborted immediately, and all other work is passed
+   * to the node thread.
    */
   public void onRoleChanged(Role role, long term) {
     components.promotion.abortWritesIfLeadershipEnded(role, term);
@@ -388,7 +388,7 @@ public final class NodeEventDispatcher {
   }
 
   /**
-   * Clears the warnings about failed or partial writes to Pound and the kernel once they are
+   * Clears the warnings about failed or partial writes to the proxies and the kernel once they are
    * obsolete, for example because another member has become leader.
    */
   private void clearObsoleteWriteFailureWarnings(@Nullable String leader) {

@@ -34,8 +34,8 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>{@code collected} holds new records until they may be sent. A kernel record may be sent
- *       immediately. A Pound session may be sent only if it was used while this host held the VIP,
- *       which excludes the sessions that health checks create on a standby.
+ *       immediately. A proxy's session may be sent only if it was used while this host held the
+ *       VIP, which excludes the sessions that health checks create on a standby.
  *   <li>{@code pending} then holds each record until a leader acknowledges it.
  * </ul>
  *
@@ -237,7 +237,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
    * Moves newly collected records to the queue that is sent to the leader. Records that are no
    * newer than their replicated version are discarded.
    *
-   * <p>Kernel records move immediately. A Pound session moves only if it was used while this host
+   * <p>Kernel records move immediately. A proxy's session moves only if it was used while this host
    * held the VIP. Other sessions wait up to {@link #VIP_DETECTION_TIMEOUT} in case the VIP has just
    * arrived, and are then discarded.
    *
@@ -275,7 +275,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
 
   /**
    * Returns the current time, comparable with the timestamps of this queue's records. Pound
-   * sessions use the cluster time, and kernel records use this host's clock.
+   * sessions use the cluster time, and all other records use this host's clock.
    */
   private long nowMs() {
     HostClock clock = HostClock.system();

@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Forwards locally created sessions to the leader, and merges them into the replicated state there.
  *
- * <p>Clients can create records in this host's Pound or kernel while this member cannot propose
+ * <p>Clients can create records in this host's proxy or kernel while this member cannot propose
  * them to the Raft log, for example because it is a follower. This class sends such records to the
  * leader. On the leader, it merges the records that any member has sent, including the leader
  * itself.
@@ -89,8 +89,8 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
    * @param aheadMs how many milliseconds to add to this host's timestamps to convert them to those
    *     of the replicated state
    * @param readsLabels whether all members support stable Pound service IDs in session keys
-   * @param leading supplies the leader's access to Pound and the kernel, or null on a follower. It
-   *     is called on the node thread.
+   * @param leading supplies the leader's access to the proxies and the kernel, or null on a
+   *     follower. It is called on the node thread.
    */
   public RecordMergeCoordinator(
       String self,

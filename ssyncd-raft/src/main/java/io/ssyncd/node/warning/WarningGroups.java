@@ -87,7 +87,7 @@ public final class WarningGroups {
 
   /**
    * Returns the warning that causes {@code effect}, or null if there is none. Among several
-   * candidates, the first one that prevents writes to Pound or the kernel is preferred.
+   * candidates, the first one that prevents writes to the proxy or the kernel is preferred.
    */
   private static @Nullable Warning causeOf(Warning effect, List<Warning> all) {
     WarningType entry = WarningCatalogue.find(effect.code()).orElse(null);

@@ -26,7 +26,7 @@ public final class ConfiguredRecordKinds {
 
   /**
    * Returns the endpoint factory of a record kind, or null if the kind is not configured. An
-   * endpoint reads and writes records in the local Pound or kernel.
+   * endpoint reads and writes records in the local proxy or kernel.
    */
   public @Nullable EndpointFactory endpointFactoryFor(Kind kind) {
     return all.get(kind);

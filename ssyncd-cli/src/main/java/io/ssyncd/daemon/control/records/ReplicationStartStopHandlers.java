@@ -60,8 +60,8 @@ public final class ReplicationStartStopHandlers {
   private void startOrStopReplicationAndReply(Operation operation, Kind kind, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     // Use the replicated state to find out whether this record kind is already being replicated.
-    // Checking the local connections to Pound and the kernel would be unreliable, because they open
-    // or close only some time after a start or stop command.
+    // Checking the local connections to the proxies and the kernel would be unreliable, because
+    // they open or close only some time after a start or stop command.
     boolean first = node.wantedFeeds().stream().noneMatch(feed -> feed.kind() == kind);
     ClusterResponseWaiter.awaitClusterResponse(node.execute(operation));
     reply.sendResult(ExitCode.OK, JsonNodeFactory.instance.objectNode().put("first", first));

@@ -16,7 +16,7 @@ import java.util.Set;
 import java.util.concurrent.ExecutionException;
 
 /**
- * Handles {@code write}, which writes replicated records to Pound or the kernel. {@link
+ * Handles {@code write}, which writes replicated records to the proxy or the kernel. {@link
  * WriteCommandResultJson} formats the response.
  */
 public final class WriteHandler implements ControlHandler {
