@@ -40,7 +40,7 @@ final class LegacyModuleRecentWriter extends StockModuleRecentWriter {
 
   @Override
   void replayHits(RecentEntryToWrite planned) throws IOException {
-    if (!preservesTimestamps(planned)) {
+    if (planned.address().v6()) {
       super.replayHits(planned);
       return;
     }
@@ -48,11 +48,6 @@ final class LegacyModuleRecentWriter extends StockModuleRecentWriter {
       remove(planned.address());
     }
     sendRestoreCommand(planned);
-  }
-
-  @Override
-  public boolean preservesTimestamps(RecentEntryToWrite planned) {
-    return !planned.address().v6();
   }
 
   /** Writes one IPv4 entry, which must not exist in the table yet. */

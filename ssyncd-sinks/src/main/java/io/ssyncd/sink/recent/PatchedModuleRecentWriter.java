@@ -101,9 +101,4 @@ final class PatchedModuleRecentWriter implements RecentEntryWriter {
       }
     }
   }
-
-  @Override
-  public boolean preservesTimestamps(RecentEntryToWrite planned) {
-    return true;
-  }
 }

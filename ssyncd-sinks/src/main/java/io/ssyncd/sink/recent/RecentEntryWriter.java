@@ -23,7 +23,4 @@ interface RecentEntryWriter {
    * @throws IOException if no further writes are possible
    */
   void flush(BiConsumer<RecentEntryToWrite, String> onEntryRejected) throws IOException;
-
-  /** Returns whether this writer preserves the entry's timestamps, hit count and TTL. */
-  boolean preservesTimestamps(RecentEntryToWrite planned);
 }

@@ -50,11 +50,6 @@ class StockModuleRecentWriter implements RecentEntryWriter {
     }
   }
 
-  @Override
-  public boolean preservesTimestamps(RecentEntryToWrite planned) {
-    return false;
-  }
-
   void replayHits(RecentEntryToWrite planned) throws IOException {
     for (int i = countHitsToAdd(planned, hits); i > 0; i--) {
       sendCommand('+', planned.address());
