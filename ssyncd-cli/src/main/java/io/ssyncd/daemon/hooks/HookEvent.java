@@ -15,11 +15,11 @@ public enum HookEvent {
   ELECTED,
   /** The new leader has applied all committed log entries. */
   CAUGHT_UP,
-  /** The new leader has started to write the replicated records to Pound and the kernel. */
+  /** The new leader has started to write the replicated records to the proxies and the kernel. */
   WRITING,
-  /** The new leader has finished writing the replicated records to Pound and the kernel. */
+  /** The new leader has finished writing the replicated records to the proxies and the kernel. */
   VERIFIED,
-  /** The leader has started to replicate changes from its local Pound and kernel. */
+  /** The leader has started to replicate changes from its local proxies and kernel. */
   INGESTING,
   /** This member is no longer the leader and is stopping its leader tasks. */
   DRAINING,

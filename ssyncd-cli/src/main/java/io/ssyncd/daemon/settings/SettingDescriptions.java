@@ -361,11 +361,11 @@ final class SettingDescriptions {
       case CAUGHT_UP ->
           "when this member, as the new leader, has applied all committed log entries";
       case WRITING ->
-          "when this member, as the new leader, starts to write the replicated sessions to Pound"
-              + " and the kernel";
+          "when this member, as the new leader, starts to write the replicated sessions to"
+              + " the proxies and the kernel";
       case VERIFIED ->
           "when this member, as the new leader, has finished writing the replicated sessions to"
-              + " Pound and the kernel";
+              + " the proxies and the kernel";
       case INGESTING ->
           "when this member, as the new leader, starts to replicate the session changes from its"
               + " own proxy and kernel";

@@ -59,10 +59,10 @@ public enum RecordWarning implements WarningType {
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "The limit on replicated records is reached",
-      "Raise http.max-sessions, recent.max-entries or nft.max-entries.",
-      "`http.max-sessions`, `recent.max-entries` or `nft.max-entries` was reached."
-          + " Records were rejected and are not replicated. Below 95% of the limit, the warning"
-          + " clears and the leader reads those records again.",
+      "Raise http.max-sessions, or max-entries in haproxy, recent or nft.",
+      "`haproxy.max-entries`, `http.max-sessions`, `recent.max-entries` or `nft.max-entries` was"
+          + " reached. Records were rejected and are not replicated. Below 95% of the limit, the"
+          + " warning clears and the leader reads those records again.",
       "Raise the limit, or find out what creates so many records."),
   STATE_TOO_LARGE(
       Severity.DEGRADED,
