@@ -2,6 +2,7 @@ package io.ssyncd.node.leader;
 
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.MemberReadiness;
@@ -20,6 +21,7 @@ import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.vip.VipWatch;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
@@ -54,7 +56,21 @@ public final class FactCollector {
   private final PolicySettings settings;
   private final Sources sources;
   private final long startNanos = System.nanoTime();
-  private volatile Facts.@Nullable Local local;
+  private volatile Facts.Local local =
+      new Facts.Local(
+          NodeState.FOLLOWER,
+          null,
+          false,
+          false,
+          false,
+          null,
+          false,
+          MemberReadiness.of(Map.of()),
+          false,
+          false,
+          false,
+          false,
+          false);
   private boolean ledAtLastRefresh;
 
   /**
@@ -104,11 +120,23 @@ public final class FactCollector {
             sources.feeds().describeRecordsThatFailedToRestore(),
             areInitialChangesCommitted(promotion.state()),
             sources.readiness().get(),
-            !sources.replica().current().counts().isEmpty(),
+            hasRecords(),
             sources.caughtUp().getAsBoolean(),
             sources.freshness().wasNeverUpToDate(),
             sources.maintenanceMode().isEnabled(),
             stopping);
+  }
+
+  /** Returns the facts of the last refresh. */
+  Facts.Local localFacts() {
+    return local;
+  }
+
+  /** After a power failure, the records of a used data directory can be in its unread log only. */
+  private boolean hasRecords() {
+    return !sources.replica().current().counts().isEmpty()
+        || (sources.raft().replicaState() == ReplicaState.INCOMPLETE
+            && !sources.freshness().wasNeverUpToDate());
   }
 
   /** The proxies and the kernel get the settle time to report the records that they hold. */
@@ -148,10 +176,6 @@ public final class FactCollector {
             .filter(known -> !known.name().equals(settings.self()))
             .map(known -> describe(known, readiness.apply(known)))
             .toList();
-    Facts.Local latest = local;
-    if (latest == null) {
-      throw new IllegalStateException("The member has not been started.");
-    }
     return new Facts(
         new Facts.Raft(
             leads,
@@ -159,7 +183,7 @@ public final class FactCollector {
             status.term(),
             status.quorum(),
             leads && sources.raft().wasElectedByFailover()),
-        latest,
+        local,
         new Facts.Vip(
             vip.holdsVip(),
             !vip.mayHoldVip(),

@@ -10,7 +10,6 @@ import io.ssyncd.node.policy.LeadershipPolicy;
 import io.ssyncd.node.policy.LeadershipPolicy.Rule;
 import io.ssyncd.node.policy.PolicySettings;
 import io.ssyncd.node.service.ClusterServiceRegistry;
-import io.ssyncd.node.vip.TrackFile;
 import io.ssyncd.node.vip.TrackFileUpdater;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.PoundWarning;
@@ -46,13 +45,11 @@ public final class LeadershipController {
   private final HandoverPreparation preparation;
   private final TrackFileUpdater trackFile;
   private final AtomicInteger failedTransfers = new AtomicInteger();
-  private volatile Facts.Transfer transfer = Facts.Transfer.SUCCEEDED;
+  private CompletableFuture<Void> lastTransfer = CompletableFuture.completedFuture(null);
   private volatile boolean stopping;
-  private volatile @Nullable Step last;
+  private volatile Decision last = Decision.STARTING;
   private volatile List<Warning> warnings = List.of();
   private @Nullable Warning servedAloneWarning;
-
-  private record Step(Facts facts, Decision decision) {}
 
   public LeadershipController(
       PolicySettings settings,
@@ -74,44 +71,49 @@ public final class LeadershipController {
   }
 
   /**
-   * Decides and acts. Call once before any other method, then several times a second and after each
-   * change of the role, the promotion state or the VIP's location.
+   * Decides and acts. Call at startup, several times a second, and after each change of the role,
+   * the promotion state or the VIP's location.
    */
   public void tick() {
     collector.refreshLocalFacts(stopping);
-    Step step = decideAndAct(false);
-    updateWarnings(step.facts(), step.decision());
+    Facts facts = decideAndAct(false);
+    updateWarnings(facts, last);
   }
 
   /** Decides and acts on behalf of the node thread, which is stalled. */
   public void tickWhileStalled() {
-    Step unused = decideAndAct(true);
+    Facts unused = decideAndAct(true);
   }
 
-  private Step decideAndAct(boolean stalled) {
-    Step step;
+  private Facts decideAndAct(boolean stalled) {
+    Facts facts;
+    Decision decision;
+    CompletableFuture<Void> transfer = new CompletableFuture<>();
     // The lock covers no call that can block, so a stalled node thread never holds it.
     synchronized (this) {
-      Facts facts = collector.collect(transfer, stalled);
-      Step before = last;
-      LeadershipPolicy.State state =
-          before == null ? LeadershipPolicy.State.INITIAL : before.decision().state();
-      step = new Step(facts, policy.decide(facts, state, collector.now()));
-      last = step;
-      trackFile.set(step.decision().track());
-      if (step.decision().transferTo() != null) {
-        transfer = Facts.Transfer.RUNNING;
+      facts = collector.collect(progressOf(lastTransfer), stalled);
+      decision = policy.decide(facts, last.state(), collector.now());
+      last = decision;
+      trackFile.set(decision.track());
+      if (decision.transferTo() != null) {
+        lastTransfer = transfer;
       }
     }
-    Decision decision = step.decision();
     trackFile.logChange(decision.track(), decision.trackWhy());
     if (decision.transferTo() != null) {
-      startTransfer(decision.transferTo(), decision);
+      startTransfer(decision.transferTo(), decision, transfer);
     }
-    return step;
+    return facts;
   }
 
-  private void startTransfer(String target, Decision decision) {
+  private static Facts.Transfer progressOf(CompletableFuture<Void> transfer) {
+    if (!transfer.isDone()) {
+      return Facts.Transfer.RUNNING;
+    }
+    return transfer.isCompletedExceptionally() ? Facts.Transfer.FAILED : Facts.Transfer.SUCCEEDED;
+  }
+
+  private void startTransfer(String target, Decision decision, CompletableFuture<Void> result) {
     Rule rule = decision.rule();
     log.atLevel(rule == Rule.UNREADY_LEADER ? Level.WARN : Level.INFO)
         .log(
@@ -126,11 +128,13 @@ public final class LeadershipController {
             .thenCompose(successor -> transferBy(rule, successor))
             .whenComplete(
                 (done, error) -> {
-                  if (error != null) {
+                  if (error == null) {
+                    result.complete(null);
+                  } else {
                     failedTransfers.incrementAndGet();
                     log.warn("The leadership transfer to {} failed: {}", target, error.toString());
+                    result.completeExceptionally(error);
                   }
-                  transfer = error == null ? Facts.Transfer.SUCCEEDED : Facts.Transfer.FAILED;
                 });
   }
 
@@ -179,10 +183,14 @@ public final class LeadershipController {
   private void updateServedAloneWarning(Facts facts, Decision decision) {
     if (!decision.state().hasUnreplicatedSessions()) {
       if (servedAloneWarning != null) {
-        log.info(
-            facts.local().changesCommitted()
-                ? "The sessions that this member created without a quorum are now replicated."
-                : "This member no longer requests leadership, because it does not serve clients.");
+        if (facts.local().changesCommitted()) {
+          log.info("The sessions that this member created without a quorum are now replicated.");
+        } else {
+          log.warn(
+              "This member no longer waits to replicate the sessions that it created without a"
+                  + " quorum, because {}.",
+              facts.vip().absent() ? "the VIP has left" : "its promotion has missed the deadline");
+        }
       }
       servedAloneWarning = null;
     } else if (decision.rule() == Rule.SERVED_ALONE && decision.transferTo() != null) {
@@ -243,36 +251,21 @@ public final class LeadershipController {
   }
 
   public Decision lastDecision() {
-    return lastStep().decision();
+    return last;
   }
 
-  /** Returns the facts of {@link #lastDecision}. */
-  public Facts lastFacts() {
-    return lastStep().facts();
-  }
-
-  private Step lastStep() {
-    Step step = last;
-    if (step == null) {
-      throw new IllegalStateException("The member has not been started.");
-    }
-    return step;
+  public Facts.Local localFacts() {
+    return collector.localFacts();
   }
 
   /** Returns the best other member that can lead now, or null. */
   public Facts.@Nullable Peer bestSuccessor() {
-    return policy.bestSuccessor(collector.collect(transfer, false));
+    return policy.bestSuccessor(collector.collectForPlannedHandover());
   }
 
   /** Tells the policy that this member is shutting down. */
   public void onShutdown() {
     stopping = true;
-  }
-
-  /** Returns whether this host may hold the VIP, with a track value that keeps it here. */
-  public boolean mayRetainVip() {
-    Step step = lastStep();
-    return step.decision().track() >= TrackFile.DEGRADED && !step.facts().vip().absent();
   }
 
   /** Returns how many of the policy's transfers have failed since the start. */

@@ -54,11 +54,11 @@ public record PlannedHandovers(
 
   /** Transfers leadership to the named member, or to the best successor if the name is null. */
   public CompletableFuture<Void> transferTo(@Nullable String member) {
-    CompletableFuture<Void> lasting = new CompletableFuture<>();
-    completeWhenTransferWouldLast(member, lasting);
+    CompletableFuture<Void> wouldLast = new CompletableFuture<>();
+    completeWhenTransferWouldLast(member, wouldLast);
     CompletableFuture<Void> delay =
         CompletableFuture.allOf(
-            lasting.completeOnTimeout(null, MAX_DELAY.toMillis(), TimeUnit.MILLISECONDS),
+            wouldLast.completeOnTimeout(null, MAX_DELAY.toMillis(), TimeUnit.MILLISECONDS),
             preparation.prepareLeader());
     return delay.isDone() ? transferNow(member) : delay.thenCompose(over -> transferNow(member));
   }

@@ -400,7 +400,7 @@ public final class NodeComponents {
     }
     maintenanceMode.setEnabled(enabled);
     log.info("{} is {} maintenance mode.", config.name(), enabled ? "now in" : "not in");
-    threads.node().execute(dispatcher::onVipMoved);
+    threads.node().execute(dispatcher::onVipOrMaintenanceModeChanged);
   }
 
   // The following methods are callbacks that are passed to the components' constructors. Each
@@ -428,7 +428,7 @@ public final class NodeComponents {
   }
 
   private void onVipMoved() {
-    dispatcher.onVipMoved();
+    dispatcher.onVipOrMaintenanceModeChanged();
   }
 
   private void onPromotionStateChanged() {
@@ -480,7 +480,7 @@ public final class NodeComponents {
     if (left != null) {
       return "this member does not restore " + left;
     }
-    return vipMonitor.vipWatch().isVipLocationKnown() || leadership.lastFacts().local().hasRecords()
+    return vipMonitor.vipWatch().isVipLocationKnown() || leadership.localFacts().hasRecords()
         ? null
         : "the replicated state is empty, and this member cannot tell which member serves clients"
             + " because promotion.vip is not set";

@@ -182,8 +182,7 @@ public final class NodeEventDispatcher {
     components.leadership.onShutdown();
   }
 
-  /** Re-evaluates the member's state and publishes it after the VIP or maintenance mode changed. */
-  void onVipMoved() {
+  void onVipOrMaintenanceModeChanged() {
     leaveIdleState();
     tick();
     components.statusPublisher.publish();

@@ -6,6 +6,7 @@ import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.leader.LeadershipController;
 import io.ssyncd.node.policy.LeadershipPolicy;
+import io.ssyncd.node.vip.TrackFile;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -37,6 +38,7 @@ public final class NodeShutdown {
 
   private final NodeComponents components;
   private final int failuresBeforeShutdown;
+  private boolean hadQuorum;
 
   public NodeShutdown(NodeComponents components) {
     this.components = components;
@@ -48,6 +50,8 @@ public final class NodeShutdown {
    * acting as the leader.
    */
   public void commitPendingChangesAndStopLeading() {
+    // The handover itself interrupts the quorum, so this must be read first.
+    hadQuorum = components.raft.status().quorum();
     if (components.leadership.bestSuccessor() != null) {
       components.handoverPreparation.prepareIfLeader().join();
     }
@@ -91,7 +95,8 @@ public final class NodeShutdown {
     LeadershipController leadership = components.leadership;
     NodeConfig.Promotion promotion = components.config.promotion();
     if (!promotion.drawsAddress()
-        || !leadership.mayRetainVip()
+        || !hadQuorum
+        || !mayRetainVip()
         || leadership.bestSuccessor() == null) {
       return;
     }
@@ -104,9 +109,8 @@ public final class NodeShutdown {
             List.of(
                 MAX_HANDOVER_WAIT,
                 promotion.deadline().plusMillis(LeadershipPolicy.PREEMPTION_TIME)));
-    boolean ended =
-        awaitCondition(() -> !leadership.mayRetainVip() || failed.getAsBoolean(), timeout);
-    if (!ended || leadership.mayRetainVip()) {
+    boolean ended = awaitCondition(() -> !mayRetainVip() || failed.getAsBoolean(), timeout);
+    if (!ended || mayRetainVip()) {
       log.warn("No other member has taken the VIP yet. This member stops anyway.");
     } else if (!awaitCondition(
         () -> components.merge.queues().stream().allMatch(q -> q.depth() == 0), STEP_TIMEOUT)) {
@@ -128,6 +132,11 @@ public final class NodeShutdown {
         };
     components.threads.vipPoller().scheduleRepeating(POLL, check);
     return awaitSuccessWithin(met, timeout);
+  }
+
+  private boolean mayRetainVip() {
+    return components.track.value() >= TrackFile.DEGRADED
+        && components.vipMonitor.vipWatch().mayHoldVip();
   }
 
   private boolean isLeader() {

@@ -26,4 +26,18 @@ public record Decision(
     String trackWhy,
     boolean unreplicated,
     @Nullable String betterLeader,
-    LeadershipPolicy.State state) {}
+    LeadershipPolicy.State state) {
+
+  /** Stands in for the first decision while the daemon is starting. */
+  public static final Decision STARTING =
+      new Decision(
+          Rule.STANDBY,
+          "the daemon is starting",
+          null,
+          Rule.STANDBY,
+          0,
+          "the daemon is starting",
+          false,
+          null,
+          LeadershipPolicy.State.INITIAL);
+}

@@ -49,6 +49,7 @@ public record Facts(
    * @param changesCommitted whether this leader has committed all records that its proxies and
    *     kernel held when it began to ingest
    * @param readiness this host's readiness, without cluster-wide problems
+   * @param hasRecords whether the replica has records, or probably will once its log is read
    * @param caughtUp whether this member has applied the committed log once since its start
    * @param neverUpToDate whether the data directory has never been up to date, as on a new or wiped
    *     member

@@ -44,9 +44,14 @@ import org.jspecify.annotations.Nullable;
  * unable to serve at all, have an outage of one farm, lose sessions, or have a backlog. Of two
  * members with different, equally bad problems, neither is better.
  *
+ * <p>A new leader is "promoted" when it has written the records to its proxies and kernel. It
+ * "ingests", that is, replicates its clients' sessions, while it also holds the VIP. A member has
+ * "restored" its replica if its proxies hold it, after a promotion or a write without a quorum. A
+ * VIP that is not watched is neither {@code here} nor {@code absent}.
+ *
  * <p>Times are milliseconds since the daemon started. By default, the deadline is 10 s, the
- * hold-down and the transfer pause are 5 s, a quorum outage starts after 2 s, and the fault delay
- * and the settle time are 1 s.
+ * hold-down and the transfer pause are 5 s, a quorum outage starts after 2 s, the fault delay and
+ * the settle time are 1 s, and the VIP's settle time is 0.1 s.
  */
 public final class LeadershipPolicy {
   /** The rules, in the order in which they are applied. Each has a method of the same name. */
@@ -155,7 +160,7 @@ public final class LeadershipPolicy {
    * @param state {@link State#INITIAL}, or the state of the previous decision; it is not modified
    */
   public Decision decide(Facts facts, State state, long now) {
-    return new Evaluation(facts, new State(state), now).run();
+    return new Evaluation(facts, state.copy(), now).run();
   }
 
   /** One application of the rules. It modifies only its own copy of the state. */
@@ -272,7 +277,7 @@ public final class LeadershipPolicy {
         if (settings.vipFollowsLeader() && ended && state.claimedVipAt != NEVER && !vip.absent()) {
           resign(why);
         }
-        await(why);
+        waitBecause(why);
       }
     }
 
@@ -280,10 +285,12 @@ public final class LeadershipPolicy {
      * A member that has no records and has not caught up, such as a wiped one, leaves the VIP to a
      * member that has records and can serve. Until the deadline after its start, it assumes that
      * such a member exists, unless it holds the VIP. After a minute with the VIP it keeps it,
-     * because most active clients then have their sessions here.
+     * because most active clients then have their sessions here. A member that does not watch the
+     * VIP assumes that it holds it.
      */
     private void noData() {
-      if (!settings.vipFollowsLeader() || !isBlank() || now - state.vipHereSince >= MINUTE) {
+      long timeWithVip = vip.here() || vip.absent() ? now - state.vipHereSince : now;
+      if (!settings.vipFollowsLeader() || !lacksData() || timeWithVip >= MINUTE) {
         return;
       }
       Peer peer = peerWithRecords();
@@ -293,7 +300,7 @@ public final class LeadershipPolicy {
         boolean overdue =
             !raft.quorum() && now - state.peerWithRecordsSince >= 2 * settings.deadline();
         track(
-            overdue || vip.here() ? CANNOT_SERVE_ALL : gated(CANNOT_SERVE_ALL),
+            overdue || !vip.absent() ? CANNOT_SERVE_ALL : gated(CANNOT_SERVE_ALL),
             peer == null
                 ? "this member has no records yet, and has not caught up with a leader"
                 : "this member has no records yet, but " + peer.name() + " has");
@@ -335,7 +342,7 @@ public final class LeadershipPolicy {
         state.unreadyPause = pause;
         state.unreadyHandoverAt = now;
       }
-      await(why);
+      waitBecause(why);
       boolean lacksVip = vip.absent() || (!vip.here() && state.claimedVipAt == NEVER);
       if (settings.vipFollowsLeader()
           && lacksVip
@@ -355,7 +362,7 @@ public final class LeadershipPolicy {
         if (now - state.holderSince >= settings.holdDown()) {
           transferAfterPause(state.holder, why, settings.transferPause());
         }
-        await(why + ", and becomes the leader if it keeps the VIP for promotion.hold-down");
+        waitBecause(why + ", and becomes the leader if it keeps the VIP for promotion.hold-down");
       }
     }
 
@@ -371,7 +378,7 @@ public final class LeadershipPolicy {
         if (now - state.vipHereSince >= stay && !vip.outdated()) {
           transferAfterPause(settings.self(), "this member holds the VIP", settings.holdDown());
         }
-        await("this member holds the VIP, and requests leadership if the VIP stays");
+        waitBecause("this member holds the VIP, and requests leadership if the VIP stays");
       }
     }
 
@@ -406,12 +413,13 @@ public final class LeadershipPolicy {
      */
     private void emptyCluster() {
       boolean wouldClaim = isPromoted() || isPastDeadline() || (!raft.quorum() && local.restored());
-      String doubt = wouldClaim && !local.hasRecords() && vip.absent() ? whoMayBeServing() : null;
-      if (doubt != null) {
+      String reason =
+          wouldClaim && !local.hasRecords() && vip.absent() ? reasonToLeaveVipToPeer() : null;
+      if (reason != null) {
         boolean waited = isPastDeadline() || now - state.noQuorumSince >= settings.deadline();
         track(
             waited ? NOT_READY : gated(NOT_READY),
-            "the replicated state is still empty, and " + doubt);
+            "the replicated state is still empty, and " + reason);
       }
     }
 
@@ -558,8 +566,10 @@ public final class LeadershipPolicy {
       track(value, why);
     }
 
-    /** Keeps all later rules from moving leadership. */
-    private void await(String why) {
+    /**
+     * Makes this rule the one that decides about leadership, unless an earlier rule has done so.
+     */
+    private void waitBecause(String why) {
       if (leadershipRule == null) {
         leadershipRule = current;
         leadershipWhy = why;
@@ -588,10 +598,11 @@ public final class LeadershipPolicy {
     private boolean transfer(@Nullable String target, String why, long pause) {
       boolean starts =
           leadershipRule == null && target != null && !state.transferring && now >= state.retryAt;
-      await(target == null ? why + ", but no other member can take over" : why);
+      waitBecause(target == null ? why + ", but no other member can take over" : why);
       if (starts) {
         transferTo = target;
         state.transferring = true;
+        state.handedOverInTerm = raft.leads() ? raft.term() : NEVER;
         state.pausedUntil = Math.max(state.pausedUntil, now + pause);
       }
       return starts;
@@ -637,7 +648,7 @@ public final class LeadershipPolicy {
     }
 
     /** Returns why another balancer may have sessions of its own, or null if none can. */
-    private @Nullable String whoMayBeServing() {
+    private @Nullable String reasonToLeaveVipToPeer() {
       Peer server = best(facts, Peer::unreplicated);
       if (server != null) {
         return server.name() + " has served clients and must become leader first";
@@ -660,7 +671,7 @@ public final class LeadershipPolicy {
       return facts.peers().stream().anyMatch(filter);
     }
 
-    private boolean isBlank() {
+    private boolean lacksData() {
       return !local.hasRecords() && !local.caughtUp();
     }
 
@@ -688,7 +699,7 @@ public final class LeadershipPolicy {
      * them. It should not if it would lose more sessions than the leader.
      */
     private boolean needsLeadership() {
-      if (!state.hasUnreplicatedSessions()) {
+      if (!state.hasUnreplicatedSessions() || local.stopping()) {
         return false;
       }
       Peer leader = otherLeader();
@@ -706,6 +717,7 @@ public final class LeadershipPolicy {
       return peer == null ? null : peer.name();
     }
 
+    /** A member that led in the last 2.5 s is excluded, because it may have crashed unnoticed. */
     private boolean isCaughtUpSuccessor(Peer peer) {
       return peer.stage() != null
           && !peer.ledRecently()
@@ -824,9 +836,11 @@ public final class LeadershipPolicy {
               stage == NodeState.VERIFIED || stage == NodeState.INGESTING,
               state.otherLeaderPromotedSince);
       state.peerWithRecordsSince =
-          since(isBlank() && peerWithRecords() != null, state.peerWithRecordsSince);
+          since(lacksData() && peerWithRecords() != null, state.peerWithRecordsSince);
 
-      if (state.transferring && facts.transfer() != Facts.Transfer.RUNNING) {
+      // A handover can go on waiting for a dataset on the new leader, which must not block others.
+      boolean replaced = raft.term() > state.handedOverInTerm && isFollower();
+      if (state.transferring && (replaced || facts.transfer() != Facts.Transfer.RUNNING)) {
         state.transferring = false;
         if (facts.transfer() == Facts.Transfer.FAILED) {
           state.retryDelay =
@@ -867,7 +881,9 @@ public final class LeadershipPolicy {
           sessions = LocalSessions.NONE;
         }
       } else if (raft.quorum()
-          && (ingests ? local.changesCommitted() : vip.absent() || isPastDeadline())) {
+          && (ingests
+              ? local.changesCommitted()
+              : vip.absent() || (isPastDeadline() && !isPromoted()))) {
         sessions = LocalSessions.NONE;
       } else if (sessions == LocalSessions.FROM_BEFORE_CLUSTER && raft.leads()) {
         sessions = LocalSessions.UNREPLICATED;
@@ -957,7 +973,7 @@ public final class LeadershipPolicy {
    * What the policy remembers between two calls. A state never changes after {@link #decide} has
    * returned it. A field that ends in "Since" is the start of a condition, or {@link #NEVER}.
    */
-  public static final class State {
+  public static final class State implements Cloneable {
     /** The state of a daemon that has just started. */
     public static final State INITIAL = new State();
 
@@ -983,35 +999,20 @@ public final class LeadershipPolicy {
     private long unreadyHandoverAt;
     private long returnedInTerm = -1;
     private boolean transferring;
+    private long handedOverInTerm = NEVER;
     private long pausedUntil;
     private long retryDelay;
     private long retryAt;
 
     private State() {}
 
-    private State(State other) {
-      track = other.track;
-      localSessions = other.localSessions;
-      leaderSince = other.leaderSince;
-      followerSince = other.followerSince;
-      quorumSince = other.quorumSince;
-      noQuorumSince = other.noQuorumSince;
-      otherLeaderPromotedSince = other.otherLeaderPromotedSince;
-      peerWithRecordsSince = other.peerWithRecordsSince;
-      vipHereSince = other.vipHereSince;
-      vipLeftAt = other.vipLeftAt;
-      claimedVipAt = other.claimedVipAt;
-      holder = other.holder;
-      holderSince = other.holderSince;
-      faults = other.faults;
-      futileHandovers = other.futileHandovers;
-      unreadyPause = other.unreadyPause;
-      unreadyHandoverAt = other.unreadyHandoverAt;
-      returnedInTerm = other.returnedInTerm;
-      transferring = other.transferring;
-      pausedUntil = other.pausedUntil;
-      retryDelay = other.retryDelay;
-      retryAt = other.retryAt;
+    /** The maps are shared, so an evaluation replaces them instead of modifying them. */
+    private State copy() {
+      try {
+        return (State) clone();
+      } catch (CloneNotSupportedException e) {
+        throw new AssertionError(e);
+      }
     }
 
     /** Returns whether this host has sessions that it has yet to replicate as the leader. */

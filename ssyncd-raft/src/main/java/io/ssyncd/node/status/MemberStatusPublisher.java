@@ -76,7 +76,7 @@ public final class MemberStatusPublisher {
   /** Sends this member's status message to the other members if it has changed. */
   public void publish() {
     MemberReadiness readiness = monitor.reportedReadiness();
-    if (leadership.lastFacts().local().stopping()) {
+    if (leadership.localFacts().stopping()) {
       // This keeps the successor from handing leadership back.
       readiness =
           readiness.with(
@@ -99,7 +99,7 @@ public final class MemberStatusPublisher {
             readiness,
             availableHostFeatures(),
             RELEASE,
-            leadership.lastFacts().local().hasRecords()));
+            leadership.localFacts().hasRecords()));
   }
 
   /**

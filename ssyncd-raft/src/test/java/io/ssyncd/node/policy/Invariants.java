@@ -40,18 +40,36 @@ final class Invariants {
     }
     SimulatedMember other = initiator.equals(target) ? leader : target;
     SimulatedMember.Status known = initiator.daemon.peers[other.index].status;
-    if (known != null && known.readiness().equals(other.daemon.readiness)) {
+    if (known != null && known.readiness().equals(other.daemon.reported)) {
       checkNotLessReady(leader, target, "rule " + rule.word());
     }
   }
 
   void checkNotLessReady(SimulatedMember leader, SimulatedMember target, String cause) {
-    MemberReadiness its = target.daemon.readiness;
+    MemberReadiness its = target.daemon.reported;
+    // The first comparison does not rely on the product's ranking.
     if (target.settings.witness()
+        || harmOf(its) > harmOf(leader.daemon.readiness)
         || MemberReadinessRanking.hasFewerSevereProblems(leader.daemon.readiness, its)) {
       throw new AssertionError(
           "A handover goes to a less ready member: " + cause + " chose " + target.name + ".");
     }
+  }
+
+  /**
+   * Returns 2 if some clients would not be served, 1 if sessions would be lost, and otherwise 0.
+   */
+  private static int harmOf(MemberReadiness readiness) {
+    return readiness.subjects().values().stream()
+        .mapToInt(
+            subject ->
+                switch (subject.impact()) {
+                  case NONE, DELAY -> 0;
+                  case STATE_LOST, NOT_REPLICATED -> 1;
+                  case OUTAGE -> 2;
+                })
+        .max()
+        .orElse(0);
   }
 
   void onVipReleased(SimulatedMember member) {

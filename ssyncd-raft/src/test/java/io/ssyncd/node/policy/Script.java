@@ -104,7 +104,10 @@ final class Script {
         member.maintenance = false;
         cluster.raft.wipe(member);
       }
-      case "stop" -> daemon.stoppingSince = cluster.now;
+      case "stop" -> {
+        daemon.stoppingSince = cluster.now;
+        daemon.hadQuorumAtStop = cluster.raft.serverOf(member).quorum;
+      }
       case "pause" -> daemon.pausedSince = cluster.now;
       case "stall" -> daemon.stalledSince = cluster.now;
       case "resume" -> {

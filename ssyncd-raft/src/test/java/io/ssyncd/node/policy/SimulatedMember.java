@@ -112,6 +112,7 @@ final class SimulatedMember {
     long pausedSince = NEVER;
     long stalledSince = NEVER;
     long stoppingSince = NEVER;
+    boolean hadQuorumAtStop;
     boolean caughtUp;
     NodeState stage = NodeState.FOLLOWER;
     Status published;
@@ -124,7 +125,7 @@ final class SimulatedMember {
 
     private LeadershipPolicy.State state = LeadershipPolicy.State.INITIAL;
     private Facts.Local local;
-    private MemberReadiness reported;
+    MemberReadiness reported;
     private int readinessKey = -1;
     private long nextTick;
     private long promotionTerm = -1;
@@ -321,6 +322,7 @@ final class SimulatedMember {
     /** Follows {@code NodeShutdown}. */
     private boolean mayExit(long now) {
       return !settings.vipFollowsLeader()
+          || !hadQuorumAtStop
           || track < TrackFile.DEGRADED
           || !seesVip
           || policy.bestSuccessor(facts()) == null
