@@ -229,7 +229,7 @@ final class SimulatedMember {
       long delay = settings.strictGate() ? settings.deadline() / 2 : settings.deadline();
       if ((seesVip || settings.strictGate()) && now - noQuorumSince >= delay + RESTORE_TIME) {
         restoreEnded = true;
-        restored |= seesVip;
+        restored |= seesVip && cluster.raft.serverOf(SimulatedMember.this).logLength > 0;
       }
     }
 

@@ -162,8 +162,9 @@ class ServingWithoutQuorumTest {
     cluster.startPounds();
 
     wiped.start();
-    cluster.awaitThat("the wiped member serves alone", () -> wiped.hasWarning("served-alone"));
-    assertThat(VipObserver.readTrackFile(wiped)).isEqualTo(50);
+    cluster.awaitThat(
+        "the wiped member claims the VIP",
+        () -> wiped.status().isPresent() && VipObserver.readTrackFile(wiped) == 50);
     intact.start();
 
     cluster.awaitThat("the wiped member yields", () -> VipObserver.readTrackFile(wiped) == -50);
