@@ -10,7 +10,7 @@ import java.util.OptionalLong;
 
 /**
  * Remembers when replicated records were deleted, so that stale copies in a member's kernel or
- * Pound can be recognised. For Pound sessions, only an operator's purge and clear commands are
+ * proxies can be recognised. For Pound sessions, only an operator's purge and clear commands are
  * remembered, because other deletions are too numerous.
  *
  * <p>The history is not part of the replicated state. After a restart, it holds only the deletions
@@ -19,7 +19,7 @@ import java.util.OptionalLong;
 final class DeletionHistory {
   /**
    * The maximum number of remembered deletions. Once a deletion is forgotten, a leftover copy of
-   * its record in Pound or the kernel is no longer recognised as deleted.
+   * its record in a proxy or the kernel is no longer recognised as deleted.
    */
   static final int MAX_DELETIONS = 65_536;
 

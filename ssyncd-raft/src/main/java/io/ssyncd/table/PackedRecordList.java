@@ -57,7 +57,6 @@ final class PackedRecordList extends AbstractList<SessionRecord> {
     return hashSum;
   }
 
-  /** Returns a cursor over the encoded records. */
   PackedMapView.Cursor encodedCursor() {
     return records.cursor();
   }

@@ -107,12 +107,10 @@ final class ReplicatedRecordStore {
     return stores().mapToLong(ScopeRecordStore::snapshotBytes).sum();
   }
 
-  /** Returns the sum of the hashes of all records. */
   long sumOfRecordHashes() {
     return stores().mapToLong(ScopeRecordStore::sumOfRecordHashes).sum();
   }
 
-  /** Returns the record count and digest of each farm, table and map. */
   SortedMap<Scope, MarkedScopes.Marked> recordCountsAndDigestsByScope() {
     SortedMap<Scope, MarkedScopes.Marked> marked = new TreeMap<>();
     stores()

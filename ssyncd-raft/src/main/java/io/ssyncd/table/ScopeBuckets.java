@@ -105,7 +105,6 @@ public final class ScopeBuckets {
     return table.records();
   }
 
-  /** Returns the number of buckets. */
   public int count() {
     return digests.length;
   }

@@ -27,8 +27,6 @@ final class ScopeRecordStore {
   private long hashSum;
 
   /**
-   * Creates an empty store.
-   *
    * @param buffer scratch space for encoding one record, owned by the writing thread
    */
   ScopeRecordStore(Scope scope, ByteBuffer buffer) {

@@ -45,18 +45,15 @@ public final class TableDigest {
   private static final long C = 0xBF58_476D_1CE4_E5B9L;
   private static final long D = 0x94D0_49BB_1331_11EBL;
 
-  /** Returns the hash seed for the records of one farm, table or map. */
   static long hashSeedFor(Scope scope) {
     byte[] name = scope.name().getBytes(StandardCharsets.UTF_8);
     return hash(scope.kind().code(), name, name.length);
   }
 
-  /** Hashes the first {@code length} bytes. */
   static long hash(long seed, byte[] bytes, int length) {
     return hash(seed, bytes, 0, length);
   }
 
-  /** Hashes {@code length} bytes, starting at {@code offset}. */
   static long hash(long seed, byte[] bytes, int offset, int length) {
     long h = finalizeHash(seed + length * A);
     int at = offset;

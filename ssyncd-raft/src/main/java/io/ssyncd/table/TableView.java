@@ -50,8 +50,9 @@ public interface TableView {
   }
 
   /**
-   * Returns whether a record in the local Pound or kernel may be a stale copy of a deleted record.
-   * Such a record must not be replicated until its client uses it again; see {@link Staleness}.
+   * Returns whether a record in a local proxy or the kernel may be a stale copy of a deleted
+   * record. Such a record must not be replicated until its client uses it again; see {@link
+   * Staleness}.
    *
    * <p>Do not use this check for a session event that Pound has just sent. Pound rounds its times
    * down to whole seconds, so a new session could appear stale.

@@ -17,8 +17,6 @@ public final class ScopeFailures {
   private @Nullable IOException first;
 
   /**
-   * Creates an empty collector.
-   *
    * @param noun the noun for messages, such as "table" or "map"
    * @param action the past participle for messages, such as "written" in "table T cannot be
    *     written"
@@ -28,11 +26,7 @@ public final class ScopeFailures {
     this.action = action;
   }
 
-  /**
-   * Records that the operation failed for the given table or map.
-   *
-   * @param why the failure
-   */
+  /** Records that the operation failed for the given table or map. */
   public void add(String table, IOException why) {
     IOException named =
         new IOException(noun + " " + table + " cannot be " + action + ": " + why, why);

@@ -30,7 +30,6 @@ public final class ScopeWarnings {
   /** The warnings that the current write has raised so far. */
   private final SortedMap<WarningKey, Warning> found = new TreeMap<>();
 
-  /** Creates an empty set of warnings for one record kind. */
   public ScopeWarnings(Kind kind) {
     this.kind = kind;
   }
@@ -66,8 +65,6 @@ public final class ScopeWarnings {
   /**
    * Marks the end of a write to the kernel, whether or not it succeeded. An earlier warning about a
    * written table or map is cleared, unless this write raised the warning again.
-   *
-   * @param order the write request that has ended
    */
   public void end(WriteOrder order) {
     warnings.putAll(found);

@@ -35,9 +35,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Deletes records from this host's kernel tables when an operator's {@code clear} or {@code purge}
- * command is applied from the Raft log. Otherwise this host could replicate the deleted records
- * again as the leader. The deletion runs after any queued writes.
+ * Deletes records from this host's kernel tables and HAProxy when an operator's {@code clear} or
+ * {@code purge} command is applied from the Raft log. Otherwise this host could replicate the
+ * deleted records again as the leader. The deletion runs after any queued writes.
  *
  * <p>Commands that are replayed from the log at startup are ignored, because they would delete
  * newer records. Standby sync removes the leftovers of such commands instead. A read barrier at
@@ -78,7 +78,7 @@ public final class LocalClearCommandExecutor implements TableListener {
 
   /**
    * Determines, through a Raft read barrier, which log entries were committed before this daemon
-   * started. Clear commands in those entries are only being replayed, and must not delete kernel
+   * started. Clear commands in those entries are only being replayed, and must not delete local
    * records again. Retries until the barrier succeeds. Call after the log is open.
    */
   public void determineCommitIndexAtStartup() {
@@ -106,7 +106,7 @@ public final class LocalClearCommandExecutor implements TableListener {
   /**
    * Returns whether this member can tell new {@code clear} commands from those replayed from the
    * log. It can once the first read barrier after startup has succeeded. Until then, no command
-   * deletes records from the local kernel.
+   * deletes local records.
    */
   public boolean canDetectReplayedClearCommands() {
     return startupBarrierIndex != Long.MAX_VALUE;

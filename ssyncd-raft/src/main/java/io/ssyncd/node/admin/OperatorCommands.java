@@ -40,7 +40,7 @@ public final class OperatorCommands {
 
   /**
    * Deletes records from the replicated state, and returns the number removed from each local
-   * kernel table; see {@code SyncNode.clear}.
+   * table; see {@code SyncNode.clear}.
    */
   public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
     if (!config.witness() && !clears.canDetectReplayedClearCommands()) {

@@ -105,7 +105,7 @@ public final class PurgeCoordinator {
       if (dryRun) {
         return new PurgeReport(counts, 0, List.of(), List.of(), List.of());
       }
-      // Commit the purge's timestamp before the deletions. Pound or the kernel may keep copies of
+      // Commit the purge's timestamp before the deletions. Proxies and kernels may keep copies of
       // the purged records, and only records used after this timestamp are replicated again. In the
       // reverse order, a failure between the two steps would lose the timestamp for good, because a
       // repeated purge would find no matching records.

@@ -37,7 +37,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Executes {@code ssyncdctl write}, which writes the replicated records to this host's Pound and
+ * Executes {@code ssyncdctl write}, which writes the replicated records to this host's proxies and
  * kernel. Runs one request at a time on a dedicated thread.
  *
  * <p>A request first waits for a read barrier, unless it has {@code --last-known}. It then writes
@@ -296,8 +296,8 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
   }
 
   /**
-   * Writes the replicated records to one Pound proxy or group of kernel tables, and returns whether
-   * the write completed. A dry run only reports what would change.
+   * Writes the replicated records to one proxy or group of kernel tables, and returns whether the
+   * write completed. A dry run only reports what would change.
    */
   private boolean tryWriteToProxyOrKernel(
       LocalFeed local, WriteOrder.Fence abortCondition, WriteCommandReportBuilder reportBuilder)

@@ -54,7 +54,7 @@ final class WriteCommandReportBuilder {
 
   /**
    * Stores the local replica's current log position and age for the report. Call just before the
-   * replica is written to Pound or the kernel.
+   * replica is written to a proxy or the kernel.
    */
   void captureReplicaStatus() {
     LogStatus status = raft.status();
@@ -65,7 +65,7 @@ final class WriteCommandReportBuilder {
   }
 
   /**
-   * Checks whether the local replica can be written to Pound or the kernel.
+   * Checks whether the local replica can be written to a proxy or the kernel.
    *
    * <ul>
    *   <li>If the replica is empty, adds an error to the report and returns false.
@@ -105,15 +105,11 @@ final class WriteCommandReportBuilder {
     reports.addAll(newReports);
   }
 
-  /** Records an error that prevented all or part of a write. */
   void addError(String text) {
     errors.add(text);
     failed = true;
   }
 
-  /**
-   * Adds an error that concerns only one record kind, such as Pound sessions or xt_recent entries.
-   */
   void addError(Kind kind, String text) {
     addError(text);
     errorsByKind.merge(kind, 1, Integer::sum);

@@ -5,10 +5,10 @@
  * <h2>Snapshot restore</h2>
  *
  * <p>A snapshot restore takes effect when its last log entry is applied. The leader then acts as if
- * newly elected: it writes the restored state to Pound and the kernel before it resumes replicating
- * their changes. Applying that last entry blocks other entries for about 1 s per two million
- * records. During the restore, members hold both the old and the restored state in memory, and
- * {@code purge} is rejected. A restore does not start or stop the replication of any farm.
+ * newly elected: it writes the restored state to its proxies and kernel before it resumes
+ * replicating their changes. Applying that last entry blocks other entries for about 1 s per two
+ * million records. During the restore, members hold both the old and the restored state in memory,
+ * and {@code purge} is rejected. A restore does not start or stop the replication of any farm.
  *
  * <p>{@code ssyncdctl} reads and writes snapshot files with the operator's permissions and
  * transfers them over the control socket. The operator can force the restore of a file from another
@@ -25,7 +25,8 @@
  *   <li>The stored time applies to the whole farm, table or map. After you purge one client,
  *       another client's unreplicated record is therefore replicated only when that client next
  *       uses it.
- *   <li>The cluster forgets the time after 4,096 further operator commands or elections.
+ *   <li>The time never expires once all members run 1.2.0 or later. Until then, the cluster forgets
+ *       it after 4,096 further operator commands or elections.
  *   <li>A member that runs ssyncd 1.0.0 stores the times that other members record, but ignores
  *       them and records none itself.
  *   <li>If {@code purge} finds no matching replicated record, the cluster does not store the time

@@ -50,7 +50,6 @@ public final class ClockChangeTimestampConverter {
     this.loop = loop;
   }
 
-  /** Returns the replicated state with timestamps converted to this host's clock. */
   public TableView replicatedStateInLocalTime() {
     return new ClockAdjustedTableView(table, clock::leaderClockAheadOfLocalMs);
   }

@@ -1,6 +1,7 @@
 /**
- * Corrects the timestamps of kernel records (xt_recent entries and nftables elements) for clock
- * offsets between members. Internal API. Start with {@link LeaderClockOffset}.
+ * Corrects the timestamps of records for clock offsets between members. This applies to every kind
+ * except Pound sessions. "Kernel records" in this package includes HAProxy's entries. Internal API.
+ * Start with {@link LeaderClockOffset}.
  *
  * <p>Each member estimates the other members' offsets from request round trips. Offsets are stored
  * relative to the monotonic clock, so a step of the local wall clock does not affect them. An

@@ -32,8 +32,8 @@ import org.slf4j.event.Level;
  *   <li>ELECTED to CAUGHT_UP: that entry is applied, and with it all earlier ones (Raft paper,
  *       sections 5.4.2 and 8). Its index identifies this period of leadership (the epoch).
  *   <li>CAUGHT_UP to WRITING: immediately.
- *   <li>WRITING to VERIFIED: all records are restored to Pound and the kernel, and services such as
- *       file sets and datasets are ready.
+ *   <li>WRITING to VERIFIED: all records are restored to the proxies and the kernel, and services
+ *       such as file sets and datasets are ready.
  *   <li>VERIFIED to INGESTING: there is a quorum and the VIP is on this host. After {@code
  *       promotion.deadline}, WRITING also moves to INGESTING, but only the restored farms and
  *       tables are replicated.
@@ -134,7 +134,6 @@ public final class LeaderPromotion {
     return feeds;
   }
 
-  /** Returns whether this member is the Raft leader. */
   public boolean isLeader() {
     return leads;
   }
@@ -456,8 +455,8 @@ public final class LeaderPromotion {
 
   /**
    * Returns whether the additional replicated services, such as file sets and datasets, are ready
-   * on this leader. The first call starts them. They start without waiting for the writes to Pound
-   * and the kernel, so that an unreachable Pound cannot block them.
+   * on this leader. The first call starts them. They start without waiting for the writes to the
+   * proxies and the kernel, so that an unreachable proxy cannot block them.
    */
   private boolean ensureReplicatedServicesAreReady(LeaderTerm activeTerm) {
     CompletableFuture<Void> begun = services;

@@ -263,7 +263,6 @@ public final class LeadershipController {
     return policy.bestSuccessor(collector.collectForPlannedHandover());
   }
 
-  /** Tells the policy that this member is shutting down. */
   public void onShutdown() {
     stopping = true;
   }

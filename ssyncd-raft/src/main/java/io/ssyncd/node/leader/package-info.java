@@ -8,19 +8,19 @@
  * <p>Each leader starts its leadership with a log entry (OPEN). If an earlier leader's OPEN entry
  * commits late, the current leader starts again with another OPEN entry.
  *
- * <p>A leader's writes to Pound and the kernel are aborted when its term ends, and the next leader
- * compares its own Pound and kernel with the replicated state. An operator's write on a follower is
- * not aborted by a leader change, because it writes only committed records.
+ * <p>A leader's writes to its proxies and kernel are aborted when its term ends, and the next
+ * leader compares its own proxies and kernel with the replicated state. An operator's write on a
+ * follower is not aborted by a leader change, because it writes only committed records.
  *
  * <p>The leader's lease lasts one election timeout. If the leader's process was paused for longer,
  * it must confirm its leadership with a read barrier before it renews the lease.
  *
  * <h2>Promotion</h2>
  *
- * <p>During a promotion, a new leader writes the replicated records to its Pound proxies and kernel
+ * <p>During a promotion, a new leader writes the replicated records to its proxies and kernel
  * tables. Record kinds are written in the configured order, and the destinations of one kind are
- * written in parallel. A failed write is retried with a backoff from 100 ms to 2 s. If Pound or the
- * kernel rejects only some records, the write counts as complete and raises the warning {@code
+ * written in parallel. A failed write is retried with a backoff from 100 ms to 2 s. If a proxy or
+ * the kernel rejects only some records, the write counts as complete and raises the warning {@code
  * sink-partial}. Further rules:
  *
  * <ul>

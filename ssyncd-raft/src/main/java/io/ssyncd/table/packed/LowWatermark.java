@@ -6,7 +6,6 @@ public final class LowWatermark {
 
   private LowWatermark() {}
 
-  /** Returns whether the usage is below the low watermark of the given limit. */
   public static boolean isBelow(long used, long limit) {
     return used < limit * FRACTION_OF_LIMIT;
   }

@@ -50,17 +50,14 @@ public final class PackedMap {
    */
   @FunctionalInterface
   public interface RecordDecoder<T extends @Nullable Object> {
-    /** Decodes the record in the given range of the array. */
     T read(byte[] from, int offset, int length);
   }
 
   /** Receives the old bytes of a record just before the record is removed or replaced. */
   @FunctionalInterface
   public interface RemovalListener {
-    /** A listener that does nothing. */
     RemovalListener IGNORE = (from, offset, length) -> {};
 
-    /** Called with the array range that holds the old record. */
     void onRemoved(byte[] from, int offset, int length);
   }
 
@@ -72,8 +69,6 @@ public final class PackedMap {
   }
 
   /**
-   * Creates an empty map.
-   *
    * @param keyPrefixBytes the number of key bytes that precede the key's length byte
    */
   public PackedMap(int keyPrefixBytes) {
@@ -86,12 +81,10 @@ public final class PackedMap {
     this.segments = new byte[][] {PackedSegment.allocate(0, 0, 0)};
   }
 
-  /** Returns the number of records. */
   public int size() {
     return size;
   }
 
-  /** Returns the total length of all encoded records. */
   public long recordBytes() {
     return bytes;
   }

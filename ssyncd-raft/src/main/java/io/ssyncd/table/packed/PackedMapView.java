@@ -17,7 +17,6 @@ public final class PackedMapView {
     this.size = size;
   }
 
-  /** Returns the number of records. */
   public int size() {
     return size;
   }
@@ -86,12 +85,10 @@ public final class PackedMapView {
       return segments[segment];
     }
 
-    /** Returns the offset of the current record in {@link #bytes}. */
     public int offset() {
       return PackedSegment.recordOffset(segments[segment], record);
     }
 
-    /** Returns the length of the current record in bytes. */
     public int length() {
       return PackedSegment.recordLength(segments[segment], record);
     }

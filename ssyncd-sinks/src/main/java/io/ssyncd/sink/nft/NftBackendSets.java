@@ -55,8 +55,6 @@ final class NftBackendSets {
   private final Map<String, String> sets;
 
   /**
-   * Creates the lookup.
-   *
    * @param sets maps each glob of map names to the name of its backend set
    */
   NftBackendSets(Map<String, String> sets) {

@@ -53,7 +53,6 @@ final class NftDestinationMapResolver {
         .toList();
   }
 
-  /** Returns whether {@code nft.maps} includes the map. */
   boolean isMapSelectedInConfig(String map) {
     return config.maps().match(map);
   }

@@ -71,8 +71,6 @@ final class NftElementWriter {
   private int refusedInARow;
 
   /**
-   * Creates a writer for one map.
-   *
    * @param existing the elements known to be in the map, by key; the writer updates this collection
    */
   NftElementWriter(
@@ -88,7 +86,6 @@ final class NftElementWriter {
     return written;
   }
 
-  /** Returns the elements that could not be written, each with the reason. */
   Map<Element, String> failureReasonsByElement() {
     return failed;
   }
@@ -101,12 +98,10 @@ final class NftElementWriter {
     return upToDateElements;
   }
 
-  /** Returns the number of elements that expired before they could be written. */
   int skippedBecauseExpiredCount() {
     return expired;
   }
 
-  /** Returns the number of elements that were not written because the map was full. */
   int skippedBecauseMapFullCount() {
     return full;
   }
@@ -240,7 +235,6 @@ final class NftElementWriter {
     return gone;
   }
 
-  /** Looks up the given keys in the kernel and updates the cached elements. */
   void refreshCachedElementsFromKernel(Collection<Bytes> keys) throws IOException {
     if (!keys.isEmpty()) {
       List<Element> found = maps.get(map, keys);

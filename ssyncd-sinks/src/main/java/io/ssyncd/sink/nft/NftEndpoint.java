@@ -54,7 +54,6 @@ public final class NftEndpoint implements ClusterAwareEndpoint {
     this(config, HostMaps::open);
   }
 
-  /** Creates a reader and writer that access the nftables maps through {@code opener}. */
   NftEndpoint(NftConfig config, MapsOpener opener) {
     this.maps = new SharedNftConnection(opener);
     RecreatedNftMapDetector written = new RecreatedNftMapDetector(maps);

@@ -63,7 +63,6 @@ final class NftMapCompatibilityCheck {
     return result;
   }
 
-  /** Discards the cached results for all maps except the given ones. */
   void retainCachedResultsFor(Set<String> maps) {
     passed.keySet().retainAll(maps);
   }

@@ -60,8 +60,6 @@ final class NftMapSync {
   private int deletedLocally;
 
   /**
-   * Prepares the write of one nftables map.
-   *
    * @param seenByPoller tests whether the poller, which scans the map for changes to replicate,
    *     found a key in its last scan. It is false if this host is not polling the map. If the
    *     poller found a key that is now missing, the element was deleted on this host

@@ -77,8 +77,6 @@ final class NftReadiness implements ReadinessPoller.Check {
   private final Map<MapShape, ValidBackends> backendsByMap = new HashMap<>();
 
   /**
-   * Creates the check.
-   *
    * @param recentTables this host's xt_recent tables, whose presence shows that a farm has not yet
    *     been migrated from iptables
    */

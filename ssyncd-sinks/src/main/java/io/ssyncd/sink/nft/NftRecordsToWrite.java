@@ -65,7 +65,6 @@ record NftRecordsToWrite(
         : new NftRecordsToWrite(changed, Optional.of(deletedKeys), records.size() - changed.size());
   }
 
-  /** Indexes the records by key. */
   static Map<SessionKey, SessionRecord> byKey(List<SessionRecord> records) {
     Map<SessionKey, SessionRecord> byKey = new HashMap<>(records.size() * 2);
     records.forEach(each -> byKey.put(each.key(), each));

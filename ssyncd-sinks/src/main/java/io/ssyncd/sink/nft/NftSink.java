@@ -62,8 +62,6 @@ public final class NftSink implements SessionSink {
   private final Map<String, ValidBackends> backendsAtLastWrite = new ConcurrentHashMap<>();
 
   /**
-   * Creates the writer for nftables maps.
-   *
    * @param seenByPoller tests whether this host is scanning the given map for changes to replicate,
    *     and found the given key in its last scan
    */
@@ -95,7 +93,6 @@ public final class NftSink implements SessionSink {
     missingMapsWarning = warningChecker.warningForMissingMaps(replicatedState, missingMapsWarning);
   }
 
-  /** Returns the warning from the last check for missing maps, if there was one. */
   Optional<Warning> missingMapsWarning() {
     return missingMapsWarning;
   }
@@ -421,9 +418,6 @@ public final class NftSink implements SessionSink {
     return report;
   }
 
-  /**
-   * Returns whether this host writes the entries of the given xt_recent table into an nftables map.
-   */
   boolean convertsXtRecentTableToNftMap(Scope sourceScope) {
     return sourceScope.kind() != Kind.NFT && !scopes.destinationMapsFor(sourceScope).isEmpty();
   }

@@ -41,12 +41,10 @@ final class NftWarningRechecker {
     cluster = table;
   }
 
-  /** Returns whether the given number of elements would fill at least 90% of the map. */
   static boolean isNearlyFull(MapShape map, long elements) {
     return map.size() > 0 && elements * 100 >= (long) map.size() * NEARLY_FULL_PERCENT;
   }
 
-  /** Returns whether the cause of the given warning for the given map no longer exists. */
   boolean isWarningResolved(String code, String map) {
     TableView replicatedState = cluster;
     if (replicatedState == null) {
@@ -61,7 +59,6 @@ final class NftWarningRechecker {
         || code.equals(FULL) && findMap(map).filter(now -> !isNearlyFull(now, count)).isPresent();
   }
 
-  /** Returns whether all problems in a write report have since been resolved. */
   boolean areReportedProblemsResolved(ScopeReport report) {
     TableView replicatedState = cluster;
     if (replicatedState == null || report.complete()) {

@@ -39,10 +39,6 @@ final class NftWrittenElementSample {
   private OptionalLong generation = OptionalLong.empty();
   private int unverified;
 
-  /**
-   * Updates the sample after a write: adds the elements that are now in the nftables map, and drops
-   * the removed keys.
-   */
   void updateSampleAfterWrite(Stream<Element> presentElements, Collection<Bytes> removed) {
     removed.forEach(expiryByKey::remove);
     presentElements.limit(MAX_SIZE).forEach(each -> expiryByKey.put(each.key(), each.endMs()));

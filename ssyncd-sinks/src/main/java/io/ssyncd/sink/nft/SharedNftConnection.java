@@ -39,7 +39,6 @@ final class SharedNftConnection implements AutoCloseable {
     this.opener = opener;
   }
 
-  /** Waits for exclusive access to the connection, and then runs the operation. */
   <T> T runWithConnectionLocked(BlockingMapOperation<T> work)
       throws IOException, InterruptedException, FencedException {
     lock.lockInterruptibly();

@@ -262,7 +262,6 @@ public final class BackupListener implements AutoCloseable {
     }
   }
 
-  /** Starts serving a connection that was accepted on the server socket {@code listeningSocket}. */
   void startConnection(Socket socket, ServerSocket listeningSocket) throws IOException {
     socket.setTcpNoDelay(true);
     socket.setKeepAlive(true);

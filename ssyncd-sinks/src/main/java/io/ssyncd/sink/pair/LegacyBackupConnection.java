@@ -94,10 +94,6 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
     return depth.get();
   }
 
-  /**
-   * Returns whether some sessions cannot be sent because this host's Pound lacks their service or
-   * backend.
-   */
   boolean hasSessionsWithUnknownServiceOrBackend() {
     return hasUnmappableSessions;
   }

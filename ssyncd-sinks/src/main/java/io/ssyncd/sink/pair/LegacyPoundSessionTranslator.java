@@ -65,10 +65,6 @@ final class LegacyPoundSessionTranslator {
     return key.isLabelled() ? (HttpKey) localRecords.here(key).orElse(null) : key;
   }
 
-  /**
-   * Returns whether some sessions could not be translated because this host's Pound lacks their
-   * service or backend.
-   */
   boolean hasUntranslatableSessions() {
     return !unmappable.isEmpty();
   }

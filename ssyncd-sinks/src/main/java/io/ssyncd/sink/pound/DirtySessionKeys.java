@@ -52,7 +52,6 @@ final class DirtySessionKeys {
     }
   }
 
-  /** Marks one session as dirty. */
   synchronized void add(HttpKey key) {
     if (!allDirty) {
       keys.add(key);
@@ -62,7 +61,6 @@ final class DirtySessionKeys {
     }
   }
 
-  /** Marks all sessions as dirty. */
   synchronized void markAllDirty() {
     allDirty = true;
     keys = new HashSet<>();

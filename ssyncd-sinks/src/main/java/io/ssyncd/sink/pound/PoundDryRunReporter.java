@@ -19,7 +19,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * Fills the report of a dry run with examples of what a real write to Pound would do.
  *
- * @param replicatedSessions the farm's replicated sessions
  * @param farm the configuration that Pound loaded, or null if it is unknown
  * @param sessionsInPound ssyncd's local copy of the sessions that Pound has reported
  * @param dumpBeforeWrite the dump (full listing) of Pound's sessions on which the dry run is based

@@ -61,8 +61,6 @@ final class PoundSessionDumpScheduler {
   private final Backoff spacing = new Backoff(FIRST_SPACING, LONGEST_SPACING);
 
   /**
-   * Creates the scheduler.
-   *
    * @param writeLock the lock that is held during each write to Pound
    */
   PoundSessionDumpScheduler(PoundLink link, Lock writeLock) {

@@ -108,8 +108,6 @@ public final class PoundSink implements SessionSink {
   }
 
   /**
-   * Creates a writer of replicated sessions that uses the given connection to Pound.
-   *
    * @param tool the poundctl settings; if present, writes are verified with poundctl as well as
    *     with a dump of Pound's sessions
    * @param maintenance tracks the services and backends that are disabled in the leader's Pound

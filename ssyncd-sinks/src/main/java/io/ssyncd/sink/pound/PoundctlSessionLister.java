@@ -79,7 +79,6 @@ final class PoundctlSessionLister {
     wasUnrunnable = objection.isPresent();
   }
 
-  /** Returns the warning about the last failure of poundctl, if there is one. */
   Optional<Warning> warning() {
     return Optional.ofNullable(lastFailure);
   }

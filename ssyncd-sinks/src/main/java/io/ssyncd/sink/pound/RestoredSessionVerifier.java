@@ -44,8 +44,6 @@ final class RestoredSessionVerifier {
   private record MissingSessionsWarning(Warning warning, long raisedAtNanos) {}
 
   /**
-   * Creates the verifier.
-   *
    * @param dumpListener receives the dump when it is complete
    */
   RestoredSessionVerifier(PoundLink link, Feed feed, Consumer<Dump> dumpListener) {

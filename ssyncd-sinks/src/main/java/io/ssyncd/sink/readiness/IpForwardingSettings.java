@@ -45,7 +45,6 @@ public final class IpForwardingSettings {
     return !backends.isEmpty();
   }
 
-  /** Returns whether packets of the given IP version are forwarded from at least one interface. */
   public boolean isForwardingEnabledOnAnyInterface(IpVersion family) throws IOException {
     Path conf = net.resolve(family == IpVersion.IPV6 ? "ipv6/conf" : "ipv4/conf");
     if (isSysctlEnabled(conf.resolve("all/forwarding"))) {

@@ -28,7 +28,6 @@ final class NewestEntryByClient {
 
   private record FarmClientKey(String farm, Bytes clientAddress) {}
 
-  /** Builds the index from all replicated xt_recent tables. */
   static NewestEntryByClient of(TableView replicatedState) {
     Map<String, List<Scope>> farms = new HashMap<>();
     for (Scope scope : replicatedState.counts().keySet()) {

@@ -9,7 +9,6 @@ import org.jspecify.annotations.Nullable;
  * An xt_recent entry that is to be written to the kernel.
  *
  * @param entry the replicated entry
- * @param address the client's address
  * @param existingRow the kernel's current row for that address, or null if there is none
  */
 record RecentEntryToWrite(

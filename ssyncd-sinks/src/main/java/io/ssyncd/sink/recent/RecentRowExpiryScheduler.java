@@ -120,7 +120,6 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
         : table.stampedUntil(Long.MAX_VALUE, tables.clock().width()).size();
   }
 
-  /** Returns the number of pending removals, their limit and the overflow count. */
   NodeStatus.QueueStatus expiredRowRemovalQueueStatus() {
     return new NodeStatus.QueueStatus(
         "removals recent", waiting.get(), MAX_PENDING_ROWS, overflowCount.get());
@@ -157,7 +156,6 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
         Math.min(LONGEST_PAUSE_MS, Math.max(PAUSE_MS, PAUSE_TO_WORK_RATIO * tookMs)));
   }
 
-  /** Removes all rows whose entries have expired. */
   void removeExpiredRows() throws InterruptedException {
     TableView replicatedState = cluster;
     if (replicatedState == null) {

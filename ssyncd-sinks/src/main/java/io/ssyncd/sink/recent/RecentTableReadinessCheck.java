@@ -50,7 +50,6 @@ final class RecentTableReadinessCheck implements ReadinessPoller.Check {
    * watches the entry for a grace period. If the entry disappears, the leader had no space for it
    * either. If it stays, the leader's table is larger than this host's.
    *
-   * @param entry the replicated entry that does not fit
    * @param sinceNanos when the wait began
    * @param fitsInLeaderTable whether the previous test found the leader's table to be larger; this
    *     result is reported during the wait

@@ -30,7 +30,6 @@ final class RecentTableWarningRechecker {
     cluster = table;
   }
 
-  /** Returns whether the cause of the given warning for the given table no longer exists. */
   boolean isWarningResolved(String code, String table) {
     TableView replicatedState = cluster;
     if (replicatedState == null) {
@@ -50,7 +49,6 @@ final class RecentTableWarningRechecker {
     };
   }
 
-  /** Returns whether all problems in a write report have since been resolved. */
   boolean areReportedProblemsResolved(ScopeReport report) {
     TableView replicatedState = cluster;
     if (replicatedState == null || report.complete()) {

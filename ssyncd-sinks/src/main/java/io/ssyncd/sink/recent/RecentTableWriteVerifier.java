@@ -62,7 +62,6 @@ final class RecentTableWriteVerifier {
    * before the write.
    *
    * @param rowBeforeWrite the row before the write, or null if it did not exist
-   * @param rowAfterWrite the row after the write
    * @param addedTimestampCount the number of timestamps that the write added
    */
   static RowVerificationResult verifyRowGainedNewerTimestamp(

@@ -50,8 +50,6 @@ final class RecentWriteExecutor {
   private final XtRecentModule module;
 
   /**
-   * Prepares a write.
-   *
    * @param removals schedules the later removal of written rows
    * @param warnings receives the problems found in the tables
    */

@@ -56,7 +56,6 @@ class StockModuleRecentWriter implements RecentEntryWriter {
     }
   }
 
-  /** Deletes the address from the kernel table. */
   void remove(RecentAddress address) throws IOException {
     sendCommand('-', address);
   }

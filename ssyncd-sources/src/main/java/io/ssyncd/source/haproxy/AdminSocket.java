@@ -82,7 +82,6 @@ public final class AdminSocket implements Closeable {
     throw new IOException("it belongs to another HAProxy process than haproxy.peer");
   }
 
-  /** Runs one command, and returns its output. */
   public String run(String command) throws IOException, InterruptedException {
     StringBuilder output = new StringBuilder();
     stream(

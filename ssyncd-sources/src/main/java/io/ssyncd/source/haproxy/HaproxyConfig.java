@@ -43,7 +43,6 @@ public record HaproxyConfig(
     return 2 * maxEntries;
   }
 
-  /** Returns {@link #peer} for messages. */
   public String peerText() {
     return describe(peer);
   }

@@ -55,7 +55,6 @@ public final class StickEntry {
     return server;
   }
 
-  /** Returns whether the entry names a server. */
   public boolean hasServer() {
     return server.length() > 0 && !hasUnknownServer();
   }

@@ -8,7 +8,6 @@ import java.util.Optional;
  * @param name {@code FAMILY TABLE MAP}, in nft syntax
  * @param identity changes when the map is re-created, as by a reload of the rules, but not when the
  *     map is flushed
- * @param key the key type
  * @param data the data type; {@link FieldTypes#NONE} for a set
  * @param timeoutMs the default timeout of elements, or 0 if there is none
  * @param size the maximum number of elements, or 0 if not declared
@@ -27,7 +26,6 @@ public record MapShape(
     Optional<String> objection,
     boolean intervals) {
 
-  /** Describes a map or set whose keys are single values. */
   public MapShape(
       String name,
       String identity,

@@ -52,8 +52,6 @@ public final class NetfilterEvents implements Closeable {
     /**
      * Called when ssyncd cannot subscribe to netfilter events. The failure may affect all events,
      * or only conntrack's events for new connections.
-     *
-     * @param why the reason for the failure
      */
     void unavailable(String why);
   }

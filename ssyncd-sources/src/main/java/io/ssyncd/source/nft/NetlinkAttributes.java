@@ -41,7 +41,6 @@ final class NetlinkAttributes {
     return at;
   }
 
-  /** Returns a cursor over the attributes that are nested in the current attribute. */
   NetlinkAttributes nestedAttributes() {
     return new NetlinkAttributes(buffer, at + HEADER_BYTES, at + length());
   }

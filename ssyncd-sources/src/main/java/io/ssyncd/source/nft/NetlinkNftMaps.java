@@ -306,7 +306,6 @@ final class NetlinkNftMaps implements NftMaps {
         .putString(NftElementCodec.MAP, map.map());
   }
 
-  /** Returns the kernel's handle of every table. */
   private Map<MapName, Long> readTableHandles() throws IOException {
     Map<MapName, Long> tables = new HashMap<>();
     out.clear().beginMessage(GET_TABLE, NetlinkRequestBuilder.DUMP, 0, 0).endMessage();

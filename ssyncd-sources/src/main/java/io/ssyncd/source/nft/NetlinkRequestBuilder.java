@@ -79,7 +79,6 @@ final class NetlinkRequestBuilder {
     return sequence;
   }
 
-  /** Returns the number of bytes written to the current message so far. */
   int messageLength() {
     return out.position() - messageStart;
   }

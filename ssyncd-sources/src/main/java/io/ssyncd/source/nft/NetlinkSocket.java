@@ -137,11 +137,6 @@ final class NetlinkSocket implements Closeable {
     return OWN_PORT_IDS.contains(port);
   }
 
-  /**
-   * Subscribes to a netlink multicast group.
-   *
-   * @param receiveBufferBytes the size of the socket's receive buffer
-   */
   void joinMulticastGroup(int group, int receiveBufferBytes) throws IOException {
     setBufferSize(SO_RCVBUFFORCE, SO_RCVBUF, receiveBufferBytes);
     setOption(SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, group);

@@ -35,7 +35,6 @@ final class NftChainGraph {
   private final Map<String, Chain> chains = new HashMap<>();
   private boolean dormant;
 
-  /** Returns the named chain, creating it if necessary. */
   Chain getOrCreateChain(String name) {
     return chains.computeIfAbsent(name, unused -> new Chain());
   }

@@ -17,8 +17,6 @@ final class NftClientActivityFilter {
   private final LocalRecordCreationTimes created = new LocalRecordCreationTimes();
 
   /**
-   * Creates a filter that recognises the elements that ssyncd wrote.
-   *
    * @param written returns the record that ssyncd last wrote to the kernel for a key, or null if
    *     unknown
    */

@@ -27,8 +27,6 @@ final class NftCommandRunner {
   private final Path program;
 
   /**
-   * Creates a runner for the nft executable at {@code program}.
-   *
    * @param commandPrefix a command that runs nft in another network namespace; usually empty
    */
   NftCommandRunner(List<String> commandPrefix, Path program) {

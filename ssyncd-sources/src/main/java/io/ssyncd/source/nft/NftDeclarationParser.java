@@ -60,7 +60,6 @@ final class NftDeclarationParser {
   private long handle;
   private final Map<String, String> properties = new HashMap<>();
 
-  /** Returns the maps and sets that were parsed so far. */
   List<MapShape> parsedMaps() {
     return List.copyOf(shapes);
   }

@@ -29,8 +29,6 @@ final class NftElementCache {
   private byte[] flags;
 
   /**
-   * Creates an empty cache.
-   *
    * @param keyBytes the length of every key
    * @param dataBytes the length of every value
    */

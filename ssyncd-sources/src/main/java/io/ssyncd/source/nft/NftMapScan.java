@@ -25,8 +25,6 @@ final class NftMapScan {
   private boolean changed;
 
   /**
-   * Creates a scan of one nftables map.
-   *
    * @param clockSetbackMs the total time by which this host's wall clock has been set back
    * @param stopped returns true to abort the scan, which then throws {@link CancellationException}
    */

@@ -41,8 +41,6 @@ final class NftNewClientDetector implements NetfilterEvents.Listener, Closeable 
   private long lastNanos = System.nanoTime();
 
   /**
-   * Creates a detector for the maps in {@code registry}.
-   *
    * @param requestScan called when all maps should be scanned soon
    * @param flows incremented for each new connection that conntrack reports
    */

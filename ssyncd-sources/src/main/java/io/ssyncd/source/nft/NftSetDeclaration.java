@@ -42,7 +42,6 @@ record NftSetDeclaration(
 
   static final int NAME_ATTRIBUTE = 2;
 
-  /** Parses a set declaration from the attributes of a netlink message. */
   static NftSetDeclaration read(int family, NetlinkAttributes from) {
     String table = "";
     String name = "";

@@ -8,7 +8,6 @@ import org.jspecify.annotations.Nullable;
  * applied.
  *
  * @param key the first element that the kernel rejected, or null if the error names no element
- * @param why the type of error
  * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
 @Deprecated(since = "1.2.0")

@@ -69,7 +69,6 @@ public final class PollSchedule {
   private final double maxShare;
   private final Map<String, TableScanState> tables = new HashMap<>();
 
-  /** Creates an empty schedule with the default CPU limit. */
   public PollSchedule(Duration interval) {
     this(interval, MAX_SHARE);
   }

@@ -46,7 +46,6 @@ public final class Reporter {
     this.health = health;
   }
 
-  /** Returns the replicated state. */
   public TableView table() {
     return intake.table();
   }

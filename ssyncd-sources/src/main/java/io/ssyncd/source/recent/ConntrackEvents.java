@@ -37,7 +37,6 @@ import org.slf4j.LoggerFactory;
  * killed, conntrack exits at the next event because its pipe is broken.
  */
 final class ConntrackEvents {
-  /** The maximum number of bytes per read of conntrack's output. */
   static final int READ_BYTES = 8 * 1024;
 
   private static final long BETWEEN_READS_MS = 20;
@@ -106,7 +105,6 @@ final class ConntrackEvents {
     }
   }
 
-  /** Returns whether the conntrack process is alive. */
   synchronized boolean isRunning() {
     Supervisor run = current;
     return run != null && run.isAlive();

@@ -118,7 +118,6 @@ public final class JiffiesClock {
     this.maxLagDuration = maxLagDuration;
   }
 
-  /** Returns the bit width of the kernel's jiffies counter. */
   public JiffiesWidth width() {
     return width;
   }

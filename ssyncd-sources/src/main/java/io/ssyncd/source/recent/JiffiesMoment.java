@@ -18,8 +18,6 @@ public final class JiffiesMoment {
   private final long wallNanos;
 
   /**
-   * Creates a reference instant.
-   *
    * @param width the bit width of the kernel's counter
    * @param tickNanos the length of a jiffy
    * @param jiffies the extrapolated current value of the counter
@@ -42,7 +40,6 @@ public final class JiffiesMoment {
     this.wallNanos = wallNanos;
   }
 
-  /** Returns the bit width of the kernel's jiffies counter. */
   public JiffiesWidth width() {
     return width;
   }

@@ -21,7 +21,6 @@ public enum JiffiesWidth {
       return jiffies & 0xFFFF_FFFFL;
     }
   },
-  /** A 64-bit kernel. */
   BITS_64 {
     @Override
     public long since(long later, long earlier) {

@@ -256,8 +256,6 @@ public final class KernelTable {
    * Records that a cached kernel row now stands for a newer version of its replicated entry, which
    * postpones ssyncd's deletion of the row on expiry. Does nothing if no row is cached for the
    * entry's address. Nothing is written to the kernel.
-   *
-   * @param entry a newer version of the replicated entry
    */
   public void standsFor(RecentEntry entry) {
     CachedRecentRow known = rows.get(RecentAddress.of(entry.key().address()));

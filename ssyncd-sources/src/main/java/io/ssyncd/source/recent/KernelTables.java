@@ -49,15 +49,10 @@ public final class KernelTables {
     this(config, new ProcTables(config.procDir()));
   }
 
-  /** Creates an instance that accesses the tables through {@code files}. */
   public KernelTables(RecentConfig config, TableFiles files) {
     this(config, files, JiffiesClock.of(config, files, JiffiesWidth.ofThisKernel()));
   }
 
-  /**
-   * Creates an instance that accesses the tables through {@code files} and uses the given jiffies
-   * clock.
-   */
   public KernelTables(RecentConfig config, TableFiles files, JiffiesClock clock) {
     this(config, files, clock, HostClock.system());
   }
@@ -102,8 +97,6 @@ public final class KernelTables {
    *
    * <p>If the clock was set forward less than {@code life} ago, entries appear older than they are.
    * This method then returns {@link Long#MIN_VALUE}, so that no entry expires.
-   *
-   * @param life the lifetime of an entry
    */
   public long overUntil(Duration life) {
     long now = wall.millis();

@@ -3,10 +3,8 @@ package io.ssyncd.source.recent;
 /**
  * Describes a row of an xt_recent table that could not be parsed.
  *
- * @param table the table's name
  * @param line the 1-based line number
  * @param offset the 0-based byte offset of the error in the table's text
- * @param problem a description of the error
  * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
 @Deprecated(since = "1.2.0")

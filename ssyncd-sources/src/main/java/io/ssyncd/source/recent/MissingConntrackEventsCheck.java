@@ -44,8 +44,6 @@ final class MissingConntrackEventsCheck {
   private long firstClientNanos;
 
   /**
-   * Creates the check.
-   *
    * @param runningWithoutEvents returns whether conntrack is running but has never reported a flow
    * @param eventsSysctl the sysctl file that contains 0 if conntrack events are disabled
    */

@@ -45,7 +45,6 @@ public final class ProcTables implements TableFiles {
    */
   private final AtomicReference<byte @Nullable []> reusableBuffer = new AtomicReference<>();
 
-  /** Creates an instance for the table files in {@code directory}. */
   public ProcTables(Path directory) {
     this.directory = directory;
   }

@@ -17,7 +17,6 @@ public final class RecentRow {
   /**
    * Creates a row without copying the array.
    *
-   * @param address the client's address
    * @param ttl the IP TTL, from 0 to 255
    * @param stamps at least one timestamp in raw jiffies, oldest first
    */
@@ -35,7 +34,6 @@ public final class RecentRow {
     return new RecentRow(address, ttl, stamps.clone());
   }
 
-  /** Returns the client's IP address. */
   public RecentAddress address() {
     return address;
   }

@@ -54,8 +54,6 @@ public final class RecentTableParser {
   private boolean skipping;
 
   /**
-   * Creates a parser for one read of a table.
-   *
    * @param table the table's name, for error messages
    * @param width the bit width of the kernel's jiffies counter
    * @param handler receives the parsed rows

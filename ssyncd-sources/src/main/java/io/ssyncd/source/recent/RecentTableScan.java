@@ -25,8 +25,6 @@ final class RecentTableScan implements RowHandler {
   private int malformed;
 
   /**
-   * Starts a scan.
-   *
    * @param includeUnchanged whether to collect unchanged rows as well
    */
   RecentTableScan(KernelTable table, boolean includeUnchanged) {
@@ -98,7 +96,6 @@ final class RecentTableScan implements RowHandler {
     return malformed == 0;
   }
 
-  /** Returns the cached rows that this scan did not find. */
   List<CachedRecentRow> cachedRowsMissingFromScan() {
     if (seen >= table.rows.size()) {
       return List.of();

@@ -34,7 +34,6 @@ public final class RowView {
     this.width = width;
   }
 
-  /** Returns the client's IP address. */
   public RecentAddress address() {
     return address;
   }
