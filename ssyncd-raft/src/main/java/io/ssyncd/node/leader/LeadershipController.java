@@ -117,7 +117,7 @@ public final class LeadershipController {
     Rule rule = decision.rule();
     log.atLevel(rule == Rule.UNREADY_LEADER ? Level.WARN : Level.INFO)
         .log(
-            "{}, because {} (rule {}).",
+            "{} because {} (rule {}).",
             target.equals(settings.self())
                 ? "Requesting leadership"
                 : "Handing leadership over to " + target,
