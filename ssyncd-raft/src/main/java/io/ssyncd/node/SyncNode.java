@@ -103,7 +103,8 @@ public final class SyncNode implements AutoCloseable {
     this.endpoints = List.copyOf(endpoints);
     this.configured = config.feeds();
     this.services = new ClusterServiceRegistry(services);
-    this.table = new SessionTable(this.services.servicesByCode());
+    this.table =
+        new SessionTable(this.services.servicesByCode(), HostClock.system()::clusterTimeMillis);
     this.tuning = tuning;
     this.host = host;
     this.lifecycle = new NodeLifecycle(config);

@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.function.LongSupplier;
 
 /**
  * The time of the last clear or purge of each farm, table and map. A time never expires, because a
@@ -15,6 +16,12 @@ import java.util.OptionalLong;
  */
 final class ClearOrPurgeTimes {
   static final int MAX_TIMES = 4096;
+
+  /**
+   * A time that is further in the future came from a wrong clock. It would make every new record
+   * look like a leftover, so readers ignore it and the next command for its target replaces it.
+   */
+  private static final long MAX_AHEAD_MS = 60_000;
 
   /** A total order, so that all members choose the same time at the limit. */
   private static final Comparator<ClearOrPurgeWatermark> OLDEST_FIRST =
@@ -26,6 +33,18 @@ final class ClearOrPurgeTimes {
 
   /** How often this process has reached the limit. Not replicated. */
   long overflows;
+
+  /**
+   * Applies a command's time.
+   *
+   * @param proposedAtMs the time of the log entry, which is the same on all members
+   */
+  void advance(ClearOrPurgeWatermark time, long proposedAtMs) {
+    if (atMs(time.target(), proposedAtMs) < 0) {
+      times.remove(time.target());
+    }
+    advance(time);
+  }
 
   /**
    * At the limit, the oldest time of a table becomes a time of its whole record kind. That can keep
@@ -46,19 +65,22 @@ final class ClearOrPurgeTimes {
     }
   }
 
-  OptionalLong lastMs(Scope scope) {
+  OptionalLong lastMs(Scope scope, LongSupplier clusterTimeMs) {
+    if (times.isEmpty()) {
+      return OptionalLong.empty();
+    }
+    long nowMs = clusterTimeMs.getAsLong();
     long latest =
-        times.isEmpty()
-            ? -1
-            : Math.max(
-                atMs(ClearOrPurgeTarget.of(scope.kind(), scope)),
-                atMs(ClearOrPurgeTarget.of(scope.kind(), null)));
+        Math.max(
+            atMs(ClearOrPurgeTarget.of(scope.kind(), scope), nowMs),
+            atMs(ClearOrPurgeTarget.of(scope.kind(), null), nowMs));
     return latest < 0 ? OptionalLong.empty() : OptionalLong.of(latest);
   }
 
-  private long atMs(ClearOrPurgeTarget target) {
+  /** Returns -1 if the target has no time, or one that is too far in the future. */
+  private long atMs(ClearOrPurgeTarget target, long nowMs) {
     ClearOrPurgeWatermark time = times.get(target);
-    return time == null ? -1 : time.atMs();
+    return time == null || time.atMs() > nowMs + MAX_AHEAD_MS ? -1 : time.atMs();
   }
 
   List<ClearOrPurgeWatermark> all() {

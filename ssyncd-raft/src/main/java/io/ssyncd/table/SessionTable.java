@@ -35,6 +35,7 @@ import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
@@ -99,6 +100,8 @@ public final class SessionTable implements TableView, StateMachine {
    */
   private TableState state;
 
+  private final LongSupplier clusterTimeMs;
+
   /** Creates an empty state without additional state machines. */
   public SessionTable() {
     this(Map.of());
@@ -113,6 +116,17 @@ public final class SessionTable implements TableView, StateMachine {
    *     under the write lock, so they must return quickly
    */
   public SessionTable(Map<Integer, ? extends StateMachine> services) {
+    this(services, System::currentTimeMillis);
+  }
+
+  /**
+   * Creates an empty state with additional state machines and a clock.
+   *
+   * @param clusterTimeMs lets {@link #clearedOrPurgedAtMs} ignore a time in the future; applying an
+   *     entry never reads it
+   */
+  public SessionTable(Map<Integer, ? extends StateMachine> services, LongSupplier clusterTimeMs) {
+    this.clusterTimeMs = clusterTimeMs;
     state = new TableState(Collections.unmodifiableSortedMap(new TreeMap<>(services)));
   }
 
@@ -344,7 +358,7 @@ public final class SessionTable implements TableView, StateMachine {
 
   @Override
   public OptionalLong clearedOrPurgedAtMs(Scope scope) {
-    return withReadLock(s -> s.clearOrPurgeTimes.lastMs(scope));
+    return withReadLock(s -> s.clearOrPurgeTimes.lastMs(scope, clusterTimeMs));
   }
 
   /**

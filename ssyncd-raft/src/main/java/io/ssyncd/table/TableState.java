@@ -105,10 +105,10 @@ final class TableState {
       return apply(batch);
     } else if (entry instanceof Entry.Open open) {
       return applyUnlessDuplicateRequest(
-          index, open.request(), () -> startNewLeaderEpoch(index, open.ingester()));
+          index, atMs, open.request(), () -> startNewLeaderEpoch(index, open.ingester()));
     } else if (entry instanceof Entry.Command command) {
       return applyUnlessDuplicateRequest(
-          index, command.request(), () -> applyOperation(command.operation()));
+          index, atMs, command.request(), () -> applyOperation(command.operation()));
     } else if (entry instanceof Entry.Restore restore) {
       return apply(index, restore);
     } else if (entry instanceof Entry.Purge purge) {
@@ -189,12 +189,14 @@ final class TableState {
     return Outcome.APPLIED;
   }
 
-  private Outcome applyUnlessDuplicateRequest(long index, UUID request, Runnable effect) {
+  private Outcome applyUnlessDuplicateRequest(
+      long index, long atMs, UUID request, Runnable effect) {
     if (requests.findResult(request) != null) {
       return Outcome.DUPLICATE;
     }
     effect.run();
-    ClearOrPurgeWatermark.decodeFromRequestId(request).ifPresent(clearOrPurgeTimes::advance);
+    ClearOrPurgeWatermark.decodeFromRequestId(request)
+        .ifPresent(time -> clearOrPurgeTimes.advance(time, atMs));
     requests.rememberResultForDeduplication(
         request, new AppliedRequests.RequestResult(index, Outcome.APPLIED));
     return Outcome.APPLIED;

@@ -39,7 +39,8 @@ public interface TableView {
 
   /**
    * Returns when an operator last cleared the farm, table or map, or purged one of its records.
-   * Returns empty if neither has happened.
+   * Returns empty if neither has happened. A time that is more than a minute in the future is
+   * ignored.
    *
    * <p>The time is in milliseconds by the cluster's clock; an implementation may convert it to this
    * host's clock. The time is replicated, so it survives restarts and snapshots, unlike {@link

@@ -11,7 +11,10 @@ import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
+import io.ssyncd.table.ClearOrPurgeWatermark;
+import io.ssyncd.table.ClearOrPurgeWatermark.ClearOrPurgeTarget;
 import io.ssyncd.table.SavedTable;
+import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.UnusableSnapshotException;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -101,6 +104,25 @@ class SnapshotsTest {
     restore("b", file);
 
     assertThat(cluster.node("b").table().clearedOrPurgedAtMs(farm)).hasValue(clearedAtMs);
+  }
+
+  @Test
+  void restoreMovesATimeInTheFutureToThePresent() throws Exception {
+    Scope farm = session("k", 1).key().scope();
+    long nowMs = System.currentTimeMillis();
+    UUID request =
+        new ClearOrPurgeWatermark(ClearOrPurgeTarget.of(Kind.HTTP, farm), nowMs + 86_400_000)
+            .encodeAsNewRequestId();
+    byte[] clear = EntryCodec.encode(new Entry.Command(request, ClearOrPurgeWatermark.NO_OP));
+    SessionTable ahead = new SessionTable();
+    ahead.apply(1, EntryCodec.withForm(clear, EntryCodec.CLEAR_OR_PURGE_TIMES));
+    ByteArrayOutputStream file = new ByteArrayOutputStream();
+    ahead.captureBackup().writeTo(file, "loopback", "a", nowMs);
+
+    restore("b", file.toByteArray());
+
+    assertThat(cluster.node("b").table().clearedOrPurgedAtMs(farm).orElseThrow())
+        .isBetween(nowMs, System.currentTimeMillis());
   }
 
   @Test

@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class ClearOrPurgeWatermarkTest {
-  private static final long AT_MS = 1_800_000_000_000L;
+  private static final long AT_MS = 1_700_000_000_000L;
+  private static final long YEAR_MS = 365 * 86_400_000L;
   private static final Scope SHOP = Scope.farm("shop");
 
   private final SessionTable table = new SessionTable();
@@ -79,6 +80,34 @@ class ClearOrPurgeWatermarkTest {
     assertThat(table.clearedOrPurgedAtMs(SHOP)).hasValue(AT_MS + 2);
     assertThat(table.clearedOrPurgedAtMs(Scope.farm("blog"))).hasValue(AT_MS + 1);
     assertThat(table.clearedOrPurgedAtMs(Scope.table("shop"))).isEmpty();
+  }
+
+  @Test
+  void ignoresTimeInTheFutureWithoutHidingTheTimeOfAFarm() {
+    long nowMs = System.currentTimeMillis();
+    watermark(Kind.HTTP, SHOP, AT_MS);
+    watermark(Kind.HTTP, null, nowMs + YEAR_MS);
+
+    assertThat(table.isStaleCopyOfDeletedRecord(session("shop", nowMs))).isFalse();
+    assertThat(table.clearedOrPurgedAtMs(SHOP)).hasValue(AT_MS);
+  }
+
+  @Test
+  void nextCommandReplacesTimeInTheFutureAlsoOnAMemberThatAppliesItLate() throws IOException {
+    storeTimes();
+    watermark(Kind.HTTP, SHOP, AT_MS + YEAR_MS);
+    SessionTable restarted = fromSnapshot();
+    UUID request =
+        new ClearOrPurgeWatermark(
+                ClearOrPurgeWatermark.ClearOrPurgeTarget.of(Kind.HTTP, SHOP), AT_MS)
+            .encodeAsNewRequestId();
+    byte[] entry = EntryCodec.encode(new Entry.Command(request, ClearOrPurgeWatermark.NO_OP));
+
+    table.apply(++index, AT_MS, entry);
+    restarted.apply(index, AT_MS, entry);
+
+    assertThat(table.clearedOrPurgedAtMs(SHOP)).hasValue(AT_MS);
+    assertThat(restarted.digest()).isEqualTo(table.digest());
   }
 
   @Test

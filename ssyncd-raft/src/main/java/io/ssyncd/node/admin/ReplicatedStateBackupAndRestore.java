@@ -12,6 +12,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.ClusterService;
+import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.RestoreRefusedException;
 import io.ssyncd.node.RestoreReport;
@@ -218,7 +219,7 @@ public final class ReplicatedStateBackupAndRestore {
                 + Instant.ofEpochMilli(unfinished.savedAtMs())
                 + " is in progress or was interrupted after "
                 + unfinished.records()
-                + " records. The replicated state is unchanged so far.");
+                + " records. The replicated records are unchanged so far.");
   }
 
   /** Commits one restore step. Steps are idempotent, so a duplicate commit is harmless. */
@@ -284,8 +285,11 @@ public final class ReplicatedStateBackupAndRestore {
       if (!part.isEmpty()) {
         commitRecordBatch();
       }
+      // The times precede the END step, so that no failure leaves the records without them.
       for (ClearOrPurgeWatermark time : times) {
-        PurgeCoordinator.commitTime(proposer, time);
+        // A time in the future would displace the current one, and then be ignored.
+        long atMs = Math.min(time.atMs(), HostClock.system().clusterTimeMillis());
+        PurgeCoordinator.commitTime(proposer, new ClearOrPurgeWatermark(time.target(), atMs));
       }
     }
 
