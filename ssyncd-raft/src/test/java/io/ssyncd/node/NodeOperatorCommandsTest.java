@@ -272,6 +272,20 @@ class NodeOperatorCommandsTest {
   }
 
   @Test
+  void restartedFeedCatchesUpOnPurges() throws Exception {
+    startLeaderWithTwoSessions();
+    ScriptedEndpoint stopped = cluster.farmEndpoint("b");
+    await().atMost(AWAIT_TIMEOUT).until(() -> stopped.forgotDeleted);
+    cluster.node("a").execute(new Operation.StopFeed(F1)).get(10, TimeUnit.SECONDS);
+    await().atMost(AWAIT_TIMEOUT).until(() -> stopped.count("close") == 1);
+
+    cluster.node("a").execute(new Operation.StartFeed(F1)).get(10, TimeUnit.SECONDS);
+
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").count("close") == 0);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").forgotDeleted);
+  }
+
+  @Test
   void farmReplicationStaysStoppedAfterRestart() throws Exception {
     startLeaderWithTwoSessions();
     cluster.node("a").execute(new Operation.StopFeed(F1)).get(10, TimeUnit.SECONDS);

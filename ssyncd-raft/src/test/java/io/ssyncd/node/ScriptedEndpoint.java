@@ -74,6 +74,8 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
 
   volatile boolean sendsNoEvents;
   volatile boolean unwritten;
+  volatile boolean forgotDeleted;
+
   private volatile Runnable writeRequestHandler = () -> {};
   volatile @Nullable Warning unprepared;
 
@@ -209,6 +211,11 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   @Override
   public void takenInElsewhere(Predicate<Scope> which) {
     elsewhere = which;
+  }
+
+  @Override
+  public void forgetDeleted(TableView table) {
+    forgotDeleted = true;
   }
 
   @Override

@@ -65,7 +65,7 @@ public final class LocalClearCommandExecutor implements TableListener {
    */
   private final Map<Feed, Warning> failures = new ConcurrentHashMap<>();
 
-  /** The same for {@link Endpoint#forgetDeleted}. */
+  /** For each feed, the warning about the last failed call of {@link Endpoint#forgetDeleted}. */
   private final Map<Feed, Warning> diskFailures = new ConcurrentHashMap<>();
 
   public LocalClearCommandExecutor(
@@ -155,6 +155,13 @@ public final class LocalClearCommandExecutor implements TableListener {
     loop.execute(
         () ->
             feeds.listOpenFeedsOfKinds(List.of(Kind.values())).forEach(this::forgetDeletedRecords));
+  }
+
+  /** Catches up on the purges that were applied while the feed was stopped. */
+  public void onOpened(LocalFeed local) {
+    if (canDetectReplayedClearCommands() && local.isOpen()) {
+      forgetDeletedRecords(local);
+    }
   }
 
   private void forgetDeletedRecords(LocalFeed local) {

@@ -238,7 +238,7 @@ public final class NodeComponents {
             freshness,
             promotion::leaderTerm,
             () -> loop.execute(this::onRecordsRestoredWithoutQuorum));
-    this.clears = new LocalClearCommandExecutor(raft, feeds, loop, table);
+    this.clears = new LocalClearCommandExecutor(raft, feeds, loop, toWrite);
     this.restorer = new LocalReplicaRestorer(config, tuning, loop, feeds, writes);
     this.unrestorableRecords = new UnrestorableRecordsCheck(config, table, feeds);
     this.readiness =
@@ -493,6 +493,7 @@ public final class NodeComponents {
   private final class FeedLifecycleListener implements LocalFeedRegistry.FeedStartStopListener {
     @Override
     public void onOpened(LocalFeed feed) {
+      clears.onOpened(feed);
       merge.addForwarderIfSupported(feed);
       endpointRequests.onOpened(feed);
       LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
