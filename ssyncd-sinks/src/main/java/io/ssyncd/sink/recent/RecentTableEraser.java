@@ -137,8 +137,9 @@ final class RecentTableEraser {
                           Staleness.Use.RESTORED)
                       .isLeftover();
       if (!tables.selects(name)
-          || runWithTableLocked(name, failures, (locked, to) -> deleteRows(locked, to, leftover))
-              .isEmpty()) {
+          || (runWithTableLocked(name, failures, (locked, to) -> deleteRows(locked, to, leftover))
+                  .isEmpty()
+              && !tables.names().contains(name))) {
         table.eraseRestoredRowsExcept(Map.of());
       }
     }

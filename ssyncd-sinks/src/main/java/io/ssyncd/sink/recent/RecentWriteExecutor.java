@@ -198,7 +198,8 @@ final class RecentWriteExecutor {
 
   /**
    * Returns a test for entries whose client has since used another backend on this host. Reads the
-   * farm's other tables only if this write may add or refresh a row on a host with clients.
+   * farm's other tables only if this write may add or refresh a row on a host with clients. A
+   * refresh counts, because it too would send the client back to its old backend.
    */
   private Predicate<RecentEntry> findLocallySupersededEntries(
       List<RecentEntry> entries, Map<RecentAddress, RecentRow> rows, @Nullable JiffiesMoment moment)

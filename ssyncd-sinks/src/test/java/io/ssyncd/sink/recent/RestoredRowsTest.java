@@ -1,6 +1,7 @@
 package io.ssyncd.sink.recent;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.node.WriteOrder;
@@ -220,6 +221,56 @@ class RestoredRowsTest extends RealTablesFixture {
     replicateEntry("T", FIRST, 1000);
 
     assertThat(write(daemon, "T").applied()).isEqualTo(1);
+  }
+
+  @Test
+  void failedRewriteKeepsTheMarksOfTheOtherRows() throws Exception {
+    replicateEntry("T", FIRST, 1000);
+    write(daemon, "T");
+    Path obstacle = Files.createDirectories(data.resolve("T.restored.tmp/obstacle"));
+
+    assertThatIOException().isThrownBy(() -> daemon.forgetDeleted(cluster.table()));
+    Files.delete(obstacle);
+    Files.delete(obstacle.getParent());
+    daemon.forgetDeleted(new InMemoryReplicatedState().table());
+
+    assertThat(addresses("T")).isEmpty();
+  }
+
+  /** A failed append leaves such a file, and so does a release that does not write the file. */
+  @Test
+  void doesNotReplicateTheRestoreTimeOfARowThatTheFileLacks() throws Exception {
+    replicateEntry("T", FIRST, 60_000);
+    write(daemon, "T");
+    byte[] incomplete = Files.readAllBytes(data.resolve("T.restored"));
+    replicateEntry("T", SECOND, 60_000);
+    write(daemon, "T");
+    Files.write(data.resolve("T.restored"), incomplete);
+    addByHand("T", BY_HAND);
+    restart();
+
+    daemon.source().start(cluster);
+    await().until(() -> !cluster.acceptedMutations().isEmpty());
+    addByHand("T", "10.8.0.2");
+    await()
+        .until(
+            () -> cluster.acceptedMutations().stream().anyMatch(put -> isPutOf(put, "10.8.0.2")));
+
+    assertThat(cluster.acceptedMutations()).noneMatch(put -> isPutOf(put, SECOND));
+  }
+
+  @Test
+  void doesNotRefreshARowWhoseClientHasSinceChangedItsBackend() throws Exception {
+    follower.sendUdpPacketsToSelf(FIRST, 1);
+    follower.createRecentTable(OLD_BACKEND, false);
+    addByHand(OLD_BACKEND, FIRST);
+    awaitLaterTick();
+    replicateEntry(OLD_BACKEND, FIRST, 1);
+    awaitLaterTick();
+    // The row keeps the TTL of its packet, so this counts as the client's next request.
+    addByHand(NEW_BACKEND, FIRST);
+
+    assertThat(write(daemon, OLD_BACKEND).applied()).isZero();
   }
 
   @Test

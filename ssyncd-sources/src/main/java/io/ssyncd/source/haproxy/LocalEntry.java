@@ -69,7 +69,8 @@ public record LocalEntry(StickEntry entry, Origin origin) {
     if (origin == Origin.SENT || origin == Origin.VERIFIED) {
       return Staleness.Use.RESTORED;
     }
-    // The zeros that an erasure leaves behind reappear in the next full read, but are no use.
+    // An erased entry reappears with zeros in the next full read. That does not mean that a client
+    // used it.
     return wasUsedAtUnknownTime() && isErasable()
         ? Staleness.Use.UNDATED
         : Staleness.Use.at(entry.usedMs());

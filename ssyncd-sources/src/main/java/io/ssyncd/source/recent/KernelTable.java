@@ -212,11 +212,11 @@ public final class KernelTable {
   }
 
   /**
-   * Like {@link #isRestored}, for a row whose entry is replicated. If the earlier process left no
-   * file, any row that no packet has hit (IP TTL 0) counts.
+   * Like {@link #isRestored}, for a row whose entry is replicated. Any row that no packet has hit
+   * (IP TTL 0) counts too, because the file of restored rows may be missing or incomplete.
    */
   public boolean isRestoredCopy(RecentRow row) {
-    return isRestored(row) || (row.ttl() == 0 && !restored.wasLoaded());
+    return row.ttl() == 0 || isRestored(row);
   }
 
   /**

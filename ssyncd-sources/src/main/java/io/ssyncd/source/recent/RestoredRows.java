@@ -41,7 +41,6 @@ final class RestoredRows {
   private final @Nullable Path file;
   private final Map<RecentAddress, Long> fingerprints = new HashMap<>();
   private final Map<RecentAddress, Long> unsaved = new HashMap<>();
-  private boolean loaded;
   private boolean failing;
   private boolean overflowed;
 
@@ -67,19 +66,13 @@ final class RestoredRows {
 
   private void load(ByteBuffer from) throws IOException {
     byte[] boot = Files.readAllBytes(BOOT_ID);
-    loaded = Arrays.equals(boot, Arrays.copyOf(from.array(), boot.length));
-    if (loaded) {
+    if (Arrays.equals(boot, Arrays.copyOf(from.array(), boot.length))) {
       from.position(boot.length);
       while (from.remaining() >= ENTRY_BYTES) {
         fingerprints.put(
             new RecentAddress(from.get() != 0, from.getLong(), from.getLong()), from.getLong());
       }
     }
-  }
-
-  /** Returns whether the rows of the previous daemon process are known. */
-  synchronized boolean wasLoaded() {
-    return loaded;
   }
 
   /** Returns whether ssyncd wrote the row, and nothing has changed it since. */
