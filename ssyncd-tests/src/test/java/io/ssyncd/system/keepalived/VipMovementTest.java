@@ -100,6 +100,7 @@ class VipMovementTest {
                     .allMatch(
                         each ->
                             each.isAliveAndNotSuspended()
+                                && each.status().isPresent()
                                 && !each.hasWarning("vip-refused")
                                 && !each.hasWarning("vip-elsewhere")));
     return balancers.awaitServingLeader();
