@@ -193,6 +193,11 @@ public final class LeadershipController {
         }
       }
       servedAloneWarning = null;
+    } else if (facts.raft().leads() && facts.raft().quorum() && servedAloneWarning != null) {
+      servedAloneWarning =
+          ClusterWarning.SERVED_ALONE.createWarning(
+              "This member served clients without a quorum. It is now replicating the sessions from"
+                  + " that time.");
     } else if (decision.rule() == Rule.SERVED_ALONE && decision.transferTo() != null) {
       servedAloneWarning =
           ClusterWarning.SERVED_ALONE.createWarning(
@@ -218,8 +223,8 @@ public final class LeadershipController {
       String holder = decision.state().eligibleVipHolder();
       found.add(
           VipWarning.VIP_ELSEWHERE.createWarning(
-              "This member is the leader but does not hold the VIP, so new sessions are not"
-                  + " replicated. "
+              "This member is the leader but does not hold the VIP, so it replicates only the"
+                  + " sessions that the holder forwards. "
                   + (holder == null
                       ? "No other eligible member holds the VIP."
                       : holder + " holds the VIP.")));

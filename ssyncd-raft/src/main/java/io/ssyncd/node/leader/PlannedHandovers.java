@@ -16,6 +16,8 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Carries out the leadership transfers that an operator requests (Ongaro's dissertation, section
@@ -38,6 +40,8 @@ public record PlannedHandovers(
   private static final Duration MAX_DELAY = Duration.ofSeconds(6);
 
   private static final Duration POLL = Duration.ofMillis(50);
+
+  private static final Logger log = LoggerFactory.getLogger(PlannedHandovers.class);
 
   /**
    * @param member the successor, or null for the best one
@@ -91,7 +95,7 @@ public record PlannedHandovers(
           && MemberReadinessRanking.hasFewerOutages(facts.local().readiness(), best.readiness())) {
         return refuse(best.name() + " cannot serve clients (" + best.readiness().describe() + ")");
       }
-      return services.transferLeadershipAndNotifyServices(raft, best.name());
+      return start(best.name());
     }
     Optional<LogMember> successor =
         raft.members().stream().filter(one -> one.name().equals(member)).findFirst();
@@ -113,7 +117,12 @@ public record PlannedHandovers(
                   .choose("Run ssyncdctl maintenance off", "Call node().takeOutOfService(false)")
               + " on that member first.");
     }
-    return services.transferLeadershipAndNotifyServices(raft, member);
+    return start(member);
+  }
+
+  private CompletableFuture<Void> start(String successor) {
+    log.info("Transferring leadership to {} on request.", successor);
+    return services.transferLeadershipAndNotifyServices(raft, successor);
   }
 
   private static CompletableFuture<Void> refuse(String why) {

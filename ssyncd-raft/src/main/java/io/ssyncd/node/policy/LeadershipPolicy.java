@@ -335,7 +335,12 @@ public final class LeadershipPolicy {
       if (better == null) {
         return;
       }
-      String why = better.name() + " is better prepared to serve clients; " + own.describe();
+      String why =
+          "this leader is not ready ("
+              + own.describe()
+              + "), and "
+              + better.name()
+              + " is better prepared";
       Peer successor = betterLeader(this::hasLasted);
       long pause = Math.min(Math.max(settings.transferPause(), 2 * state.unreadyPause), MINUTE);
       if (successor != null && mayHandOver() && transferAfterPause(successor.name(), why, pause)) {
@@ -392,11 +397,12 @@ public final class LeadershipPolicy {
       if (!needsLeadership()) {
         return;
       }
-      String why = "this member served clients without a quorum and is waiting to become leader";
+      String why =
+          "this member may have sessions that only it knows, and is waiting to become leader";
       if (isFollower() && local.caughtUp() && now - state.quorumSince >= settings.settleTime()) {
         transferAfterPause(
             settings.self(),
-            "this member received traffic while there was no quorum",
+            "this member may have sessions that only it knows",
             settings.transferPause());
       }
       if (!isPromoted()
@@ -435,8 +441,7 @@ public final class LeadershipPolicy {
       long wait =
           !returning && eligibleHolder() != null ? 2 * HOLDER_RESPONSE_TIME : HOLDER_RESPONSE_TIME;
       if (best(facts, Peer::unreplicated) != null) {
-        track(
-            STANDING_BY, "a member that served clients without a quorum is about to become leader");
+        track(STANDING_BY, "a member with unreplicated sessions is about to become leader");
       } else if ((isNewFailoverLeader(wait) || (returning && state.transferring))
           && anyPeer(Peer::holdsVip)) {
         track(
@@ -452,7 +457,15 @@ public final class LeadershipPolicy {
      */
     private void serveWithoutQuorum() {
       if (!raft.quorum() && local.restored() && !othersServeMore()) {
-        String why = "there is no quorum, but records were restored from the local replica";
+        // Every change of leader interrupts the quorum for a moment.
+        boolean brief =
+            !raft.leads()
+                && now - state.noQuorumSince < Math.min(settings.minOutage(), settings.deadline());
+        String why =
+            (brief
+                    ? "this member is waiting for the next leader, and its"
+                    : "there is no quorum, but this member's")
+                + " proxies hold the replicated records";
         if (settings.vipFollowsLeader() && vip.absent()) {
           track(STANDING_BY, why);
         } else {
@@ -514,7 +527,7 @@ public final class LeadershipPolicy {
       if (now - state.noQuorumSince >= (writing ? 2 : 1) * settings.deadline()
           || (!raft.quorum() && local.restored())) {
         trackByRank(
-            "the quorum has been lost for longer than the promotion.deadline setting allows");
+            "there has been no quorum for promotion.deadline, so this member may serve alone");
       }
     }
 
@@ -885,7 +898,7 @@ public final class LeadershipPolicy {
               ? local.changesCommitted()
               : vip.absent() || (isPastDeadline() && !isPromoted()))) {
         sessions = LocalSessions.NONE;
-      } else if (sessions == LocalSessions.FROM_BEFORE_CLUSTER && raft.leads()) {
+      } else if (sessions == LocalSessions.FROM_BEFORE_CLUSTER && raft.leads() && raft.quorum()) {
         sessions = LocalSessions.UNREPLICATED;
       } else if (sessions == LocalSessions.FROM_BEFORE_CLUSTER
           && local.caughtUp()
