@@ -130,6 +130,24 @@ class QuorumLossRecoveryTest {
   }
 
   @Test
+  void vipHolderThatStartsWithoutQuorumDoesNotWaitForTheDeadline() throws Exception {
+    cluster.deadline = Duration.ofHours(1);
+    cluster.startAll();
+    cluster.addresses.get("a").add(vip);
+    cluster.electAndAwaitIngest("a");
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
+    cluster.stop("b");
+    cluster.log.depose();
+
+    cluster.addresses.get("b").add(vip);
+    cluster.start("b");
+
+    awaitTrack("b", "50");
+    assertThat(cluster.farmEndpoint("b").localRecords).hasSize(1);
+  }
+
+  @Test
   void formerLeaderRequestsLeadershipToCommitUnreplicatedSessions() throws Exception {
     cluster.startAll();
     cluster.addresses.get("a").add(vip);

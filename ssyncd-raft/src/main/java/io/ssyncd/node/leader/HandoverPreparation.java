@@ -105,8 +105,9 @@ public final class HandoverPreparation {
             (done, error) -> {
               if (error != null) {
                 log.warn(
-                    "The leader could not read its stick tables before a handover or reload ({})."
-                        + " Entries that were cleared since its last read may return.",
+                    "The leader could not read its stick tables before a handover or reload, or"
+                        + " runs a release before 1.2.0 ({}). Entries that were cleared since its"
+                        + " last read may return.",
                     error.toString());
               }
               return null;

@@ -2,6 +2,7 @@ package io.ssyncd.node.leader;
 
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.policy.Decision;
@@ -132,7 +133,11 @@ public final class LeadershipController {
                     result.complete(null);
                   } else {
                     failedTransfers.incrementAndGet();
-                    log.warn("The leadership transfer to {} failed: {}", target, error.toString());
+                    log.warn(
+                        "The leadership transfer to {} failed, and is retried if its rule still"
+                            + " applies: {}",
+                        target,
+                        FailureCause.messageOf(FailureCause.unwrap(error)));
                     result.completeExceptionally(error);
                   }
                 });

@@ -27,9 +27,11 @@ import org.slf4j.LoggerFactory;
  * Writes the local replica to the proxies and the kernel while there is no quorum. A write is
  * repeated after a failure, a proxy restart or a firewall reload. Confined to the node thread.
  *
- * <p>The VIP holder starts after {@code promotion.deadline}. A member behind the strict gate starts
- * after half of that time, because its gate opens at the deadline. That write leaves the member's
- * VRRP priority low, so that it cannot take the VIP from a balancer with newer sessions.
+ * <p>The VIP holder starts after {@code promotion.deadline}, because standby sync has already
+ * filled its proxies. If the daemon has had no quorum since its start, they may be empty, so it
+ * only waits as long as an election can take. A member behind the strict gate starts after half of
+ * that time, because its gate opens at the deadline. That write leaves the member's VRRP priority
+ * low, so that it cannot take the VIP from a balancer with newer sessions.
  */
 public final class LocalReplicaRestorer {
   /** The backoff stays short, because clients may already be using this host. */
@@ -51,6 +53,7 @@ public final class LocalReplicaRestorer {
 
   private int writesInFlight;
   private boolean restored;
+  private boolean hadQuorum;
 
   /** Writes the local replica on another thread. */
   public interface ReplicaWriter {
@@ -112,6 +115,7 @@ public final class LocalReplicaRestorer {
   /** Ends the outage. Call while there is a quorum, or while this member must not serve. */
   public void reset() {
     outage = null;
+    hadQuorum = true;
     retry.reset();
   }
 
@@ -121,6 +125,9 @@ public final class LocalReplicaRestorer {
     outage = current;
     long now = System.nanoTime();
     long delayNanos = restored ? minOutageNanos : hasStrictGate ? deadlineNanos / 2 : deadlineNanos;
+    if (holdsVip && !hadQuorum) {
+      delayNanos = Math.min(delayNanos, minOutageNanos);
+    }
     if (!(holdsVip || hasStrictGate)
         || writesInFlight > 0
         || now - current.startNanos < delayNanos) {

@@ -567,7 +567,8 @@ public final class LeadershipPolicy {
       track(
           rank,
           switch (rank) {
-            case CANNOT_SERVE_ALL -> "another member can serve more clients; " + own.describe();
+            case CANNOT_SERVE_ALL ->
+                "another member can probably serve more clients; " + own.describe();
             case BEHIND -> "another member is better prepared to serve clients; " + own.describe();
             default -> whyIfBest;
           });
@@ -784,15 +785,21 @@ public final class LeadershipPolicy {
       return now - state.faults.getOrDefault(fault, NEVER) >= settings.faultDelay();
     }
 
-    /** Returns whether another member is free of an outage that this member has had for a while. */
+    /**
+     * Returns whether another member is free of an outage that this member has had for a while. In
+     * a quorum outage, a member that serves nothing at all assumes so, because keepalived may still
+     * reach hosts that it cannot.
+     */
     private boolean othersServeMore() {
       if (state.faults.isEmpty() || now < STARTUP_TIME) {
         return false;
       }
       Predicate<String> outages =
           resource -> own.readinessFor(resource).impact() == Impact.OUTAGE && hasLasted(resource);
-      return best(facts, peer -> hasFewerOutages(peer.readiness(), own) && relieves(peer, outages))
-          != null;
+      return (now - state.noQuorumSince >= settings.minOutage()
+              && own.subjects().keySet().stream().allMatch(outages))
+          || best(facts, peer -> hasFewerOutages(peer.readiness(), own) && relieves(peer, outages))
+              != null;
     }
 
     /** Returns the value of a standby that is not held in FAULT. */

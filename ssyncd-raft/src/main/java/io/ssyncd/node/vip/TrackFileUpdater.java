@@ -30,6 +30,7 @@ public final class TrackFileUpdater {
   private final @Nullable TrackFile file;
   private final AtomicInteger value = new AtomicInteger(TrackFile.NOT_READY);
   private final AtomicInteger loggedValue = new AtomicInteger(TrackFile.NOT_READY);
+  private volatile boolean closed;
 
   public TrackFileUpdater(NodeConfig config, MaintenanceModeFlag maintenanceMode, NodeLoop writer) {
     this.writer = writer;
@@ -73,7 +74,7 @@ public final class TrackFileUpdater {
 
   /** Logs a changed value. This is separate from {@link #set}, because logging can block. */
   public void logChange(int next, String why) {
-    if (file != null && loggedValue.getAndSet(next) != next) {
+    if (file != null && !closed && loggedValue.getAndSet(next) != next) {
       log.info("The track file value for keepalived is now {}: {}.", next, why);
     }
   }
@@ -101,6 +102,7 @@ public final class TrackFileUpdater {
 
   /** Writes the value that applies after ssyncd has exited. Call on the writer's thread. */
   public void close() {
+    closed = true;
     if (file != null) {
       file.close();
     }

@@ -134,6 +134,7 @@ final class SimulatedMember {
     private boolean promoted;
     private boolean restored;
     private boolean restoreEnded;
+    private boolean hadQuorum;
     private long noQuorumSince = NEVER;
     private boolean seesVip = cluster.keepalived.holdsVip(SimulatedMember.this);
     private long nextVipPoll = NEVER;
@@ -222,11 +223,13 @@ final class SimulatedMember {
     private void restoreWithoutQuorum(long now) {
       if (cluster.raft.serverOf(SimulatedMember.this).quorum || maintenance) {
         noQuorumSince = NEVER;
+        hadQuorum = true;
         restoreEnded = false;
         return;
       }
       noQuorumSince = Math.min(noQuorumSince, now);
       long delay = settings.strictGate() ? settings.deadline() / 2 : settings.deadline();
+      delay = seesVip && !hadQuorum ? settings.minOutage() : delay;
       if ((seesVip || settings.strictGate()) && now - noQuorumSince >= delay + RESTORE_TIME) {
         restoreEnded = true;
         restored |= seesVip && cluster.raft.serverOf(SimulatedMember.this).logLength > 0;
@@ -293,11 +296,12 @@ final class SimulatedMember {
       if (leads) {
         subjects.putAll(faultsAsLeader);
       }
-      if (!caughtUp) {
-        Readiness starting = Readiness.catchingUp("the member has not caught up", 0, Duration.ZERO);
-        subjects.putIfAbsent("web", starting);
-        subjects.putIfAbsent("mail", starting);
-      }
+      Readiness sound =
+          caughtUp
+              ? Readiness.READY
+              : Readiness.catchingUp("the member has not caught up", 0, Duration.ZERO);
+      subjects.putIfAbsent("web", sound);
+      subjects.putIfAbsent("mail", sound);
       if (stalled) {
         subjects.put(MemberReadiness.DAEMON, Readiness.unavailable("the main loop is stalled"));
       }
