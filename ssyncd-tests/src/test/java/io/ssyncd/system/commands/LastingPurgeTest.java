@@ -21,10 +21,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -45,6 +47,7 @@ class LastingPurgeTest {
    * its own clients and those that it restored.
    */
   @Test
+  @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void recordsOfEveryKindStayPurgedAfterManyRequestsASnapshotAndARestart() throws Exception {
     for (OptionalReplicationFeature feature : FEATURES) {
       Optional<String> obstacle = feature.findMissingPrerequisite();
