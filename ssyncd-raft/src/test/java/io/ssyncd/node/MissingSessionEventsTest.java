@@ -104,15 +104,33 @@ class MissingSessionEventsTest {
     cluster.feeds = List.of(F1, F2);
     cluster.startAll();
     cluster.endpoint("b", F2).sendsNoEvents = true;
-    cluster.endpoint("c", F2).unreachable = true;
     cluster.electAndAwaitIngest("a");
-    awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.DEAF));
-    awaitPublishedHealth("c", health -> health.problems().containsValue(FarmProblemType.AWAY));
+    // A Pound that the member has never seen running would count as stopped on purpose.
+    await().atMost(AWAIT_TIMEOUT).until(() -> Readiness.READY.equals(secondFarmAsSeenByA("c")));
+    cluster.endpoint("c", F2).unreachable = true;
+    for (String standby : List.of("b", "c")) {
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(
+              () -> secondFarmAsSeenByA(standby),
+              farm ->
+                  farm != null && farm.isProblem() && farm.state() == Readiness.State.NOT_READY);
+    }
     cluster.farmEndpoint("a").sendsNoEvents = true;
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
     assertThat(cluster.log.transfers()).isEmpty();
     cluster.endpoint("a", F2).unreachable = true;
     await().atMost(AWAIT_TIMEOUT).until(() -> !"a".equals(cluster.log.leader()));
+  }
+
+  private Readiness secondFarmAsSeenByA(String name) {
+    return cluster.node("a").status().members().stream()
+        .filter(member -> member.name().equals(name))
+        .findFirst()
+        .orElseThrow()
+        .readiness()
+        .subjects()
+        .get("http f2");
   }
 
   @Test
