@@ -113,6 +113,7 @@ final class Script {
       case "resume" -> {
         daemon.pausedSince = NEVER;
         daemon.stalledSince = NEVER;
+        daemon.woken = true;
       }
       case "isolate" -> cluster.segment[member.index] = segment;
       case "next-winner" -> cluster.raft.favourite = member;
