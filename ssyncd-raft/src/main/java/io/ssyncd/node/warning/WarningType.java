@@ -9,7 +9,7 @@ import java.util.Map;
 /** An entry of the {@link WarningCatalogue}. Each area has one enum of them. */
 public interface WarningType {
   /**
-   * What the operator is told about a warning.
+   * The properties and texts of one warning.
    *
    * @param title a short sentence without a full stop; the status page shows it instead of a
    *     private warning's text

@@ -265,11 +265,13 @@ final class SimulatedRaft {
     cluster.trace(from.name, "starts a transfer to " + target.name);
   }
 
-  /** A leader whose log is closed first hands over to its heir. */
-  void handOverAtExit(SimulatedMember member, Facts.Peer heir) {
-    if (leads(member) && heir != null && cluster.canTalk(member, cluster.member(heir.name()))) {
+  /** A leader whose log is closed first hands over to its successor. */
+  void handOverAtExit(SimulatedMember member, Facts.Peer successor) {
+    if (leads(member)
+        && successor != null
+        && cluster.canTalk(member, cluster.member(successor.name()))) {
       follow(member, null, false);
-      tryElection(cluster.member(heir.name()), true);
+      tryElection(cluster.member(successor.name()), true);
     }
   }
 

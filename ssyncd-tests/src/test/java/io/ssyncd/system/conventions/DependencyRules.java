@@ -301,7 +301,7 @@ final class DependencyRules {
   /**
    * The {@link SyncNode} facade is exempt from the cycle check, because the public API fixes it in
    * the same package as the types that its components use. {@link #componentsDoNotKnowTheirFacade}
-   * forbids the way back.
+   * forbids the components to depend on the facade.
    */
   @ArchTest
   static final ArchRule packagesFormNoCycles =
