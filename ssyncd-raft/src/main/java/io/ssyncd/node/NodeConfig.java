@@ -269,6 +269,7 @@ public record NodeConfig(
    * @param gate whether a member that is not ready refuses the VIP, or can still receive the VIP at
    *     its low VRRP priority
    * @param following the settings that keep Raft leadership and the VIP on the same host
+   * @param probes the requests with which members check each other's path to clients
    */
   public record Promotion(
       List<Kind> write,
@@ -276,7 +277,8 @@ public record NodeConfig(
       Optional<Path> trackFile,
       Duration deadline,
       Gate gate,
-      Following following) {
+      Following following,
+      Probes probes) {
     /**
      * The default time that a new leader has to write the replicated records to its proxy and
      * kernel, see {@link #deadline}.
@@ -286,6 +288,17 @@ public record NodeConfig(
     public Promotion {
       write = List.copyOf(write);
       vip = List.copyOf(vip);
+    }
+
+    /** Creates promotion settings without probes. */
+    public Promotion(
+        List<Kind> write,
+        List<InetAddress> vip,
+        Optional<Path> trackFile,
+        Duration deadline,
+        Gate gate,
+        Following following) {
+      this(write, vip, trackFile, deadline, gate, following, Probes.NONE);
     }
 
     /**
@@ -317,6 +330,92 @@ public record NodeConfig(
               Optional.empty(),
               List.of(),
               Following.HOLD_DOWN));
+    }
+  }
+
+  /**
+   * The probes with which members check each other's path to clients.
+   *
+   * @param list the probes, at most {@link #MAX_PROBES}
+   * @param addresses the addresses at which each member is probed, by member name. A member that is
+   *     not listed is probed at its Raft address.
+   */
+  public record Probes(List<Probe> list, Map<String, List<InetAddress>> addresses) {
+    /** The maximum number of probes, whose states must fit into a member's status message. */
+    public static final int MAX_PROBES = 16;
+
+    /** The settings without probes. */
+    public static final Probes NONE = new Probes(List.of(), Map.of());
+
+    public Probes {
+      list = List.copyOf(list);
+      addresses = Map.copyOf(addresses);
+      if (list.size() > MAX_PROBES) {
+        throw new IllegalArgumentException("at most " + MAX_PROBES + " probes are allowed");
+      }
+      if (list.stream().map(Probe::name).distinct().count() < list.size()) {
+        throw new IllegalArgumentException("two probes have the same name");
+      }
+    }
+  }
+
+  /**
+   * A connection or request as a client would make it.
+   *
+   * @param name identifies the probe on all members
+   * @param vip the VIP at which clients use the service; empty if no VIP is configured
+   * @param host the name for the Host header and SNI; empty to send the VIP and no SNI
+   * @param path the path and query of the GET request
+   * @param statuses the expected HTTP statuses; empty for any from 200 to 399
+   * @param timeout the time allowed for the connection and the response's header together
+   */
+  public record Probe(
+      String name,
+      Type type,
+      Optional<InetAddress> vip,
+      int port,
+      String host,
+      String path,
+      List<Integer> statuses,
+      Duration timeout) {
+    /** The default {@link #timeout}. It allows for one lost SYN, which costs a second. */
+    public static final Duration TIMEOUT = Duration.ofSeconds(2);
+
+    /** The longest {@link #timeout}. */
+    public static final Duration MAX_TIMEOUT = Duration.ofSeconds(5);
+
+    /** What a probe sends. */
+    public enum Type {
+      TCP,
+      HTTP,
+      HTTPS;
+
+      /** Returns 443 for HTTPS, and otherwise 80. */
+      public int defaultPort() {
+        return this == HTTPS ? 443 : 80;
+      }
+    }
+
+    public Probe {
+      statuses = statuses.stream().distinct().sorted().toList();
+      if (!name.matches("[A-Za-z0-9_.-]{1,32}")) {
+        throw new IllegalArgumentException(
+            "the name must have 1 to 32 letters, digits, dots, hyphens or underscores");
+      }
+      String label = "[A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?";
+      if (host.length() > 253 || !host.matches("|" + label + "(\\." + label + ")*")) {
+        throw new IllegalArgumentException(
+            "the host must be a name such as shop.example.com, without a scheme or port");
+      }
+      if (!path.matches("/[!-~]{0,2047}")) {
+        throw new IllegalArgumentException(
+            "the path must start with a slash, and have up to 2048 ASCII characters and no space");
+      }
+    }
+
+    /** Returns whether a response with this HTTP status passes the probe. */
+    public boolean expects(int status) {
+      return statuses.isEmpty() ? status >= 200 && status < 400 : statuses.contains(status);
     }
   }
 

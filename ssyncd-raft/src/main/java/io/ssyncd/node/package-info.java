@@ -11,6 +11,7 @@
  *   <li>{@code readiness}: ranking of members, and when a leader transfers leadership
  *   <li>{@code vip}: VIP detection through the kernel and keepalived
  *   <li>{@code members}: member status messages
+ *   <li>{@code probe}: probes of the path that clients use
  *   <li>{@code service}: additional state machines
  *   <li>{@code ingest}: batching of local changes
  *   <li>{@code clock}: the ages of entries in kernel tables

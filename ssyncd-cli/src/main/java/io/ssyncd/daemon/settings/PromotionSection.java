@@ -2,6 +2,7 @@ package io.ssyncd.daemon.settings;
 
 import io.ssyncd.node.NodeConfig.Following;
 import io.ssyncd.node.NodeConfig.Gate;
+import io.ssyncd.node.NodeConfig.Probes;
 import io.ssyncd.node.NodeConfig.Promotion;
 import io.ssyncd.session.Kind;
 import java.net.InetAddress;
@@ -34,17 +35,7 @@ final class PromotionSection {
               promotion.wrong(
                   "write", "may list only " + String.join(", ", words) + ", not \"" + word + "\""));
     }
-    List<InetAddress> vip = new ArrayList<>();
-    for (String address : promotion.strings("vip", List.of())) {
-      try {
-        if (!address.matches("[0-9.]+|[0-9A-Fa-f:.]+")) {
-          throw new UnknownHostException(address);
-        }
-        vip.add(InetAddress.getByName(address));
-      } catch (UnknownHostException e) {
-        promotion.wrong("vip", "must be a list of IP addresses, but contains \"" + address + "\"");
-      }
-    }
+    List<InetAddress> vip = parseAddresses(promotion, "vip", promotion.strings("vip", List.of()));
     Optional<Path> trackFile =
         promotion.has("track-file")
             ? Optional.of(promotion.path("track-file", ""))
@@ -57,8 +48,25 @@ final class PromotionSection {
       promotion.wrong("gate", "is strict, which requires promotion.track-file");
     }
     Following following = readLeaderFollowsVipSettings(promotion, vip, trackFile);
+    Probes probes = ProbesSection.read(promotion, vip);
     promotion.reportUnknownKeys();
-    return new Promotion(write, vip, trackFile, deadline, gate, following);
+    return new Promotion(write, vip, trackFile, deadline, gate, following, probes);
+  }
+
+  /** Parses IP addresses without a DNS lookup, and reports the invalid ones under the key. */
+  static List<InetAddress> parseAddresses(ConfigSection section, String key, List<String> texts) {
+    List<InetAddress> addresses = new ArrayList<>();
+    for (String address : texts) {
+      try {
+        if (!address.matches("[0-9.]+|[0-9A-Fa-f:.]+")) {
+          throw new UnknownHostException(address);
+        }
+        addresses.add(InetAddress.getByName(address));
+      } catch (UnknownHostException e) {
+        section.wrong(key, "must be a list of IP addresses, but contains \"" + address + "\"");
+      }
+    }
+    return addresses;
   }
 
   private static Following readLeaderFollowsVipSettings(

@@ -25,13 +25,18 @@ public final class ReloadableKeys {
    * <ul>
    *   <li>{@code follower};
    *   <li>{@code cluster.members};
+   *   <li>{@code promotion.probes} and {@code promotion.probe-addresses};
    *   <li>the section of each record kind, such as {@code http}.
    * </ul>
    */
   public static String replicationKeysRegex() {
     return RecordKinds.readersByKind().keySet().stream()
         .map(Kind::word)
-        .collect(Collectors.joining("|", "(follower|cluster\\.members|", ")\\..*"));
+        .collect(
+            Collectors.joining(
+                "|",
+                "(follower|cluster\\.members|promotion\\.(probes|probe-addresses)|",
+                ")\\..*"));
   }
 
   /**

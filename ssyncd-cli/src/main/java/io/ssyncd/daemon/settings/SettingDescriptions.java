@@ -22,6 +22,7 @@ final class SettingDescriptions {
         .keySet()
         .forEach(kind -> SettingsDocumentation.descriptionsByConfigKey(kind).forEach(TEXTS::put));
     describePromotionKeys();
+    describeProbeKeys();
     describeFileSetKeys();
     describeDatasetKeys();
     describeMiscellaneousKeys();
@@ -227,6 +228,31 @@ final class SettingDescriptions {
         "promotion.hold-down",
         "Sets how long a VIP that has flapped between hosts must stay on one host before Raft"
             + " leadership moves to that host.");
+  }
+
+  private static void describeProbeKeys() {
+    describeKey(
+        "promotion.probes.NAME.type",
+        "Selects what the probe sends: a TCP connection, or an HTTP or HTTPS request. Every 2 s,"
+            + " each balancer is probed from another member, and a balancer that fails where"
+            + " another passes is not ready. Configure the same probes on all members.");
+    describeKey(
+        "promotion.probes.NAME.port", "Sets the port that clients use. A tcp probe requires it.");
+    describeKey(
+        "promotion.probes.NAME.host",
+        "Sets the name in the Host header and in SNI. ssyncd never resolves this name.");
+    describeKey("promotion.probes.NAME.path", "Sets the path and query of the GET request.");
+    describeKey(
+        "promotion.probes.NAME.status",
+        "Lists the statuses with which the probe passes. A redirect is never followed.");
+    describeKey("promotion.probes.NAME.vip", "Selects the VIP at which clients use this service.");
+    describeKey(
+        "promotion.probes.NAME.timeout",
+        "Limits the time for the connection and the response's header together.");
+    describeKey(
+        "promotion.probe-addresses.NAME",
+        "Sets the address at which the member NAME is probed. Use it if the member's Raft address"
+            + " is not on the clients' network. List one address for each IP version of the VIPs.");
   }
 
   private static void describeFileSetKeys() {

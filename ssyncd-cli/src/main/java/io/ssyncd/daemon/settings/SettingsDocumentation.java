@@ -30,6 +30,7 @@ public final class SettingsDocumentation {
         node = NAME
         cluster { members { NAME { address = "127.0.0.1:1" } }, tls { enabled = false } }
         legacy { listen = "127.0.0.1:2", allow = ["127.0.0.1"] }
+        promotion { probes { NAME {} }, probe-addresses { NAME = "127.0.0.1" } }
         files { sets { NAME { path = /srv/files } } }
         data { sets { NAME { zfs = tank/live, copies = tank/copies } } }
       }

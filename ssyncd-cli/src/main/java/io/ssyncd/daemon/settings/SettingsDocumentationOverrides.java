@@ -53,6 +53,14 @@ final class SettingsDocumentationOverrides {
         "true or false",
         "true if promotion.vip or promotion.notify-fifo is set and promotion.track-file is not;"
             + " otherwise false");
+    documentAsOptionalKey(
+        "promotion.probes.NAME.port", "number, 1 to 65535", "80 for http, 443 for https");
+    documentAsOptionalKey("promotion.probes.NAME.host", "host name", "the VIP, without SNI");
+    documentAsOptionalKey(
+        "promotion.probes.NAME.status", "HTTP status, or a list", "any from 200 to 399");
+    documentAsOptionalKey("promotion.probes.NAME.vip", "IP address", "the first of promotion.vip");
+    documentAsOptionalKey(
+        "promotion.probe-addresses.NAME", "IP address, or a list", "the member's Raft address");
     documentAsOptionalKey("files.sets.NAME.members", "list", "all balancers");
     documentAsOptionalKey("files.sets.NAME.check", COMMAND, "");
     documentAsOptionalKey("files.sets.NAME.reload", COMMAND, "");

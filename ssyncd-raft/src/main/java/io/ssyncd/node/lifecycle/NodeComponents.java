@@ -54,6 +54,7 @@ import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.merge.RecordMergeCoordinator;
 import io.ssyncd.node.policy.Decision;
 import io.ssyncd.node.policy.PolicySettings;
+import io.ssyncd.node.probe.ProbeRunner;
 import io.ssyncd.node.readiness.ReadinessChangeLogger;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.status.LeaderChangeHistory;
@@ -104,6 +105,7 @@ public final class NodeComponents {
   final MemberStatusPublisher statusPublisher;
   final TrackFileUpdater track;
   public final ClusterMemberView members;
+  final ProbeRunner probes;
   final ReadinessMonitor readiness;
   final ReadinessChangeLogger readinessLog = new ReadinessChangeLogger();
   final RollingUpgradeGate gate;
@@ -187,6 +189,7 @@ public final class NodeComponents {
     this.members =
         new ClusterMemberView(
             raft, config.name(), tuning.memberStatusMaxAge(), config.clockLimit());
+    this.probes = new ProbeRunner(config.name(), config.promotion().probes(), raft, host);
     this.gate = new RollingUpgradeGate(members, table, services.servicesByCode().keySet());
     this.proposer = new Proposer(raft, table, gate, loop, tuning);
     this.leaderClockOffset = new LeaderClockOffset(HostClock.system(), this::onClockOffsetChanged);
@@ -369,6 +372,7 @@ public final class NodeComponents {
     configuredMembership = next.log();
     limits.reconfigure(next.limits());
     readiness.reconfigure(next);
+    probes.reconfigure(next.promotion().probes());
     if (feeds.allFeeds().stream()
         .anyMatch(
             local -> local.clusterAwareEndpoint() != null && shouldReopen.test(local.feed()))) {

@@ -84,7 +84,8 @@ public final class NodeEventDispatcher {
         components.services.createPeerRequestRouter(
             components.merge.createMergeRequestHandler(
                 components.endpointRequests.createRequestHandler(
-                    components.handoverPreparation.createRequestHandler(components.diffs)))));
+                    components.handoverPreparation.createRequestHandler(
+                        components.probes.createRequestHandler(components.diffs))))));
     components.services.start(
         components.raft,
         components.proposer,

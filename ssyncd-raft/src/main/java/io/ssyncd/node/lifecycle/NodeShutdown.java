@@ -148,6 +148,7 @@ public final class NodeShutdown {
     components.proposer.close();
     components.writes.close();
     components.diffs.close();
+    components.probes.close();
     stopReplicatingFarmsAndKernelTables();
     closeTrackFileAndHeartbeatFile();
     components.threads.close();

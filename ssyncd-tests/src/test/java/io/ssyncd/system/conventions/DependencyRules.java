@@ -76,6 +76,7 @@ final class DependencyRules {
           "io.ssyncd.node.vip",
           "io.ssyncd.node.policy",
           "io.ssyncd.node.members",
+          "io.ssyncd.node.probe",
           "io.ssyncd.node.service",
           "io.ssyncd.node.ingest",
           "io.ssyncd.node.clock",

@@ -1,0 +1,201 @@
+package io.ssyncd.node.probe;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.io.ErrorText;
+import io.ssyncd.node.NodeConfig.Probe;
+import io.ssyncd.node.NodeConfig.Probes;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.vip.VipWatch;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.SynchronousQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Has a member run a probe once, and runs probes for other members. The member that sends a probe
+ * (the prober) takes the address, port and request from its own configuration, so another member
+ * cannot direct it anywhere else.
+ *
+ * <p>Thread-safe. No method blocks, and the futures never fail. They complete on any thread.
+ */
+public final class ProbeRunner implements AutoCloseable {
+  /** The target that stands for the probe's VIP. Every other target is a member's name. */
+  static final String VIP = "";
+
+  private static final int MAX_RUNNING = 256;
+
+  /** How much longer than a probe's timeout the prober may take to report the result. */
+  private static final Duration REPORT_TIMEOUT = Duration.ofSeconds(1);
+
+  private final String self;
+  private final ReplicatedLog raft;
+  private final VipWatch.HostNetworkState host;
+  private final NodeLoop timers;
+  private final ProbeClient client;
+  private final ExecutorService threads;
+  private volatile Probes config;
+
+  public ProbeRunner(
+      String self, Probes config, ReplicatedLog raft, VipWatch.HostNetworkState host) {
+    this.self = self;
+    this.config = config;
+    this.raft = raft;
+    this.host = host;
+    this.timers = new NodeLoop("ssyncd-probe-timer-" + self);
+    this.client = new ProbeClient(timers);
+    this.threads =
+        new ThreadPoolExecutor(
+            0,
+            MAX_RUNNING,
+            30,
+            TimeUnit.SECONDS,
+            new SynchronousQueue<>(),
+            Threads.daemonFactory("ssyncd-probe-" + self));
+  }
+
+  public void reconfigure(Probes next) {
+    config = next;
+  }
+
+  /** Returns the probes that this member's configuration lists now. */
+  public List<Probe> probes() {
+    return config.list();
+  }
+
+  /**
+   * Has a member, which may be this one, run probes once against their VIPs, all at the same time.
+   * A probe is {@link ProbeResult.Outcome#NOT_RUN} if it has no VIP, or if the prober is
+   * unreachable, runs an older release, lacks the same probe or holds the VIP itself.
+   *
+   * @param timeout limits each probe, up to {@link Probe#MAX_TIMEOUT}. The future completes at most
+   *     a second later.
+   * @return the results, in the order of {@code probes}
+   */
+  public CompletableFuture<List<ProbeResult>> probeVip(
+      String prober, List<Probe> probes, Duration timeout) {
+    return all(probes.stream().map(probe -> run(prober, probe, VIP, timeout)).toList());
+  }
+
+  static <T> CompletableFuture<List<T>> all(List<CompletableFuture<T>> futures) {
+    return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new))
+        .thenApply(done -> futures.stream().map(CompletableFuture::join).toList());
+  }
+
+  /**
+   * Has a member run a probe once.
+   *
+   * @param target a member's name, or {@link #VIP}
+   */
+  CompletableFuture<ProbeResult> run(String prober, Probe probe, String target, Duration timeout) {
+    String name = probe.name();
+    var request = new ProbeCodec.Request(name, ProbeCodec.checksum(probe), target, timeout);
+    CompletableFuture<ProbeResult> result =
+        prober.equals(self)
+            ? runHere(request)
+            : raft.ask(prober, ProbeCodec.encode(request))
+                .thenApply(response -> ProbeCodec.decodeResult(name, response));
+    return result
+        .exceptionally(
+            error ->
+                ProbeResult.notRun(name, prober + " is unreachable or runs a release before 1.2.0"))
+        .completeOnTimeout(
+            ProbeResult.notRun(name, prober + " did not report a result in time"),
+            timeout.plus(REPORT_TIMEOUT).toMillis(),
+            TimeUnit.MILLISECONDS);
+  }
+
+  /** Returns a handler for other members' requests, which passes on those of other types. */
+  public ReplicatedLog.Questions createRequestHandler(ReplicatedLog.Questions next) {
+    return (from, request) ->
+        request.length > 0 && request[0] == ProbeCodec.TAG
+            ? completedFuture(request)
+                .thenApply(ProbeCodec::decodeRequest)
+                .thenCompose(this::runHere)
+                .thenApply(ProbeCodec::encode)
+            : next.answer(from, request);
+  }
+
+  private CompletableFuture<ProbeResult> runHere(ProbeCodec.Request request) {
+    String name = request.probe();
+    Probe probe = probes().stream().filter(own -> own.name().equals(name)).findAny().orElse(null);
+    if (probe == null || ProbeCodec.checksum(probe) != request.checksum()) {
+      return completedFuture(
+          ProbeResult.notRun(
+              name,
+              self + (probe == null ? " lacks this probe" : " defines this probe differently")));
+    }
+    Duration timeout =
+        Duration.ofMillis(
+            Math.max(1, Math.min(request.timeout().toMillis(), Probe.MAX_TIMEOUT.toMillis())));
+    CompletableFuture<ProbeResult> result = new CompletableFuture<>();
+    try {
+      threads.execute(
+          () -> {
+            try {
+              String target = request.target();
+              InetAddress address = target.equals(VIP) ? vipOf(probe) : addressOf(target, probe);
+              client.run(probe, address, timeout, result::complete);
+            } catch (IOException | RuntimeException e) {
+              result.complete(ProbeResult.notRun(name, ErrorText.describe(e)));
+            }
+          });
+    } catch (RejectedExecutionException e) {
+      result.complete(ProbeResult.notRun(name, self + " is stopping or runs too many probes"));
+    }
+    return result;
+  }
+
+  private InetAddress vipOf(Probe probe) throws IOException {
+    InetAddress vip = probe.vip().orElseThrow(() -> new IOException("promotion.vip is not set"));
+    if (host.hasAddress(vip)) {
+      // The request would stay on this host, and bypass the network and the firewall.
+      throw new IOException(self + " holds the VIP itself");
+    }
+    return vip;
+  }
+
+  /** Returns the address at which a member is probed. May block on a DNS lookup. */
+  InetAddress addressOf(String member, Probe probe) throws IOException {
+    LogMember known =
+        raft.members().stream()
+            .filter(each -> each.name().equals(member))
+            .findAny()
+            .orElseThrow(() -> new IOException(member + " is not a member"));
+    List<InetAddress> addresses = config.addresses().get(member);
+    if (addresses == null) {
+      String name = known.address().substring(0, known.address().lastIndexOf(':'));
+      try {
+        addresses = List.of(InetAddress.getAllByName(name));
+      } catch (UnknownHostException e) {
+        throw new IOException(self + " cannot resolve " + name, e);
+      }
+    }
+    Optional<InetAddress> vip = probe.vip();
+    return addresses.stream()
+        .filter(each -> vip.isEmpty() || each.getAddress().length == vip.get().getAddress().length)
+        .findFirst()
+        .orElseThrow(
+            () ->
+                new IOException(
+                    member + " has no address of the VIP's family; set promotion.probe-addresses"));
+  }
+
+  /** Rejects new probes and aborts the running ones. */
+  @Override
+  public void close() {
+    threads.shutdownNow();
+    timers.close();
+  }
+}
