@@ -143,8 +143,9 @@ class QuorumLossRecoveryTest {
     cluster.addresses.get("b").add(vip);
     cluster.start("b");
 
+    // Member b may have stopped before it noted that it was up to date. It then writes 50 at once.
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
     awaitTrack("b", "50");
-    assertThat(cluster.farmEndpoint("b").localRecords).hasSize(1);
   }
 
   @Test
