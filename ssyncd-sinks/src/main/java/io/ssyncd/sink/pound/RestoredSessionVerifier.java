@@ -25,7 +25,8 @@ import org.slf4j.LoggerFactory;
  * clients changed during the write.
  *
  * <p>A missing session raises a warning. The session is not rewritten before the next write,
- * because Pound may already be serving clients.
+ * because Pound may already be serving clients. A dump omits a few sessions if clients create
+ * others meanwhile, so that many may be absent without a warning.
  */
 final class RestoredSessionVerifier {
   private static final Logger log = LoggerFactory.getLogger(RestoredSessionVerifier.class);
@@ -80,15 +81,28 @@ final class RestoredSessionVerifier {
   private void warnIfSessionsMissing(List<HttpSession> written, Dump dumpAfterWrite) {
     long now = link.config().clock().clusterTimeMillis();
     PoundFarm farm = link.farm().running();
-    long count =
+    List<HttpSession> unconfirmed =
         written.stream()
             .filter(
                 session ->
                     !PoundSessionCache.isWriteConfirmedBySessionDump(
                         session, link.mirror(), dumpAfterWrite))
             .filter(session -> farm == null || farm.refusal(session, now) != Reason.EXPIRED)
-            .count();
-    if (count > 0) {
+            .toList();
+    int count = unconfirmed.size();
+    if (count == 0) {
+      return;
+    }
+    if (count <= link.maxSessionsOmittedFrom(dumpAfterWrite)
+        && unconfirmed.stream()
+            .allMatch(session -> link.mirror().get(session.key(), dumpAfterWrite) == null)) {
+      log.info(
+          "{}: {} of {} restored sessions could not be read back, because Pound's dump omits some"
+              + " sessions while clients create new ones.",
+          feed,
+          count,
+          written.size());
+    } else {
       String text =
           feed
               + ": this member wrote "

@@ -1,10 +1,15 @@
 package io.ssyncd.sink.pound;
 
+import static java.util.stream.Collectors.toSet;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.session.HttpSession;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -28,6 +33,38 @@ class PoundLostWritesTest extends PoundFixture {
     ScopeReport next = endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table)).get(0);
     assertThat(next.applied()).isEqualTo(2);
     assertThat(next.complete()).isTrue();
+  }
+
+  @Test
+  void newLeaderAllowsForSessionsThatADumpUnderTrafficOmits() throws Exception {
+    assertThat(warningsAfterPromotionWhoseDumpOmits(3)).isEmpty();
+  }
+
+  @Test
+  void newLeaderWarnsIfTrafficCannotExplainTheMissingSessions() throws Exception {
+    assertThat(warningsAfterPromotionWhoseDumpOmits(30))
+        .singleElement()
+        .satisfies(warning -> assertThat(warning.text()).contains("30 of them"));
+  }
+
+  /** Restores 100 sessions. A client creates one more while they are read back. */
+  private List<Warning> warningsAfterPromotionWhoseDumpOmits(int omitted) throws Exception {
+    ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
+    PoundEndpoint endpoint = endpoint();
+    awaitLive(endpoint);
+    List<HttpSession> sessions =
+        IntStream.range(0, 100).mapToObj(i -> session(0, 0, 0, "k" + i, i % 2)).toList();
+    sessions.forEach(table::put);
+    pound.omittedFromDumps =
+        sessions.stream().limit(omitted).map(HttpSession::key).collect(toSet());
+    pound.createdDuringNextDump = session(0, 0, 1, "new", 0);
+    endpoint.sink().write(WriteOrder.ofPromotion(table, WriteOrder.Fence.NONE));
+    // The next dump ends after the first one has been queued for verification.
+    endpoint.link().connection().dump(/* prove= */ true);
+    CountDownLatch verified = new CountDownLatch(1);
+    endpoint.link().later(verified::countDown);
+    verified.await();
+    return endpoint.sink().warnings();
   }
 
   @Test

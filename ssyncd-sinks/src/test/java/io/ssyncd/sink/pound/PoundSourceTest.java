@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class PoundSourceTest extends PoundFixture {
@@ -287,6 +288,28 @@ class PoundSourceTest extends PoundFixture {
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "k3")) == null);
     assertThat(table.size()).isEqualTo(11);
     assertThat(intake.replacements).hasValue(0);
+  }
+
+  @Test
+  void dumpUnderTrafficDeletesOnlySessionsThatThePreviousDumpLackedToo() throws Exception {
+    ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
+    for (int i = 0; i < 10; i++) {
+      pound.put(session(0, 0, i % 2, "k" + i, 5));
+    }
+    PoundEndpoint endpoint = startIngest();
+    awaitWithTimeout().until(() -> table.size() == 10);
+    pound.removeSilently(httpKey(0, 0, "k3"));
+    for (String omitted : List.of("k4", "k5")) {
+      pound.omittedFromDumps = Set.of(httpKey(0, 0, omitted));
+      pound.createdDuringNextDump = session(0, 0, 1, "during-" + omitted, 0);
+      pound.dropConnections();
+      awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "during-" + omitted)) != null);
+    }
+    awaitWithTimeout().until(() -> endpoint.link().mirror().get(httpKey(0, 0, "k3")) == null);
+    awaitWithTimeout().until(() -> counters(endpoint).held() > 0);
+    nowS.addAndGet(60);
+    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "k3")) == null);
+    assertThat(table.asMap()).hasSize(11).containsKeys(httpKey(0, 0, "k4"), httpKey(0, 0, "k5"));
   }
 
   @Test

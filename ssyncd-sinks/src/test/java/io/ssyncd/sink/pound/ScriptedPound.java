@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +47,12 @@ final class ScriptedPound implements AutoCloseable {
    * session in a loop.
    */
   volatile @Nullable HttpSession endlesslyRepeatedSession;
+
+  /** Sessions that dumps omit, as Pound's do when a new session splits their hash bucket. */
+  volatile Set<HttpKey> omittedFromDumps = Set.of();
+
+  /** A session that a client creates during the next dump. */
+  volatile @Nullable HttpSession createdDuringNextDump;
 
   volatile int fragmentBytes = Integer.MAX_VALUE;
   final AtomicInteger requests = new AtomicInteger();
@@ -131,7 +138,14 @@ final class ScriptedPound implements AutoCloseable {
   private synchronized void sendDump() throws IOException {
     if (!ignoresDumpRequests) {
       for (HttpSession session : sessions.values()) {
-        send(encodeFrame(ADD, session));
+        if (!omittedFromDumps.contains(session.key())) {
+          send(encodeFrame(ADD, session));
+        }
+      }
+      HttpSession created = createdDuringNextDump;
+      if (created != null) {
+        createdDuringNextDump = null;
+        add(created);
       }
     }
   }

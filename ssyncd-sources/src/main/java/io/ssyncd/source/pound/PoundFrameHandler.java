@@ -17,6 +17,7 @@ final class PoundFrameHandler {
   private final SessionsWrittenSinceDump sent;
   private final RestoredTimestamps restored;
   private final VerificationDumpSchedule readBack = new VerificationDumpSchedule();
+  private final DumpOmissions omissions = new DumpOmissions();
   private final FarmFile farm;
   private final HostClock clock;
   private final PoundTimestampConverter time;
@@ -76,7 +77,13 @@ final class PoundFrameHandler {
    */
   long beginDump() {
     readBack.onDumpRequested(System.nanoTime());
-    return generation.incrementAndGet();
+    long next = generation.incrementAndGet();
+    omissions.onDumpRequested(next, time.readClock().clusterTimeMs());
+    return next;
+  }
+
+  long maxSessionsOmittedFrom(Dump dump) {
+    return omissions.maxOmittedFrom(dump);
   }
 
   boolean isVerificationDumpDue() {
@@ -190,6 +197,12 @@ final class PoundFrameHandler {
     if (farm.isExpiredAt(session, clockAtLastRead.clusterTimeMs(), clock)) {
       late.incrementAndGet();
       return;
+    }
+    if (origin == SessionReportOrigin.DUMP
+        && omissions.isRecent(session.lastAccessMs())
+        && !mirror.containsSession(session.key())
+        && sent.get(session.key()) == null) {
+      omissions.onNewSession();
     }
     Mirrored mirrored = mirror.put(session, generation.get());
     if (mirrored != null) {

@@ -63,6 +63,9 @@ public final class PoundLink implements AutoCloseable {
   private volatile @Nullable Warning problem;
   private volatile @Nullable ProtocolError lastProtocolError;
 
+  /** The generation of the last dump that Pound sent to its end. Confined to the executor. */
+  private long lastFinishedDump;
+
   /**
    * Creates a link that is not yet open.
    *
@@ -250,6 +253,14 @@ public final class PoundLink implements AutoCloseable {
     return sent;
   }
 
+  /**
+   * Returns how many sessions the dump may lack although Pound holds them. The result is zero
+   * unless clients created sessions during the dump.
+   */
+  public long maxSessionsOmittedFrom(Dump dump) {
+    return frames.maxSessionsOmittedFrom(dump);
+  }
+
   /** Returns whether a standby should now request a session dump to verify its writes to Pound. */
   public boolean shouldVerifyWritesWithDump() {
     return isUnwritten() || sent.isFull() || frames.isVerificationDumpDue();
@@ -414,15 +425,22 @@ public final class PoundLink implements AutoCloseable {
    *
    * <p>Removes nothing unless Pound reported the dummy session that ssyncd wrote before the dump,
    * which shows that Pound still sends session events. If the dump ended by a timeout, it may be
-   * incomplete, so only expired sessions are removed.
+   * incomplete, so only expired sessions are removed. A dump during which Pound created sessions
+   * may be incomplete too, so an unexpired session must also have been absent from the previous
+   * dump.
    */
   private void removeSessionsAbsentFromDump(Dump dump) {
     List<Mirrored> absent = List.of();
     if (dump.proves()) {
       absent =
-          mirror.removeIfNotReportedSinceDump(
-              dump.generation(),
-              session -> dump.end() == Dump.End.MARKER || farm.isExpired(session, config.clock()));
+          new ArrayList<>(
+              mirror.removeIfNotReportedSinceDump(
+                  dump.generation(), session -> farm.isExpired(session, config.clock())));
+      if (dump.end() == Dump.End.MARKER) {
+        long since = maxSessionsOmittedFrom(dump) == 0 ? dump.generation() : lastFinishedDump;
+        absent.addAll(mirror.removeIfNotReportedSinceDump(since, session -> true));
+        lastFinishedDump = dump.generation();
+      }
       for (Mirrored session : absent) {
         HttpSession unused = sent.remove(session.session().key());
         frames.notifySessionDeleted(session.session().key());
