@@ -8,10 +8,12 @@ import java.io.StringWriter;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
+@Tag("long")
 class TlsCommandTest {
   /** The text of one flush of standard error, and the files that existed at that moment. */
   private record Progress(String text, List<String> files) {}

@@ -19,12 +19,14 @@ import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests that a leader whose Pound sends no session events hands over to a member whose Pound does.
  */
+@Tag("long")
 class MissingSessionEventsTest {
   @TempDir Path directory;
   TestCluster cluster;

@@ -28,10 +28,12 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests operator commands: manual writes, starting and stopping feeds, and clearing records. */
+@Tag("long")
 class NodeOperatorCommandsTest {
   @TempDir Path directory;
   TestCluster cluster;

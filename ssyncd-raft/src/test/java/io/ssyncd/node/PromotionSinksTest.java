@@ -13,12 +13,14 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests a new leader's promotion when writes to the local proxy or kernel fail, are slow, or are
  * partly refused.
  */
+@Tag("long")
 class PromotionSinksTest extends PromotionFixture {
   @Test
   void newLeaderRetriesFailedWriteToPoundBeforeReplicating() throws Exception {

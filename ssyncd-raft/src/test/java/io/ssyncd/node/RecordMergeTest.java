@@ -27,6 +27,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -34,6 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that sessions created on a member other than the ingesting leader are replicated to the
  * cluster.
  */
+@Tag("long")
 class RecordMergeTest {
   private static final InetAddress VIP = InetAddress.getLoopbackAddress();
 

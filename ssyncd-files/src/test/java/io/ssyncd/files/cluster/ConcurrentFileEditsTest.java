@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests concurrent edits on several members, and the warnings about edits that are moved to
  * conflict copies.
  */
+@Tag("long")
 class ConcurrentFileEditsTest {
   private static final List<String> HOLDERS = List.of("a", "b", "c");
   private static final List<String> ALL = List.of("a", "b", "c", "w");

@@ -20,6 +20,7 @@ import org.slf4j.LoggerFactory;
  * Injects random crashes, concurrent publishes, failed checks and failed reloads. All members must
  * end up with identical files, and no written content may be lost.
  */
+@Tag("long")
 class FileSetRandomFaultsTest {
   private static final Logger log = LoggerFactory.getLogger(FileSetRandomFaultsTest.class);
   private static final List<String> MEMBERS = List.of("a", "b", "c");

@@ -33,6 +33,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("long")
 class FileSetsTest {
   @TempDir Path directory;
   private FilesCluster cluster;
@@ -421,7 +422,6 @@ class FileSetsTest {
   }
 
   @Test
-  @Tag("long")
   void deletesStoredContentOfOldVersions() throws Exception {
     startCluster(false, "a", "b");
     cluster.editAndPublish("a", "key", "secret");

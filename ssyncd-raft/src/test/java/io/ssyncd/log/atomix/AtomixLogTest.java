@@ -4,11 +4,13 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.ReplicatedLogContract;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Runs the replicated log contract tests against the Atomix implementation. */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("long")
 public class AtomixLogTest extends ReplicatedLogContract {
   public static final AtomixTuning SMALL =
       new AtomixTuning(

@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -35,6 +36,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Regression tests for bugs that stalled followers on a healthy network, one test per cause. */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("long")
 class FollowerStallTest {
   private static final Duration NEVER = Duration.ofMinutes(10);
 

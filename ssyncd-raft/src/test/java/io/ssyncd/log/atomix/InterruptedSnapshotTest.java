@@ -32,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that a snapshot replaces no log entries until it is complete. A copy of the data directory
  * simulates {@code kill -9} at the moment of copying, because written pages survive the process.
  */
+@Tag("long")
 class InterruptedSnapshotTest {
   private static final int ENTRIES = 40;
 
@@ -216,7 +217,6 @@ class InterruptedSnapshotTest {
     }
   }
 
-  @Tag("long")
   @Test
   void crashAtAnyStageOfSnapshotLosesNoEntries() throws Exception {
     Path where = directory.resolve("taking");
@@ -269,7 +269,6 @@ class InterruptedSnapshotTest {
     assertRecoversAllEntries(where, ENTRIES);
   }
 
-  @Tag("long")
   @Test
   void followerKilledDuringSnapshotInstallCatchesUp() throws Exception {
     FaultyNetwork network = new FaultyNetwork();

@@ -17,12 +17,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests behaviour that depends on Pound's process ID or user, with simulators that run as separate
  * processes.
  */
+@Tag("long")
 class PoundProcessTest extends PoundFixture {
   private SimulatedPoundProcess startPoundProcess(String... prefix) throws Exception {
     return closeAfterTest(new SimulatedPoundProcess(directory, cfg, nowS.get(), prefix));

@@ -4,7 +4,9 @@ import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.testkit.PoundProcess;
 import java.io.IOException;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 
+@Tag("long")
 class SimulatedPoundTest extends PoundContract {
   @Override
   PoundProcess start(Path where, Farm farm) throws IOException {

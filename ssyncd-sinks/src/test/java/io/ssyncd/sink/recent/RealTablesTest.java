@@ -17,12 +17,14 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests xt_recent replication between two network namespaces with real tables, iptables rules and
  * packets.
  */
+@Tag("long")
 class RealTablesTest extends RealTablesFixture {
   @Test
   void kernelTableIsEmptyUntilFirstRowIsWritten() throws Exception {

@@ -30,6 +30,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -40,6 +41,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * starting daemons. The state digest covers all records, the file set's versions and the dataset's
  * catalogue. {@code ReleasedClusterTest} starts daemons on the same data.
  */
+@Tag("long")
 class ReleasedLogTest {
   private static final Map<String, ReleasedDataArchive> RELEASES = new HashMap<>();
 

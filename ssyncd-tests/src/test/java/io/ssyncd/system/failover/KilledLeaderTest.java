@@ -9,6 +9,7 @@ import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -20,6 +21,7 @@ import org.slf4j.LoggerFactory;
  * all sessions.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
+@Tag("long")
 class KilledLeaderTest {
   private static final Logger log = LoggerFactory.getLogger(KilledLeaderTest.class);
   private static final int SESSIONS = 10_000;

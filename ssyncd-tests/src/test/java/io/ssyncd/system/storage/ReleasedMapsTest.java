@@ -9,11 +9,13 @@ import io.ssyncd.embed.ClusterMember;
 import io.ssyncd.testkit.release.EmbeddedMapCluster;
 import java.nio.file.Path;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Starts this build's library on the replicated maps that an earlier release stored. */
+@Tag("long")
 class ReleasedMapsTest {
   @TempDir Path dir;
 

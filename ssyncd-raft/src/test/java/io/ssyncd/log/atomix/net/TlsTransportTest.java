@@ -35,6 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests which TLS certificates are accepted, and how both sides report a rejection. */
+@Tag("long")
 class TlsTransportTest {
   @TempDir Path dir;
 
@@ -205,7 +206,6 @@ class TlsTransportTest {
     assertThat(count(b, "mixed_transports")).isPositive();
   }
 
-  @Tag("long")
   @Test
   void thousandUnauthenticatedConnectionsDoNotBlockMember() throws Exception {
     Transport b = start("b");
@@ -229,7 +229,6 @@ class TlsTransportTest {
     assertThat(count(b, "too_many_connections")).isPositive();
   }
 
-  @Tag("long")
   @Test
   void reloadsRenewedCertificateWithoutLosingRequests() throws Exception {
     TlsFiles files =
@@ -254,7 +253,6 @@ class TlsTransportTest {
     assertThat(a.tlsAndNetworkWarnings()).isEmpty();
   }
 
-  @Tag("long")
   @Test
   void failedRenewalKeepsOldCertificateAndWarns() throws Exception {
     TlsFiles files = TestCertificates.copy(TestCertificates.forMember("test", "a"), dir);

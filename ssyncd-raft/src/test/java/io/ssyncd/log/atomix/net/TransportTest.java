@@ -25,8 +25,10 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("long")
 class TransportTest {
   private static final Duration SECOND = Duration.ofSeconds(1);
   private static final byte[] HI = "hi".getBytes(StandardCharsets.UTF_8);
