@@ -41,6 +41,12 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
   public static final String MAINTENANCE = "maintenance";
 
   /**
+   * The key in {@link #subjects} that is present after a planned handover to the member failed its
+   * verification, until a later one passes.
+   */
+  public static final String HANDOVER = "handover";
+
+  /**
    * The key in {@link #subjects} for cluster faults that only this member can detect, such as a
    * broken connection to another member. Changing the leader would not fix these faults, so they do
    * not affect the choice of leader.

@@ -310,6 +310,14 @@ public record NodeConfig(
     }
 
     /**
+     * Returns whether a planned handover can be verified, because the VIP follows the leader and
+     * this member can tell whether it holds the VIP.
+     */
+    public boolean verifiesHandovers() {
+      return drawsAddress() && (!vip.isEmpty() || following.notifyFifo().isPresent());
+    }
+
+    /**
      * Creates promotion settings that do not use keepalived's notify FIFO. If a VIP is configured
      * without a track file, Raft leadership moves to the host that holds the VIP.
      */

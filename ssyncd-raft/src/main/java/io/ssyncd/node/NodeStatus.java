@@ -116,6 +116,8 @@ public record NodeStatus(
    * @param clockErrorMs the maximum error of that offset
    * @param state the member's last reported stage in the promotion from follower to serving leader
    * @param readiness the member's readiness for a failover, or null if it is unreachable
+   * @param lastServed when the member last served clients successfully, by its own clock; null if
+   *     there is no record
    */
   public record MemberStatus(
       String name,
@@ -130,7 +132,40 @@ public record NodeStatus(
       @Nullable Double clockOffsetMs,
       @Nullable Double clockErrorMs,
       @Nullable NodeState state,
-      @Nullable MemberReadiness readiness) {
+      @Nullable MemberReadiness readiness,
+      @Nullable Instant lastServed) {
+
+    /** Creates the status of a member that is not known to have served. */
+    public MemberStatus(
+        String name,
+        String address,
+        boolean witness,
+        boolean voter,
+        @Nullable String role,
+        boolean reachable,
+        @Nullable Long appliedIndex,
+        @Nullable Long lagEntries,
+        @Nullable Long lagMs,
+        @Nullable Double clockOffsetMs,
+        @Nullable Double clockErrorMs,
+        @Nullable NodeState state,
+        @Nullable MemberReadiness readiness) {
+      this(
+          name,
+          address,
+          witness,
+          voter,
+          role,
+          reachable,
+          appliedIndex,
+          lagEntries,
+          lagMs,
+          clockOffsetMs,
+          clockErrorMs,
+          state,
+          readiness,
+          null);
+    }
 
     /** Creates the status of a member whose readiness is unknown. */
     public MemberStatus(

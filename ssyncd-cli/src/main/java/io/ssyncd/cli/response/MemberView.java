@@ -1,7 +1,9 @@
 package io.ssyncd.cli.response;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.OptionalDouble;
 import java.util.OptionalLong;
 
@@ -64,6 +66,11 @@ public final class MemberView extends JsonView {
   /** Returns the milliseconds since the responding daemon last had contact with this member. */
   public OptionalLong millisSinceLastContact() {
     return optionalLongField("lastContactMs");
+  }
+
+  /** Returns when the member last served clients successfully, if there is a record. */
+  public Optional<Instant> lastServed() {
+    return Optional.ofNullable(field("lastServed").textValue()).map(Instant::parse);
   }
 
   /**

@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.stream.Collectors;
 
 /**
  * Formats the output of {@code ssyncdctl status} for 80 columns: first the summary, then the
@@ -31,6 +32,9 @@ public final class StatusText {
   private static final int TRACK_FAULT = -254;
 
   private static final int ADDRESS_WIDTH = 30;
+
+  /** A serving member advances the time of its last service every 5 s. */
+  private static final Duration SERVING_NOW = Duration.ofSeconds(10);
 
   private final StringBuilder out = new StringBuilder();
   private final StatusResponse status;
@@ -77,6 +81,7 @@ public final class StatusText {
     appendLabeledLine(
         "Leader  ", StatusSummary.describeLeader(status, ColumnFormatter::abbreviateName));
     appendVipHolder(status.keepalived());
+    appendLastServed();
     appendLabeledLine("Quorum  ", StatusSummary.describeQuorum(status));
     appendLabeledLine(
         "Records ",
@@ -91,6 +96,32 @@ public final class StatusText {
           "Upgrade ",
           StatusSummary.describeMembersAwaitingUpgrade(status, ColumnFormatter::abbreviateName));
     }
+  }
+
+  /** The line is omitted until some balancer is known to have served. */
+  private void appendLastServed() {
+    if (status.members().stream().anyMatch(member -> member.lastServed().isPresent())) {
+      appendLabeledLine(
+          "Served  ",
+          status.members().stream()
+              .filter(member -> !member.isWitness())
+              .limit(maxRows)
+              .map(
+                  member ->
+                      ColumnFormatter.abbreviateName(member.name())
+                          + " "
+                          + formatLastServed(member))
+              .collect(Collectors.joining(", ")));
+    }
+  }
+
+  private String formatLastServed(MemberView member) {
+    boolean ingests = member.lifecycleState().equals("INGESTING");
+    return member
+        .lastServed()
+        .map(time -> Duration.between(time, now))
+        .map(age -> ingests && age.compareTo(SERVING_NOW) < 0 ? "now" : TimeText.formatAgo(age))
+        .orElse("not on record");
   }
 
   private void appendRaftAndKeepalivedDetails() {

@@ -18,7 +18,12 @@ final class ReadinessMetrics {
     List<Point> subjects = new ArrayList<>();
     List<Point> backlogs = new ArrayList<>();
     List<Point> estimates = new ArrayList<>();
+    List<Point> served = new ArrayList<>();
     for (NodeStatus.MemberStatus member : status.members()) {
+      if (!member.witness()) {
+        long ms = member.lastServed() == null ? 0 : member.lastServed().toEpochMilli();
+        served.add(new Point(ms / 1e3, Labels.of("member", member.name())));
+      }
       MemberReadiness readiness = member.readiness();
       boolean ready = readiness != null && readiness.worstProblemState() == Readiness.State.READY;
       members.add(new Point(ready ? 1 : 0, Labels.of("member", member.name())));
@@ -38,6 +43,11 @@ final class ReadinessMetrics {
         "ssyncd_member_ready",
         "1 if the member is reachable and ready for a failover.",
         members.stream());
+    builder.gauge(
+        "ssyncd_member_last_served_timestamp_seconds",
+        "When the balancer last served clients successfully, in Unix time; 0 if there is no"
+            + " record.",
+        served.stream());
     builder.gauge(
         "ssyncd_subject_ready",
         "1 if the member is ready to take over an item, such as a farm, file set or dataset. The"

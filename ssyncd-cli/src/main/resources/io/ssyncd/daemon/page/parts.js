@@ -221,12 +221,15 @@ function members() {
     return ["div", {}, verdict, ...readiness.subjects.filter(({ state }) => state !== "ready")
       .map(({ subject, reason }) => ["div", { class: "dim reason" }, `${subject}: ${reason}`])];
   };
+  // A serving member advances the time every 5 s.
+  const served = member => member.witness ? "–" : !member.lastServed ? "not on record"
+    : member.state === "INGESTING" && since(member.lastServed) < 10e3 ? "now" : `${lasting(since(member.lastServed))} ago`;
   table("members",
-    [["Member"], ["Role"], ["Readiness"], ["Holds VIP", "wide"], ["Last contact"], ["Version", "wide"], ["Uptime", "number wide"],
+    [["Member"], ["Role"], ["Readiness"], ["Holds VIP", "wide"], ["Last served", "wide"], ["Last contact"], ["Version", "wide"], ["Uptime", "number wide"],
       ["Clock offset", "number wide"], ["Lag", "number wide"], ["Peak lag", "wide"]],
     status.members.map(member => [isAway(member) ? "down" : "",
       ["div", {}, member.name, ["div", { class: "dim wide" }, member.address]],
-      role(member), readiness(member), vip(member), contact(member), member.release ?? "unknown", lasting(member.uptimeMs),
+      role(member), readiness(member), vip(member), served(member), contact(member), member.release ?? "unknown", lasting(member.uptimeMs),
       isAway(member) || member.clockOffsetMs === null ? "–" : `${member.clockOffsetMs >= .5 ? "+" : ""}${lasting(Math.round(member.clockOffsetMs))}`,
       isAway(member) || member.lagEntries === null ? "–" : member.lagMs >= 1000 ? lasting(member.lagMs) : "< 1 s",
       late(member)]),

@@ -26,6 +26,7 @@ import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.base.ReplicaFreshness;
+import io.ssyncd.node.base.ServingRecord;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.clock.LeaderClockOffset;
 import io.ssyncd.node.diff.TableDiffs;
@@ -244,6 +245,7 @@ public final class NodeComponents {
     this.clears = new LocalClearCommandExecutor(raft, feeds, loop, toWrite);
     this.restorer = new LocalReplicaRestorer(config, tuning, loop, feeds, writes);
     this.unrestorableRecords = new UnrestorableRecordsCheck(config, table, feeds);
+    ServingRecord servingRecord = new ServingRecord(config.dataDirectory(), threads.persistence());
     this.readiness =
         new ReadinessMonitor(
             config,
@@ -259,6 +261,7 @@ public final class NodeComponents {
                 vipMonitor::vipWatch,
                 this::readinessToHoldVip,
                 maintenanceMode::isEnabled,
+                servingRecord,
                 clears::canDetectReplayedClearCommands,
                 new StandbyRunsProxiesMarkerFile(
                     config.dataDirectory(), threads.persistence()::execute)));

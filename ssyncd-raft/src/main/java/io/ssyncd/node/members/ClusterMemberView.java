@@ -98,6 +98,16 @@ public final class ClusterMemberView {
       return statusMessage != null && statusMessage.holdsVip();
     }
 
+    /** Returns whether the member is known to run a release that verifies handovers. */
+    public boolean verifiesHandovers() {
+      return statusMessage != null && statusMessage.lastServedMs() != null;
+    }
+
+    private @Nullable Instant lastServed() {
+      Long ms = statusMessage == null ? null : statusMessage.lastServedMs();
+      return ms == null || ms == 0 ? null : Instant.ofEpochMilli(ms);
+    }
+
     MemberDetails toMemberDetails(@Nullable Duration sinceLastContact, Instant now) {
       return new MemberDetails(
           name(),
@@ -334,7 +344,8 @@ public final class ClusterMemberView {
         member.clock() == null ? null : toMillis(member.clock().ahead()),
         member.clock() == null ? null : toMillis(member.clock().error()),
         isSelf ? ownState : promotionStateIfReachable(memberInfo),
-        readiness);
+        readiness,
+        memberInfo.lastServed());
   }
 
   private static @Nullable NodeState promotionStateIfReachable(MemberInfo member) {

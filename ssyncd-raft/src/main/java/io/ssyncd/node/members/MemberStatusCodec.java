@@ -65,6 +65,8 @@ public final class MemberStatusCodec {
   /** The tag of an empty field that is present if the replica has records. */
   private static final int HAS_RECORDS = 18;
 
+  private static final int LAST_SERVED = 24;
+
   /**
    * The maximum number of bytes that the record digests of all farms, tables and maps may occupy in
    * one status message. The limit leaves space for the configuration digests in the same message.
@@ -92,6 +94,9 @@ public final class MemberStatusCodec {
     putFieldHeader(to, STARTED, 8).putLong(message.startedMs());
     if (message.hasRecords()) {
       putFieldHeader(to, HAS_RECORDS, 0);
+    }
+    if (message.lastServedMs() != null) {
+      putFieldHeader(to, LAST_SERVED, 8).putLong(message.lastServedMs());
     }
     if (message.purgedIndex() != 0) {
       putFieldHeader(to, PURGED, 8).putLong(message.purgedIndex());
@@ -230,6 +235,7 @@ public final class MemberStatusCodec {
     SortedSet<String> parts = new TreeSet<>();
     String release = null;
     boolean hasRecords = false;
+    Long lastServed = null;
     while (from.hasRemaining()) {
       int tag = from.get() & 0xff;
       int length = from.getShort() & 0xffff;
@@ -266,6 +272,7 @@ public final class MemberStatusCodec {
         case PART -> parts.add(readName(body));
         case RELEASE -> release = readName(body);
         case HAS_RECORDS -> hasRecords = true;
+        case LAST_SERVED -> lastServed = body.getLong();
         default -> {
           // Skip a field with an unknown tag, which a newer release may send.
         }
@@ -293,7 +300,8 @@ public final class MemberStatusCodec {
         readiness == null ? health.toReadiness() : readiness,
         parts,
         release,
-        hasRecords);
+        hasRecords,
+        lastServed);
   }
 
   /** Reads the digest of one farm, table or map, and skips it if its record kind is unknown. */

@@ -37,6 +37,8 @@ import org.jspecify.annotations.Nullable;
  * @param release the software version, such as {@code 1.1.0}; null if not reported
  * @param hasRecords whether the member's replica has records; releases before 1.2.0 do not report
  *     it
+ * @param lastServedMs when the member last served successfully, in Unix milliseconds, or 0; null
+ *     before release 1.2.0, which also does not verify handovers
  */
 public record MemberStatusMessage(
     long appliedIndex,
@@ -54,7 +56,8 @@ public record MemberStatusMessage(
     MemberReadiness readiness,
     Set<String> parts,
     @Nullable String release,
-    boolean hasRecords) {
+    boolean hasRecords,
+    @Nullable Long lastServedMs) {
 
   /**
    * Creates the status message of a member that runs ssyncd 1.0.0. That release reports no
@@ -89,7 +92,8 @@ public record MemberStatusMessage(
         health.toReadiness(),
         Set.of(),
         null,
-        /* hasRecords= */ false);
+        /* hasRecords= */ false,
+        /* lastServedMs= */ null);
   }
 
   public MemberStatusMessage {

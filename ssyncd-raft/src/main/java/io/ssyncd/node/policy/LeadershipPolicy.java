@@ -41,8 +41,8 @@ import org.jspecify.annotations.Nullable;
  * the host never holds the VIP. The hosts' own priorities only break ties.
  *
  * <p>{@link MemberReadinessRanking} compares members. From worst to least bad, a member can be
- * unable to serve at all, have an outage of one farm, lose sessions, or have a backlog. Of two
- * members with different, equally bad problems, neither is better.
+ * unable to serve at all, have an outage of one farm, have failed a handover, lose sessions, or
+ * have a backlog. Of two members with different, equally bad problems, neither is better.
  *
  * <p>A new leader is "promoted" when it has written the records to its proxies and kernel. It
  * "ingests", that is, replicates its clients' sessions, while it also holds the VIP. A member has
@@ -501,16 +501,18 @@ public final class LeadershipPolicy {
     /**
      * A member that had a claim to the VIP keeps it until the next leader takes it. Otherwise the
      * VIP would pass through a third host or, behind the strict gate, be on no host. A member that
-     * serves fewer clients than another keeps it for only a second.
+     * serves fewer clients than another keeps it for only a second. After a failed handover to this
+     * member, clients are probably not served, so it does not wait to be preempted.
      */
     private void keepVip() {
       if (!settings.vipFollowsLeader() || state.claimedVipAt == NEVER) {
         return;
       }
       long limit = othersServeMore() ? SECOND : settings.deadline() + PREEMPTION_TIME;
+      boolean serves = vip.here() && !own.readinessFor(MemberReadiness.HANDOVER).isProblem();
       if (vip.absent()
           || now - state.claimedVipAt >= limit
-          || now - state.otherLeaderPromotedSince >= (vip.here() ? PREEMPTION_TIME : 0)) {
+          || now - state.otherLeaderPromotedSince >= (serves ? PREEMPTION_TIME : 0)) {
         state.claimedVipAt = NEVER;
       } else {
         track(DEGRADED, "this member is keeping the VIP until the next leader takes it");

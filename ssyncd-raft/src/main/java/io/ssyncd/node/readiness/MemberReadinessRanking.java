@@ -16,13 +16,21 @@ public final class MemberReadinessRanking {
 
   static final int DELAY = 1;
   static final int LOSS = 2;
-  static final int OUTAGE = 3;
+
+  /**
+   * A failed handover predicts an outage, but the cause may have been fixed since. It therefore
+   * ranks above an outage that is being observed, so that the member still takes over from a leader
+   * whose proxy is down.
+   */
+  private static final int FAILED_HANDOVER = 3;
+
+  static final int OUTAGE = 4;
 
   /**
    * The severity of an outage that affects all farms on a host: the host cannot take the VIP, its
    * daemon is stalled, or it is in maintenance mode.
    */
-  private static final int TOTAL_OUTAGE = 4;
+  private static final int TOTAL_OUTAGE = 5;
 
   private static final Set<String> WHOLE_HOST =
       Set.of(MemberReadiness.VIP, MemberReadiness.DAEMON, MemberReadiness.MAINTENANCE);
@@ -39,6 +47,7 @@ public final class MemberReadinessRanking {
   public static final Comparator<MemberReadiness> SUCCESSOR_ORDER =
       Comparator.<MemberReadiness>comparingInt(member -> countProblems(member, TOTAL_OUTAGE))
           .thenComparingInt(member -> countProblems(member, OUTAGE))
+          .thenComparingInt(member -> countProblems(member, FAILED_HANDOVER))
           .thenComparingInt(member -> countProblems(member, LOSS))
           .thenComparingInt(member -> countProblems(member, DELAY))
           // Break a tie between two faults of equal severity. A Pound that sends no session events
@@ -143,8 +152,10 @@ public final class MemberReadinessRanking {
   }
 
   private static boolean isProblem(String resource, Readiness readiness, int minSeverity) {
+    int severity =
+        resource.equals(MemberReadiness.HANDOVER) ? FAILED_HANDOVER : severity(readiness);
     return readiness.isProblem()
-        && severity(readiness) >= Math.min(minSeverity, OUTAGE)
+        && severity >= Math.min(minSeverity, OUTAGE)
         && (minSeverity == TOTAL_OUTAGE
             ? WHOLE_HOST.contains(resource)
             : !resource.equals(MemberReadiness.CLUSTER));

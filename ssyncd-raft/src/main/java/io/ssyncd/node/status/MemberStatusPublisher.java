@@ -99,7 +99,8 @@ public final class MemberStatusPublisher {
             readiness,
             availableHostFeatures(),
             RELEASE,
-            leadership.localFacts().hasRecords()));
+            leadership.localFacts().hasRecords(),
+            monitor.lastServedMs()));
   }
 
   /**
@@ -133,7 +134,8 @@ public final class MemberStatusPublisher {
             readiness,
             message.parts(),
             RELEASE,
-            message.hasRecords()));
+            message.hasRecords(),
+            message.lastServedMs()));
   }
 
   private synchronized void publish(MemberStatusMessage message) {

@@ -4,7 +4,9 @@ import io.ssyncd.log.LogMember;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.base.ServingRecord;
 import io.ssyncd.node.feed.FeedReadiness;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
@@ -68,6 +70,7 @@ public final class ReadinessMonitor {
       Supplier<VipWatch> vip,
       Supplier<Readiness> vipReadiness,
       BooleanSupplier maintenanceMode,
+      ServingRecord servingRecord,
       BooleanSupplier caughtUp,
       StandbyRunsProxiesMarkerFile marker) {}
 
@@ -120,6 +123,10 @@ public final class ReadinessMonitor {
           .forEach(subjects::putIfAbsent);
       subjects.putAll(inputs.services().readiness());
       addResourceIfNotReady(subjects, MemberReadiness.VIP, inputs.vipReadiness().get());
+      if (config.promotion().verifiesHandovers()) {
+        addResourceIfNotReady(
+            subjects, MemberReadiness.HANDOVER, inputs.servingRecord().readiness());
+      }
 
       if (inputs.maintenanceMode().getAsBoolean()) {
         subjects.put(
@@ -128,6 +135,7 @@ public final class ReadinessMonitor {
       }
     }
     MemberReadiness own = MemberReadiness.of(subjects);
+    inputs.servingRecord().update(appearsToServe(own), System.currentTimeMillis());
     addResourceIfNotReady(
         subjects,
         MemberReadiness.CLUSTER,
@@ -135,6 +143,17 @@ public final class ReadinessMonitor {
             .worseOf(leads ? checkLeaderCanReplicate() : Readiness.READY)
             .worseOf(readinessOfSessionForwarding(now)));
     result = new CachedReadiness(own, MemberReadiness.of(subjects), now);
+  }
+
+  private boolean appearsToServe(MemberReadiness own) {
+    return inputs.promotion().get().state() == NodeState.INGESTING
+        && own.resourcesWithProblems().values().stream()
+            .noneMatch(problem -> problem.impact() == Readiness.Impact.OUTAGE);
+  }
+
+  /** Returns when this member last served successfully, in Unix milliseconds, or 0. */
+  long lastServedMs() {
+    return inputs.servingRecord().lastServedMs();
   }
 
   private static void addResourceIfNotReady(

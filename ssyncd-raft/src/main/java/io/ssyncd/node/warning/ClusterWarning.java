@@ -94,6 +94,7 @@ public enum ClusterWarning implements WarningType {
         case "files" -> "Run ssyncdctl files status on that member.";
         case "dataset" -> "Run ssyncdctl status on that member and on the leader.";
         case "vip" -> VipWarning.VIP_REFUSED.adviceForOperator(warning);
+        case "handover" -> "Fix the cause on that member, then run ssyncdctl drill.";
         case "cluster" -> "Check the network between the members, and which host holds the VIP.";
         default -> definition().advice();
       };

@@ -38,7 +38,8 @@ class MemberDetailsTest {
             MemberReadiness.of(Map.of()),
             Set.of(),
             "1.1.0",
-            /* hasRecords= */ false);
+            /* hasRecords= */ false,
+            /* lastServedMs= */ null);
     ClockOffset clock = new ClockOffset(Duration.ofHours(1), Duration.ZERO);
     LogMember member =
         new LogMember(

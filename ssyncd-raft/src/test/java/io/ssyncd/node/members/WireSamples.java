@@ -178,7 +178,8 @@ public final class WireSamples {
                 "vip", Readiness.unavailable("no keepalived"))),
         Set.of("source NAT"),
         "1.1.0",
-        /* hasRecords= */ false);
+        /* hasRecords= */ false,
+        /* lastServedMs= */ null);
   }
 
   private static MemberStatusMessage minimalNotice(NodeState state) {

@@ -21,6 +21,7 @@ final class SimulatedMember {
   static final Map<String, Readiness> FAULTS =
       Map.of(
           "down", Readiness.unavailable("the proxy is down"),
+          "failed", Readiness.unavailable("the last handover to this member failed"),
           "lacks-backend", Readiness.notReady("the proxy lacks a backend"),
           "no-events", Readiness.notReplicating("the proxy sends no session events"),
           "backlog", Readiness.catchingUp("the proxy has a backlog", 0, Duration.ofSeconds(20)));

@@ -115,6 +115,7 @@ public final class StatusJson {
     node.put("clockOffsetMs", member.clockOffsetMs());
     node.put("clockErrorMs", member.clockErrorMs());
     node.put("state", member.state() == null ? null : member.state().name());
+    node.put("lastServed", member.lastServed() == null ? null : member.lastServed().toString());
     MemberReadiness readiness = member.readiness();
     node.set("readiness", readiness == null ? JSON.nullNode() : ReadinessJson.toJson(readiness));
     return node;
