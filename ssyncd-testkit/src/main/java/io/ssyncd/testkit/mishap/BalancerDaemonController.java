@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -78,10 +79,12 @@ final class BalancerDaemonController {
             track-file = "HOME/run/ready"
             notify-fifo = "HOME/run/keepalived.fifo"
             gate = GATE
+            PROBES
           }
           OVERRIDES
         }
         """
+            .replace("PROBES", probesSection())
             .replace("NODE", name)
             .replace("PREFIX", BalancerNetwork.PREFIX)
             .replace("TTL", Integer.toString(MishapFarms.TTL_SECONDS))
@@ -91,6 +94,19 @@ final class BalancerDaemonController {
             .replace("KEYS", setup.certificateDirectory().toString())
             .replace("HOME", directory.toString())
             .replace("HAPROXY", haproxySection));
+  }
+
+  /** Returns one probe for each farm, or nothing for a release without probes. */
+  private String probesSection() {
+    if (!Files.exists(setup.distribution().home().resolve("docs/operations/probes.md"))) {
+      return "";
+    }
+    return setup.farms().stream()
+        .map(
+            kind ->
+                "probes.%s { port = %d, path = \"%s\" }"
+                    .formatted(kind, kind.port(), MishapFarms.TRACKED_PATH))
+        .collect(Collectors.joining("\n    "));
   }
 
   private Path configFile() {
@@ -171,6 +187,11 @@ final class BalancerDaemonController {
       request.put("to", argument);
     }
     return trySend(commandName, request);
+  }
+
+  /** Runs {@code drill}, and returns the reason if that fails. */
+  Optional<String> tryRunDrill() {
+    return trySend("drill", ControlSocketClient.newRequest("drill"));
   }
 
   /** Runs {@code start KIND} or {@code stop KIND}, and returns the reason if that fails. */

@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  * The test does not check which backends these sessions reach.
  */
 final class BulkSessionGenerator {
-  private static final int CONNECTIONS = 4;
+  static final int CONNECTIONS = 4;
+
   private static final int TIMEOUT_MILLIS = 2000;
   private static final long RECONNECT_MILLIS = 100;
   private static final AtomicLong KEYS = new AtomicLong();
@@ -46,15 +47,19 @@ final class BulkSessionGenerator {
    * Returns after {@code maxRequests} requests or when the time limit expires.
    */
   static RequestCounts generateSessions(
-      NetworkNamespace clientHost, int maxRequests, int perSecond, Duration timeLimit)
+      NetworkNamespace clientHost,
+      int connections,
+      int maxRequests,
+      int perSecond,
+      Duration timeLimit)
       throws IOException, InterruptedException {
     BulkSessionGenerator load = new BulkSessionGenerator(maxRequests, perSecond, timeLimit);
-    ExecutorService threads = Executors.newFixedThreadPool(CONNECTIONS);
+    ExecutorService threads = Executors.newFixedThreadPool(connections);
     try {
       return clientHost.callInNamespace(
           () -> {
             Callable<Void> sender = load::sendRequestsUntilLimitReached;
-            for (Future<Void> each : threads.invokeAll(Collections.nCopies(CONNECTIONS, sender))) {
+            for (Future<Void> each : threads.invokeAll(Collections.nCopies(connections, sender))) {
               each.get();
             }
             return new RequestCounts(load.created.get(), load.failed.get());

@@ -43,7 +43,9 @@ record DrillOptions(
     MISHAPS,
     CI,
     HANDOVERS,
+    MISTAKES,
     QUIET,
+    NOISY,
     LIST
   }
 
@@ -154,6 +156,15 @@ record DrillOptions(
         : IntStream.range(0, rounds)
             .mapToObj(
                 i -> Scenario.parse(selectedTests.get(i % selectedTests.size()), mishaps(), random))
+            .toList();
+  }
+
+  /** Returns the number of each round's mistake. The seed and this number determine the mistake. */
+  List<Integer> mistakeNumbers() {
+    return selectedTests.isEmpty()
+        ? IntStream.rangeClosed(1, rounds).boxed().toList()
+        : selectedTests.stream()
+            .map(word -> parsePositiveInt(Map.of("--only", word), "--only", 1))
             .toList();
   }
 

@@ -404,7 +404,11 @@ final class MishapCatalog {
             target -> {
               BulkSessionGenerator.RequestCounts burst =
                   BulkSessionGenerator.generateSessions(
-                      target.testbed().clientHost(), BURST_SESSIONS, BURST_PER_SECOND, BURST_LIMIT);
+                      target.testbed().clientHost(),
+                      BulkSessionGenerator.CONNECTIONS,
+                      BURST_SESSIONS,
+                      BURST_PER_SECOND,
+                      BURST_LIMIT);
               target.reportNoteConsumer().accept("burst of " + burst.served() + " sessions");
             }),
         persistentFault(

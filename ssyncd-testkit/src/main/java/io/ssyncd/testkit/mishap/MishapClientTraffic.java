@@ -278,6 +278,18 @@ final class MishapClientTraffic implements AutoCloseable {
     }
   }
 
+  /** Returns whether every farm serves a new client on the given host, as a probe would be. */
+  boolean areFarmsReachableFrom(NetworkNamespace prober) throws IOException, InterruptedException {
+    for (FarmKind kind : farms) {
+      String url = "http://" + MishapFarms.VIP + ":" + kind.port() + MishapFarms.TRACKED_PATH;
+      String request = "curl --noproxy '*' -fs -m 2 -o /dev/null " + url + " || echo failed";
+      if (prober.run("sh", "-c", request).contains("failed")) {
+        return false;
+      }
+    }
+    return true;
+  }
+
   private void recordResponse(SimulatedClient client, String backend) {
     long now = System.nanoTime();
     interruptions.recordClientServed(client.kind);

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Random;
+import java.util.SplittableRandom;
 
 /**
  * The main class of the fault injection test. The script {@code scripts/mishap-drill} starts this
@@ -28,8 +29,8 @@ public final class MishapDrill {
       List.of("ip", "nft", "iptables-legacy", "keepalived", "curl");
 
   /**
-   * The sequence of test rounds for one mode of the fault injection test: faults, handovers or the
-   * false alarm check.
+   * The sequence of test rounds for one mode of the fault injection test: faults, mistakes,
+   * handovers or the false alarm check.
    */
   private interface TestRoundPlan {
     void runRounds(MishapRoundRunner rounds) throws IOException, InterruptedException;
@@ -59,7 +60,8 @@ public final class MishapDrill {
     TestRoundPlan plan =
         switch (options.mode()) {
           case HANDOVERS -> planHandoverRounds(options);
-          case QUIET -> planFalseAlarmTestRound(options);
+          case MISTAKES -> planMistakeRounds(options);
+          case QUIET, NOISY -> planFalseAlarmTestRound(options);
           default -> planFaultInjectionRounds(options);
         };
     boolean realPound = !System.getenv().getOrDefault(PoundProcess.REAL_POUND, "").isBlank();
@@ -149,6 +151,23 @@ public final class MishapDrill {
     };
   }
 
+  private static TestRoundPlan planMistakeRounds(DrillOptions options) {
+    List<Integer> numbers = options.mistakeNumbers();
+    MistakeCheck check = new MistakeCheck();
+    return rounds -> {
+      for (int number : numbers) {
+        // Random's first results are similar for similar seeds, so the seed is mixed first.
+        Random random =
+            new Random(new SplittableRandom((options.seed() << 32) + number).nextLong());
+        rounds.runRoundAndPrintResult(
+            "mistake " + number,
+            "mistakes --seed %d --only %d".formatted(options.seed(), number),
+            (testbed, round) -> check.makeMistakeAndCheckOutcome(random, testbed, round));
+      }
+      System.out.println(check.summary());
+    };
+  }
+
   private static TestRoundPlan planHandoverRounds(DrillOptions options) {
     List<HandoverMethod> handovers = options.selectedHandoverMethods();
     Random random = new Random(options.seed());
@@ -169,11 +188,14 @@ public final class MishapDrill {
   }
 
   private static TestRoundPlan planFalseAlarmTestRound(DrillOptions options) {
+    boolean noisy = options.mode() == DrillOptions.TestMode.NOISY;
+    String mode = noisy ? "noisy" : "quiet";
     return rounds ->
         rounds.runRoundAndPrintResult(
-            "quiet",
-            "quiet --minutes %d --rate %d --write-cost %s"
+            mode,
+            "%s --minutes %d --rate %d --write-cost %s"
                 .formatted(
+                    mode,
                     options.minutes(),
                     options.sessionsPerSecond(),
                     options.writeCost().name().toLowerCase(Locale.ROOT)),
@@ -181,6 +203,7 @@ public final class MishapDrill {
                 FalseAlarmLoadCheck.countFalseAlarmsUnderLoad(
                     Duration.ofMinutes(options.minutes()),
                     options.sessionsPerSecond(),
+                    noisy,
                     testbed,
                     round));
   }

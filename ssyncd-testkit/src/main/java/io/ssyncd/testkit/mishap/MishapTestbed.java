@@ -59,6 +59,7 @@ final class MishapTestbed implements AutoCloseable {
   private final VipMonitor vip;
   private final MishapClientTraffic traffic;
   private final NetworkNamespace clientHost;
+  private final NetworkNamespace backendHost;
 
   private MishapTestbed(TestbedSettings setup, Path directory, Deque<AutoCloseable> resources)
       throws IOException, InterruptedException {
@@ -68,16 +69,14 @@ final class MishapTestbed implements AutoCloseable {
     BalancerNetwork network = BalancerNetwork.createWithBalancers(BALANCERS + 2);
     resources.push(network);
     clientHost = network.namespaces().get(BALANCERS);
+    backendHost = network.namespaces().get(BALANCERS + 1);
     configureRoutesAndAddresses(network);
     resources.push(
-        network
-            .namespaces()
-            .get(BALANCERS + 1)
-            .callInNamespace(
-                () ->
-                    new HttpResponder(
-                        MishapFarms.BACKEND_PORT,
-                        (path, cookie, local) -> Optional.of(local.getHostAddress()))));
+        backendHost.callInNamespace(
+            () ->
+                new HttpResponder(
+                    MishapFarms.BACKEND_PORT,
+                    (path, cookie, local) -> Optional.of(local.getHostAddress()))));
     for (int number = 1; number <= BALANCERS; number++) {
       SimulatedBalancerHost balancer = new SimulatedBalancerHost(setup, network, number, directory);
       resources.push(balancer);
@@ -171,6 +170,10 @@ final class MishapTestbed implements AutoCloseable {
 
   MishapClientTraffic traffic() {
     return traffic;
+  }
+
+  NetworkNamespace backendHost() {
+    return backendHost;
   }
 
   NetworkNamespace clientHost() {

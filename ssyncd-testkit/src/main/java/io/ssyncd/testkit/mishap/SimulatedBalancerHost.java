@@ -29,6 +29,7 @@ final class SimulatedBalancerHost implements AutoCloseable {
   private final TmpfsDisk dataDisk;
   private final BalancerDaemonController daemon;
   private final KeepalivedProcess keepalived;
+  private final String keepalivedConfig;
   private final Proxy pound;
   private final Optional<ExampleHaproxy> haproxy;
   private boolean keepalivedRuns;
@@ -66,15 +67,16 @@ final class SimulatedBalancerHost implements AutoCloseable {
             : Optional.empty();
     String haproxySection = haproxy.map(ExampleHaproxy::ssyncdSection).orElse("");
     this.daemon = new BalancerDaemonController(setup, host, name, directory, haproxySection);
+    this.keepalivedConfig =
+        KeepalivedConfig.installScriptsAndBuildConfig(
+            setup.distribution(),
+            setup.promotionGateMode(),
+            number,
+            directory,
+            daemon.processName());
     this.keepalived =
         new KeepalivedProcess(namespace, directory.resolve("keepalived"))
-            .writeConfigFile(
-                KeepalivedConfig.installScriptsAndBuildConfig(
-                    setup.distribution(),
-                    setup.promotionGateMode(),
-                    number,
-                    directory,
-                    daemon.processName()));
+            .writeConfigFile(keepalivedConfig);
     Path pounds = Files.createDirectories(directory.resolve("pound"));
     this.pound =
         setup.useRealPound()
@@ -82,6 +84,11 @@ final class SimulatedBalancerHost implements AutoCloseable {
             : new SimulatedProxy(namespace, pounds, MishapFarms.poundFarm(), setup.writeCost());
     this.runDirectory = new TmpfsDisk(directory.resolve("run"), RUN_BYTES);
     this.dataDisk = new TmpfsDisk(directory.resolve("disk"), DATA_BYTES);
+  }
+
+  /** Returns the directory with this balancer's configuration files, sockets and logs. */
+  Path directory() {
+    return directory;
   }
 
   String ipAddress() {
@@ -103,6 +110,10 @@ final class SimulatedBalancerHost implements AutoCloseable {
   /** Returns the HAProxy, or throws if the release under test has no HAProxy farm. */
   ExampleHaproxy haproxy() {
     return haproxy.orElseThrow();
+  }
+
+  Path poundConfigFile() {
+    return directory.resolve("pound/" + MishapFarms.NAME + ".cfg");
   }
 
   Path poundSocket() {
@@ -184,6 +195,17 @@ final class SimulatedBalancerHost implements AutoCloseable {
       keepalived.stop();
       keepalivedRuns = false;
     }
+  }
+
+  /** Returns the correct keepalived.conf, without the line that selects the namespace. */
+  String keepalivedConfig() {
+    return keepalivedConfig;
+  }
+
+  void restartKeepalivedWith(String config) {
+    stopKeepalived();
+    KeepalivedProcess unused = keepalived.writeConfigFile(config);
+    startKeepalived();
   }
 
   /** Kills keepalived with SIGKILL, so that the VIP stays on the interface. */
