@@ -5,6 +5,7 @@ import io.ssyncd.session.Scope;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Locale;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
 
@@ -33,6 +34,8 @@ import org.jspecify.annotations.Nullable;
  * @param warnings the problems that need an operator's attention
  * @param awaited the members that block a cluster upgrade. Each either runs an older release, or is
  *     unreachable and might run one.
+ * @param probes the state of each probe on each balancer, ordered by probe and member; empty if no
+ *     member reports a probe. The path to clients is fully checked only if all of them are passing.
  */
 public record NodeStatus(
     String node,
@@ -54,7 +57,54 @@ public record NodeStatus(
     List<FeedStatus> feeds,
     List<QueueStatus> queues,
     List<Warning> warnings,
-    List<String> awaited) {
+    List<String> awaited,
+    List<ProbeStatus> probes) {
+
+  /** Creates a status without probes. */
+  public NodeStatus(
+      String node,
+      String role,
+      NodeState state,
+      Instant stateSince,
+      @Nullable String leader,
+      long term,
+      long epoch,
+      boolean quorum,
+      boolean inSync,
+      long commitIndex,
+      long appliedIndex,
+      String digest,
+      DigestReport compared,
+      List<MemberStatus> members,
+      AddressStatus address,
+      SortedMap<Scope, Integer> sessions,
+      List<FeedStatus> feeds,
+      List<QueueStatus> queues,
+      List<Warning> warnings,
+      List<String> awaited) {
+    this(
+        node,
+        role,
+        state,
+        stateSince,
+        leader,
+        term,
+        epoch,
+        quorum,
+        inSync,
+        commitIndex,
+        appliedIndex,
+        digest,
+        compared,
+        members,
+        address,
+        sessions,
+        feeds,
+        queues,
+        warnings,
+        awaited,
+        List.of());
+  }
 
   /** Creates a status in which no member blocks a cluster upgrade: {@link #awaited} is empty. */
   public NodeStatus(
@@ -195,6 +245,36 @@ public record NodeStatus(
           clockErrorMs,
           state,
           null);
+    }
+  }
+
+  /**
+   * The state of one probe on one balancer.
+   *
+   * @param detail a clause that says why the probe is not passing; empty if it passes
+   * @param certificateExpiry when the certificate that an HTTPS probe saw expires
+   */
+  public record ProbeStatus(
+      String probe,
+      String member,
+      State state,
+      String detail,
+      @Nullable Instant certificateExpiry) {
+
+    /** The ordinals are sent to other members, so later releases add constants at the end. */
+    public enum State {
+      /** The balancer cannot be probed, or there is no conclusive result yet. */
+      UNCHECKED,
+      PASSING,
+      /** The probe keeps failing, but no other balancer is known to be better. */
+      FAILING,
+      /** The probe keeps failing where another balancer passed, so this one is not ready. */
+      NOT_READY;
+
+      /** Returns the name in JSON and metrics, such as {@code not-ready}. */
+      public String jsonName() {
+        return name().toLowerCase(Locale.ROOT).replace('_', '-');
+      }
     }
   }
 

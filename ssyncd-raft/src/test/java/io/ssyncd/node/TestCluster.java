@@ -55,6 +55,7 @@ public final class TestCluster implements AutoCloseable {
       name -> Arrays.stream(Kind.values()).map(hosts.get(name)::factory).toList();
 
   public List<InetAddress> vip = List.of();
+  public Function<String, NodeConfig.Probes> probes = name -> NodeConfig.Probes.NONE;
   boolean usesTrackFile = true;
   NodeTuning tuning = tuning();
   boolean follow;
@@ -143,6 +144,7 @@ public final class TestCluster implements AutoCloseable {
         Duration.ofSeconds(3),
         commandTimeout,
         Duration.ofMillis(50),
+        Duration.ofMillis(60),
         maxRecordBytes);
   }
 
@@ -153,7 +155,7 @@ public final class TestCluster implements AutoCloseable {
     return new RollingUpgradeGate(members, table, List.of());
   }
 
-  NodeConfig config(String name) {
+  public NodeConfig config(String name) {
     return new NodeConfig(
         directory.resolve(name),
         log.config(name),
@@ -164,7 +166,7 @@ public final class TestCluster implements AutoCloseable {
             usesTrackFile ? Optional.of(trackFile(name)) : Optional.empty(),
             deadline,
             gate,
-            new NodeConfig.Following(leadershipFollowsVip(), fifo(name), List.of(), holdDown)),
+            new NodeConfig.Following(leadershipFollowsVip(), fifo(name), List.of(), holdDown), probes.apply(name)),
         limits,
         digestEvery,
         materialise,

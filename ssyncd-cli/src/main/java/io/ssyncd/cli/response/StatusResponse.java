@@ -65,6 +65,11 @@ public final class StatusResponse extends ClusterView {
     return mapArrayElements(field("files"), FileSetSummary::new);
   }
 
+  /** Returns the state of each probe on each balancer; empty if no member reports a probe. */
+  public List<ProbeView> probes() {
+    return mapArrayElements(field("probes"), ProbeView::new);
+  }
+
   public List<DatasetView> datasets() {
     return mapArrayElements(field("data"), DatasetView::new);
   }
@@ -96,6 +101,34 @@ public final class StatusResponse extends ClusterView {
       counts.put(kind.getKey(), toCountsByFieldName(kind.getValue()));
     }
     return counts;
+  }
+
+  /** The state of one probe on one balancer. */
+  public static final class ProbeView extends JsonView {
+    ProbeView(JsonNode json) {
+      super(json);
+    }
+
+    public String probe() {
+      return stringField("probe");
+    }
+
+    public String member() {
+      return stringField("member");
+    }
+
+    /** Returns {@code passing}, {@code unchecked}, {@code failing} or {@code not-ready}. */
+    public String state() {
+      return stringField("state");
+    }
+
+    public boolean isPassing() {
+      return state().equals("passing");
+    }
+
+    public String detail() {
+      return stringField("detail");
+    }
   }
 
   /** The state of keepalived and of the VIP on the responding host. */

@@ -86,6 +86,8 @@ public final class StatusText {
     appendLabeledLine(
         "Records ",
         StatusSummary.describeReplicaConsistency(status, ColumnFormatter::abbreviateName));
+    ProbeText.summarise(status.probes(), maxRows)
+        .forEach(line -> appendLabeledLine("Probe   ", line));
     if (!status.fileSetSummaries().isEmpty()) {
       appendLabeledLine(
           "Files   ", StatusSummary.describeFileSets(status, ColumnFormatter::abbreviateName));

@@ -21,6 +21,7 @@ import java.time.Duration;
  * @param barrierTimeout how long an operator's request waits for its read barrier
  * @param commandTimeout how long an operator's command is retried
  * @param trackFileInterval how often keepalived's track file is rewritten
+ * @param probeInterval how often each balancer is probed
  * @param maxRecordBytes the limit on the total size of all replicated records
  */
 public record NodeTuning(
@@ -38,6 +39,7 @@ public record NodeTuning(
     Duration barrierTimeout,
     Duration commandTimeout,
     Duration trackFileInterval,
+    Duration probeInterval,
     long maxRecordBytes) {
 
   /**
@@ -63,6 +65,7 @@ public record NodeTuning(
         Duration.ofSeconds(3),
         Duration.ofSeconds(8),
         Duration.ofSeconds(1),
+        Duration.ofSeconds(2),
         MAX_RECORD_BYTES);
   }
 }

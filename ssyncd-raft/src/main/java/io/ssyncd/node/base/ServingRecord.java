@@ -81,7 +81,7 @@ public final class ServingRecord {
   public synchronized Readiness readiness() {
     return failure == null || (isOnTrial() && !failedInTrial)
         ? Readiness.READY
-        : Readiness.unavailable("the last handover to this member failed: " + failure);
+        : Readiness.unavailable(failure);
   }
 
   public synchronized boolean isOnTrial() {
@@ -121,8 +121,13 @@ public final class ServingRecord {
   }
 
   public synchronized void onHandoverFailed(String cause) {
-    failure = cause;
     failedInTrial = true;
+    markAsFailed("the last handover to this member failed: " + cause);
+  }
+
+  /** Keeps this member unready until a handover to it passes. */
+  public synchronized void markAsFailed(String cause) {
+    failure = cause;
     save(failureFile, cause, AtomicFile.FsyncMode.CONTENT_AND_DIRECTORY);
   }
 
@@ -159,7 +164,8 @@ public final class ServingRecord {
       return null;
     } catch (IOException e) {
       log.warn("Cannot read {}: {}", file, e.toString());
-      return "its cause cannot be read from the data directory";
+      return "a handover to this member failed, and the cause cannot be read from the data"
+                 + " directory";
     }
   }
 }

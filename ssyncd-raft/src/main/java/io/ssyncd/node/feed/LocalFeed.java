@@ -60,6 +60,8 @@ public final class LocalFeed {
       new SessionSource.SourceStatus(/* connected= */ false, 0, 0, List.of());
 
   private final Feed feed;
+  private final ClientChangeCounter clientChanges =
+      new ClientChangeCounter(this::countChangesCausedByRequests);
   private final ExceptionCatchingEndpoint endpoint;
   private final @Nullable String openError;
   private final IngestQueueCounters counters;
@@ -307,6 +309,15 @@ public final class LocalFeed {
 
   /** Returns the number of changes that clients have caused so far, or 0 if that is unknown. */
   long countChangesCausedByClients() {
+    return clientChanges.count();
+  }
+
+  /** Sets whether changes are attributed to probes instead of clients. Thread-safe. */
+  public void setBeingProbed(boolean probed) {
+    clientChanges.setBeingProbed(probed);
+  }
+
+  private long countChangesCausedByRequests() {
     return endpoint.queryOrFallback(end -> end.source().traffic(), 0L);
   }
 

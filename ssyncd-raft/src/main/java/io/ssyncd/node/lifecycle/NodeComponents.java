@@ -4,6 +4,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.HostClock;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeStatus;
@@ -55,6 +56,7 @@ import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.merge.RecordMergeCoordinator;
 import io.ssyncd.node.policy.Decision;
 import io.ssyncd.node.policy.PolicySettings;
+import io.ssyncd.node.probe.ProbeMonitor;
 import io.ssyncd.node.probe.ProbeRunner;
 import io.ssyncd.node.readiness.ReadinessChangeLogger;
 import io.ssyncd.node.service.ClusterServiceRegistry;
@@ -107,6 +109,7 @@ public final class NodeComponents {
   final TrackFileUpdater track;
   public final ClusterMemberView members;
   final ProbeRunner probes;
+  final ProbeMonitor probeMonitor;
   final ReadinessMonitor readiness;
   final ReadinessChangeLogger readinessLog = new ReadinessChangeLogger();
   final RollingUpgradeGate gate;
@@ -246,6 +249,26 @@ public final class NodeComponents {
     this.restorer = new LocalReplicaRestorer(config, tuning, loop, feeds, writes);
     this.unrestorableRecords = new UnrestorableRecordsCheck(config, table, feeds);
     ServingRecord servingRecord = new ServingRecord(config.dataDirectory(), threads.persistence());
+    this.probeMonitor =
+        new ProbeMonitor(
+            probes,
+            new ProbeMonitor.Context(
+                config.name(),
+                config.witness(),
+                tuning.probeInterval(),
+                host,
+                members::listMembers,
+                this::localReadiness,
+                () ->
+                    vipMonitor.vipWatch().isVipLocationKnown()
+                        ? vipMonitor.vipWatch().holdsVip()
+                        : promotion.snapshot().leads(),
+                probed -> feeds.allFeeds().forEach(feed -> feed.setBeingProbed(probed)),
+                cause -> {
+                  if (config.promotion().verifiesHandovers()) {
+                    servingRecord.markAsFailed(cause);
+                  }
+                }));
     this.readiness =
         new ReadinessMonitor(
             config,
@@ -257,6 +280,7 @@ public final class NodeComponents {
                 unrestorableRecords,
                 services,
                 members,
+                probeMonitor,
                 promotion::snapshot,
                 vipMonitor::vipWatch,
                 this::readinessToHoldVip,
@@ -376,6 +400,7 @@ public final class NodeComponents {
     limits.reconfigure(next.limits());
     readiness.reconfigure(next);
     probes.reconfigure(next.promotion().probes());
+    probeMonitor.applyConfiguration();
     if (feeds.allFeeds().stream()
         .anyMatch(
             local -> local.clusterAwareEndpoint() != null && shouldReopen.test(local.feed()))) {
@@ -413,6 +438,10 @@ public final class NodeComponents {
   // The following methods are callbacks that are passed to the components' constructors. Each
   // method forwards to a component that does not exist yet at that time. This indirection resolves
   // circular dependencies between the components.
+
+  private MemberReadiness localReadiness() {
+    return readiness.localReadiness();
+  }
 
   private Readiness readinessToHoldVip() {
     return vipMonitor.readinessToTakeVip(track.value()).worseOf(track.readiness());

@@ -123,6 +123,7 @@ public final class NodeEventDispatcher {
         .vipPoller()
         .scheduleRepeating(components.tuning.vipPollInterval(), components.vipMonitor::poll);
     components.stallWatch.start();
+    components.probeMonitor.applyConfiguration();
     components
         .threads
         .persistence()

@@ -148,6 +148,7 @@ public final class NodeShutdown {
     components.proposer.close();
     components.writes.close();
     components.diffs.close();
+    components.probeMonitor.close();
     components.probes.close();
     stopReplicatingFarmsAndKernelTables();
     closeTrackFileAndHeartbeatFile();

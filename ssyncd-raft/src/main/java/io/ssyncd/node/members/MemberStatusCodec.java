@@ -65,6 +65,8 @@ public final class MemberStatusCodec {
   /** The tag of an empty field that is present if the replica has records. */
   private static final int HAS_RECORDS = 18;
 
+  private static final int PROBES = 19;
+
   private static final int LAST_SERVED = 24;
 
   /**
@@ -118,6 +120,10 @@ public final class MemberStatusCodec {
       if (to.remaining() >= 3 + readiness.length) {
         putFieldHeader(to, READINESS, readiness.length).put(readiness);
       }
+    }
+    Bytes probes = message.probes();
+    if (probes != null && to.remaining() >= 3 + probes.length()) {
+      probes.writeTo(putFieldHeader(to, PROBES, probes.length()));
     }
     if (message.release() != null) {
       putNamedFieldIfItFits(to, RELEASE, message.release(), new byte[0]);
@@ -232,6 +238,7 @@ public final class MemberStatusCodec {
     SortedMap<String, Bytes> maintenance = new TreeMap<>();
     SortedMap<Integer, Bytes> services = new TreeMap<>();
     MemberReadiness readiness = null;
+    Bytes probes = null;
     SortedSet<String> parts = new TreeSet<>();
     String release = null;
     boolean hasRecords = false;
@@ -269,6 +276,7 @@ public final class MemberStatusCodec {
         }
         case SERVICE -> services.put(body.get() & 0xff, Bytes.read(body, body.remaining()));
         case READINESS -> readiness = ReadinessCodec.decode(body);
+        case PROBES -> probes = Bytes.read(body, body.remaining());
         case PART -> parts.add(readName(body));
         case RELEASE -> release = readName(body);
         case HAS_RECORDS -> hasRecords = true;
@@ -298,6 +306,7 @@ public final class MemberStatusCodec {
         maintenance,
         services,
         readiness == null ? health.toReadiness() : readiness,
+        probes,
         parts,
         release,
         hasRecords,

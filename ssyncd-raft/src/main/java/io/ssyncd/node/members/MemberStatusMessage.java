@@ -32,6 +32,8 @@ import org.jspecify.annotations.Nullable;
  *     Endpoint#maintenance}
  * @param services the status messages of the cluster services, by service code
  * @param readiness how a failover to the member would affect clients
+ * @param probes the encoded states of the member's probes; null if it has none, or runs a release
+ *     before 1.2.0
  * @param parts the {@linkplain Endpoint#optionalHostFeatures optional features} that the host has,
  *     such as a source NAT rule
  * @param release the software version, such as {@code 1.1.0}; null if not reported
@@ -54,6 +56,7 @@ public record MemberStatusMessage(
     SortedMap<String, Bytes> maintenance,
     SortedMap<Integer, Bytes> services,
     MemberReadiness readiness,
+    @Nullable Bytes probes,
     Set<String> parts,
     @Nullable String release,
     boolean hasRecords,
@@ -90,6 +93,7 @@ public record MemberStatusMessage(
         maintenance,
         services,
         health.toReadiness(),
+        /* probes= */ null,
         Set.of(),
         null,
         /* hasRecords= */ false,

@@ -3,14 +3,20 @@ package io.ssyncd.node.probe;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.ssyncd.node.NodeConfig.Probe;
+import io.ssyncd.node.NodeStatus.ProbeStatus.State;
 import io.ssyncd.node.probe.ProbeResult.Certificate;
 import io.ssyncd.node.probe.ProbeResult.Outcome;
+import io.ssyncd.session.Bytes;
 import java.net.InetAddress;
+import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
+import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -73,6 +79,53 @@ final class ProbeCodec {
         readText(from),
         Duration.ofNanos(from.getLong()),
         readCertificate(from));
+  }
+
+  /** Shortens the details, so that all reports together take less than 3 KiB. */
+  static Bytes encodeReports(List<ProbeReport> reports) {
+    ByteBuffer to = ByteBuffer.allocate(MAX_MESSAGE_BYTES * 3).put((byte) reports.size());
+    for (ProbeReport report : reports) {
+      putText(to, report.probe()).putInt(report.checksum()).put((byte) report.state().ordinal());
+      String detail = report.detail();
+      putText(
+          to, detail.substring(0, Math.min(detail.length(), MAX_MESSAGE_BYTES / reports.size())));
+      to.put(
+          (byte)
+              ((report.serving() ? 1 : 0)
+                  | (report.listensOnVip() ? 2 : 0)
+                  | (report.vipPassedBefore() ? 4 : 0)));
+      putCertificate(to, report.certificate());
+    }
+    return Bytes.of(to.array(), 0, to.position());
+  }
+
+  /** Returns no reports if the field is malformed. An unknown state is read as unchecked. */
+  static List<ProbeReport> decodeReports(Bytes field) {
+    ByteBuffer from = ByteBuffer.wrap(field.toArray());
+    List<ProbeReport> reports = new ArrayList<>();
+    try {
+      for (int left = from.get(); left > 0; left--) {
+        String probe = readText(from);
+        int checksum = from.getInt();
+        int code = from.get() & 0xff;
+        State state = code < State.values().length ? State.values()[code] : State.UNCHECKED;
+        String detail = readText(from);
+        int flags = from.get();
+        reports.add(
+            new ProbeReport(
+                probe,
+                checksum,
+                state,
+                detail,
+                (flags & 1) != 0,
+                (flags & 2) != 0,
+                (flags & 4) != 0,
+                readCertificate(from)));
+      }
+      return reports;
+    } catch (BufferUnderflowException | DateTimeException e) {
+      return List.of();
+    }
   }
 
   private static ByteBuffer putCertificate(ByteBuffer to, @Nullable Certificate certificate) {

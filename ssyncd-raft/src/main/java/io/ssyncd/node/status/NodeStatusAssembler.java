@@ -128,7 +128,8 @@ public final class NodeStatusAssembler {
         buildFeedStatuses(),
         buildQueueStatuses(),
         warnings(log, view, all, compared),
-        gate.membersBlockingUpgrade(view.leads(), System.nanoTime()));
+        gate.membersBlockingUpgrade(view.leads(), System.nanoTime()),
+        readiness.probes().overview().statuses());
   }
 
   private String ownRoleName(LogStatus log) {
@@ -249,6 +250,7 @@ public final class NodeStatusAssembler {
     }
     vipMonitor.warnings().forEach(warnings::add);
     warnings.addAll(leadership.warnings());
+    warnings.addAll(readiness.probes().overview().warnings(Instant.now()));
     Stream.concat(Stream.of(feeds::tooManyFeedsWarning), warningSources.stream())
         .map(Supplier::get)
         .filter(java.util.Objects::nonNull)

@@ -15,6 +15,7 @@ import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.probe.ProbeMonitor;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.node.warning.WarningSubjectNames;
@@ -66,6 +67,7 @@ public final class ReadinessMonitor {
       UnrestorableRecordsCheck unrestorableRecords,
       ClusterServiceRegistry services,
       ClusterMemberView members,
+      ProbeMonitor probes,
       Supplier<LeaderPromotion.Snapshot> promotion,
       Supplier<VipWatch> vip,
       Supplier<Readiness> vipReadiness,
@@ -122,6 +124,7 @@ public final class ReadinessMonitor {
           .readinessByFarmOrRecordKind(inputs.members()::isReplicatedByAnyPeer)
           .forEach(subjects::putIfAbsent);
       subjects.putAll(inputs.services().readiness());
+      subjects.putAll(inputs.probes().readiness());
       addResourceIfNotReady(subjects, MemberReadiness.VIP, inputs.vipReadiness().get());
       if (config.promotion().verifiesHandovers()) {
         addResourceIfNotReady(
@@ -147,6 +150,7 @@ public final class ReadinessMonitor {
 
   private boolean appearsToServe(MemberReadiness own) {
     return inputs.promotion().get().state() == NodeState.INGESTING
+        && !inputs.probes().isFailing()
         && own.resourcesWithProblems().values().stream()
             .noneMatch(problem -> problem.impact() == Readiness.Impact.OUTAGE);
   }
@@ -154,6 +158,10 @@ public final class ReadinessMonitor {
   /** Returns when this member last served successfully, in Unix milliseconds, or 0. */
   long lastServedMs() {
     return inputs.servingRecord().lastServedMs();
+  }
+
+  ProbeMonitor probes() {
+    return inputs.probes();
   }
 
   private static void addResourceIfNotReady(

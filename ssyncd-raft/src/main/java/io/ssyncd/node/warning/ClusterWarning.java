@@ -95,6 +95,8 @@ public enum ClusterWarning implements WarningType {
         case "dataset" -> "Run ssyncdctl status on that member and on the leader.";
         case "vip" -> VipWarning.VIP_REFUSED.adviceForOperator(warning);
         case "handover" -> "Fix the cause on that member, then run ssyncdctl drill.";
+        case "probe" ->
+            "Check that member's firewall, its proxy's listeners, and its route to the backends.";
         case "cluster" -> "Check the network between the members, and which host holds the VIP.";
         default -> definition().advice();
       };

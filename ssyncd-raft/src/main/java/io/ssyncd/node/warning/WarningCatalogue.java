@@ -35,6 +35,7 @@ public final class WarningCatalogue {
               KernelWarning.values(),
               HaproxyWarning.values(),
               VipWarning.values(),
+              ProbeWarning.values(),
               FileSetWarning.values(),
               DatasetWarning.values(),
               HostWarning.values(),

@@ -8,6 +8,7 @@ public enum WarningTopic {
   WRITES("Ingesting and restoring records"),
   KERNEL("Kernel tables and nftables maps"),
   VIP("The VIP and keepalived"),
+  PROBES("Probes"),
   FILES("File sets"),
   DATASETS("Datasets"),
   HOST("This host"),

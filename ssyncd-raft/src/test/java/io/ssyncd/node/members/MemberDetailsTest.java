@@ -36,6 +36,7 @@ class MemberDetailsTest {
             new TreeMap<>(),
             new TreeMap<>(),
             MemberReadiness.of(Map.of()),
+            /* probes= */ null,
             Set.of(),
             "1.1.0",
             /* hasRecords= */ false,

@@ -176,6 +176,7 @@ public final class WireSamples {
                 "haproxy", Readiness.notReady("no table"),
                 "nft", Readiness.notReplicating("stopped").markedAsIntentional(),
                 "vip", Readiness.unavailable("no keepalived"))),
+        /* probes= */ null,
         Set.of("source NAT"),
         "1.1.0",
         /* hasRecords= */ false,

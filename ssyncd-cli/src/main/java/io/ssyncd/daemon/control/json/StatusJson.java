@@ -13,6 +13,7 @@ import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Kind;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 
 /** Builds version 1 of the output of {@code status -o json}. Scripts depend on this format. */
 public final class StatusJson {
@@ -65,6 +66,16 @@ public final class StatusJson {
     node.set("warnings", WarningsJson.encode(status.warnings()));
     ArrayNode awaited = node.putArray("awaited");
     status.awaited().forEach(awaited::add);
+    ArrayNode probes = node.putArray("probes");
+    for (NodeStatus.ProbeStatus probe : status.probes()) {
+      probes
+          .addObject()
+          .put("probe", probe.probe())
+          .put("member", probe.member())
+          .put("state", probe.state().jsonName())
+          .put("detail", probe.detail())
+          .put("certificateExpiry", Objects.toString(probe.certificateExpiry(), null));
+    }
     return node;
   }
 

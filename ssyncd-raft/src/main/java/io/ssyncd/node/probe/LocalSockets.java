@@ -1,0 +1,104 @@
+package io.ssyncd.node.probe;
+
+import io.ssyncd.node.probe.ProbeRound.Listener;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.math.BigInteger;
+import java.net.InetAddress;
+import java.net.InterfaceAddress;
+import java.net.NetworkInterface;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Reads this host's listening sockets and networks from the kernel. It needs no privileges. */
+final class LocalSockets {
+  /** Matches a row of /proc/net/tcp in the state LISTEN, and captures its address and port. */
+  private static final Pattern LISTENING =
+      Pattern.compile(" *\\d+: ([0-9A-F]{8}|[0-9A-F]{32}):([0-9A-F]{4}) \\S+ 0A ");
+
+  private LocalSockets() {}
+
+  /**
+   * @param own the address at which this member is probed, if it has one
+   */
+  static Listener findListener(InetAddress vip, @Nullable InetAddress own, int port)
+      throws IOException {
+    List<InetAddress> bound = readListeningAddresses(Path.of("/proc/net/tcp"), port);
+    Path ipv6 = Path.of("/proc/net/tcp6");
+    if (Files.exists(ipv6)) {
+      bound.addAll(readListeningAddresses(ipv6, port));
+    }
+    if (!covers(bound, vip)) {
+      return bound.isEmpty() ? Listener.NONE : Listener.NOT_ON_VIP;
+    }
+    return own == null || covers(bound, own) ? Listener.VIP_AND_OWN_ADDRESS : Listener.VIP_ONLY;
+  }
+
+  /** The kernel does not show IPV6_V6ONLY, so the IPv6 wildcard is taken to cover IPv4. */
+  private static boolean covers(List<InetAddress> bound, InetAddress address) {
+    return bound.stream()
+        .anyMatch(
+            each ->
+                each.equals(address)
+                    || (each.isAnyLocalAddress()
+                        && each.getAddress().length >= address.getAddress().length));
+  }
+
+  /** The kernel lists the listening sockets first, so a busy host's connections are never read. */
+  private static List<InetAddress> readListeningAddresses(Path table, int port) throws IOException {
+    List<InetAddress> addresses = new ArrayList<>();
+    try (BufferedReader rows = Files.newBufferedReader(table)) {
+      String unusedHeading = rows.readLine();
+      for (String row = rows.readLine(); row != null; row = rows.readLine()) {
+        Matcher socket = LISTENING.matcher(row);
+        if (!socket.lookingAt()) {
+          break;
+        }
+        if (Integer.parseInt(socket.group(2), 16) == port) {
+          addresses.add(parseAddress(socket.group(1)));
+        }
+      }
+    }
+    return addresses;
+  }
+
+  /** The kernel prints an address as 32-bit words in the host's byte order. */
+  private static InetAddress parseAddress(String hex) throws IOException {
+    ByteBuffer bytes = ByteBuffer.allocate(hex.length() / 2).order(ByteOrder.nativeOrder());
+    for (int at = 0; at < hex.length(); at += 8) {
+      bytes.putInt(Integer.parseUnsignedInt(hex, at, at + 8, 16));
+    }
+    return InetAddress.getByAddress(bytes.array());
+  }
+
+  /** Returns whether this host has an interface on the VIP's subnet that lacks the address. */
+  static boolean isOffVipNetwork(InetAddress address, InetAddress vip) throws IOException {
+    List<List<InterfaceAddress>> facingClients =
+        NetworkInterface.networkInterfaces()
+            .map(NetworkInterface::getInterfaceAddresses)
+            .filter(subnets -> contains(subnets, vip))
+            .toList();
+    return !facingClients.isEmpty()
+        && facingClients.stream().noneMatch(subnets -> contains(subnets, address));
+  }
+
+  private static boolean contains(List<InterfaceAddress> subnets, InetAddress address) {
+    byte[] bytes = address.getAddress();
+    for (InterfaceAddress subnet : subnets) {
+      byte[] other = subnet.getAddress().getAddress();
+      int hostBits = bytes.length * Byte.SIZE - subnet.getNetworkPrefixLength();
+      if (bytes.length == other.length
+          && new BigInteger(1, bytes).xor(new BigInteger(1, other)).bitLength() <= hostBits) {
+        return true;
+      }
+    }
+    return false;
+  }
+}

@@ -1,0 +1,324 @@
+package io.ssyncd.node.probe;
+
+import static io.ssyncd.node.NodeStatus.ProbeStatus.State.FAILING;
+import static io.ssyncd.node.NodeStatus.ProbeStatus.State.NOT_READY;
+import static io.ssyncd.node.NodeStatus.ProbeStatus.State.PASSING;
+import static io.ssyncd.node.NodeStatus.ProbeStatus.State.UNCHECKED;
+import static io.ssyncd.node.probe.ScriptedServer.status;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeConfig.Probe;
+import io.ssyncd.node.NodeConfig.Probes;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.NodeStatus.ProbeStatus;
+import io.ssyncd.node.TestCluster;
+import io.ssyncd.node.Warning;
+import java.net.InetAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.awaitility.core.ConditionFactory;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs three members whose proxies and VIP are servers on loopback addresses. */
+@Tag("share-17")
+class ProbeClusterTest {
+  private static final String VIP = "127.0.9.100";
+  private static final Map<String, String> ADDRESSES =
+      Map.of("a", "127.0.9.1", "b", "127.0.9.2", "c", "127.0.9.3");
+
+  @TempDir Path directory;
+  private final Map<String, ScriptedServer> proxies = new HashMap<>();
+  private final Map<String, List<InetAddress>> addresses = new HashMap<>();
+  private ScriptedServer onVip;
+  private InetAddress vip;
+  private TestCluster cluster;
+
+  @BeforeEach
+  void startServers() throws Exception {
+    vip = InetAddress.getByName(VIP);
+    onVip = new ScriptedServer(VIP, 0);
+    for (var member : ADDRESSES.entrySet()) {
+      proxies.put(member.getKey(), new ScriptedServer(member.getValue(), onVip.port()));
+      addresses.put(member.getKey(), List.of(InetAddress.getByName(member.getValue())));
+    }
+    create("a", "b", "c");
+  }
+
+  private void create(String... members) {
+    if (cluster != null) {
+      cluster.close();
+    }
+    cluster = new TestCluster(directory.resolve(String.join("", members)), members);
+    cluster.vip = List.of(vip);
+    cluster.probes = name -> probes("/");
+  }
+
+  @AfterEach
+  void close() throws Exception {
+    cluster.close();
+    onVip.close();
+    for (ScriptedServer server : proxies.values()) {
+      server.close();
+    }
+  }
+
+  private Probes probes(String path) {
+    var probe =
+        new Probe(
+            "shop",
+            Probe.Type.HTTP,
+            Optional.of(vip),
+            onVip.port(),
+            "",
+            path,
+            List.of(),
+            Probe.TIMEOUT);
+    return new Probes(List.of(probe), addresses);
+  }
+
+  private static ConditionFactory soon() {
+    return await().atMost(Duration.ofSeconds(30)).pollInterval(Duration.ofMillis(10));
+  }
+
+  private void start() throws Exception {
+    cluster.addresses.get("a").add(vip);
+    cluster.startAll().electAndAwaitIngest("a");
+    cluster.farmEndpoint("a").putRecord(TestCluster.session("client", System.currentTimeMillis()));
+  }
+
+  private void startHealthy() throws Exception {
+    start();
+    awaitStates(PASSING, PASSING, PASSING);
+  }
+
+  /** Waits until every member shows these states for the balancers, in the order of their names. */
+  private void awaitStates(ProbeStatus.State... states) {
+    soon()
+        .untilAsserted(
+            () ->
+                assertThat(cluster.nodes.values())
+                    .allSatisfy(
+                        node ->
+                            assertThat(node.status().probes())
+                                .extracting(ProbeStatus::state)
+                                .containsExactly(states)));
+  }
+
+  private void awaitDetail(String member, String detail) {
+    soon()
+        .untilAsserted(
+            () ->
+                assertThat(cluster.node("a").status().probes())
+                    .filteredOn(
+                        probe -> probe.member().equals(member) && probe.state() == UNCHECKED)
+                    .singleElement()
+                    .satisfies(probe -> assertThat(probe.detail()).contains(detail)));
+  }
+
+  private void awaitMoreRounds(ScriptedServer server) {
+    // A comparison sends at most nine requests to one server.
+    int enough = server.requests.size() + 9 * 2 * ProbeVerdict.SERVING_ROUNDS;
+    soon().until(() -> server.requests.size() > enough);
+  }
+
+  private List<String> warnings(String member) {
+    return cluster.node(member).status().warnings().stream().map(Warning::text).toList();
+  }
+
+  private MemberReadiness readiness(String member) {
+    return cluster.node(member).status().members().stream()
+        .filter(each -> each.name().equals(member))
+        .findAny()
+        .orElseThrow()
+        .readiness();
+  }
+
+  /** Does what keepalived would do after the handover, and returns the new leader. */
+  private String awaitHandoverAndMoveVip(String from) {
+    String next =
+        soon()
+            .until(
+                () -> cluster.node("c").status().leader(),
+                name -> name != null && !name.equals(from));
+    cluster.addresses.get(from).remove(vip);
+    cluster.addresses.get(next).add(vip);
+    cluster.awaitState(next, NodeState.INGESTING);
+    return next;
+  }
+
+  private void reload(String member) {
+    cluster
+        .node(member)
+        .exchange(cluster.config(member), cluster.endpoints.apply(member), feed -> false);
+  }
+
+  @Test
+  void failingStandbyIsNotReadyOnEveryMemberUntilItPasses() throws Exception {
+    startHealthy();
+    proxies.get("b").response = status(503);
+    awaitStates(PASSING, NOT_READY, PASSING);
+    for (String member : ADDRESSES.keySet()) {
+      soon()
+          .until(
+              () ->
+                  warnings(member)
+                      .toString()
+                      .contains("127.0.9.2:" + onVip.port() + " responded with status 503"));
+    }
+    proxies.get("b").response = status(200);
+    awaitStates(PASSING, PASSING, PASSING);
+    soon().until(() -> readiness("b").resourcesWithProblems().isEmpty());
+    assertThat(cluster.log.transfers()).isEmpty();
+  }
+
+  @Test
+  void probeThatFailsEverywhereWarnsAndMovesNothing() throws Exception {
+    startHealthy();
+    ScriptedServer.Response backends = (request, to) -> onVip.response.send(request, to);
+    proxies.values().forEach(proxy -> proxy.response = backends);
+    onVip.response = status(503);
+    awaitStates(FAILING, FAILING, FAILING);
+    awaitMoreRounds(proxies.get("a"));
+    assertThat(cluster.node("c").status().warnings())
+        .extracting(Warning::code)
+        .contains("probe-failing")
+        .doesNotContain("not-ready");
+    onVip.response = status(200);
+    awaitStates(PASSING, PASSING, PASSING);
+    assertThat(cluster.log.transfers()).isEmpty();
+  }
+
+  @Test
+  void failingLeaderHandsOverToThePassingStandbyAndStaysUnready() throws Exception {
+    startHealthy();
+    proxies.get("b").response = status(503);
+    awaitStates(PASSING, NOT_READY, PASSING);
+    proxies.get("a").response = status(503);
+    onVip.response = status(503);
+    assertThat(awaitHandoverAndMoveVip("a")).isEqualTo("c");
+    onVip.response = status(200);
+    awaitStates(NOT_READY, NOT_READY, PASSING);
+    awaitMoreRounds(proxies.get("a"));
+    assertThat(cluster.log.transfers()).containsExactly("c");
+  }
+
+  @Test
+  void faultOnTheVipOfAllMembersTriesEachOnce() throws Exception {
+    startHealthy();
+    onVip.response = status(503);
+    String second = awaitHandoverAndMoveVip("a");
+    String third = awaitHandoverAndMoveVip(second);
+    assertThat(third).isNotEqualTo("a");
+    soon().until(() -> warnings("a").toString().contains("keeps failing on " + third));
+    awaitMoreRounds(onVip);
+    assertThat(cluster.log.transfers()).containsExactly(second, third);
+    assertThat(readiness("a").describe())
+        .contains("probe shop failed when this member last held the VIP");
+  }
+
+  @Test
+  void vipThatProbersNeverReachedMovesNothing() throws Exception {
+    onVip.response = status(403);
+    start();
+    awaitStates(FAILING, PASSING, PASSING);
+    awaitMoreRounds(onVip);
+    assertThat(cluster.log.transfers()).isEmpty();
+  }
+
+  @Test
+  void farmThatMatchesOnlyTheVipLeavesStandbysUnchecked() throws Exception {
+    proxies.values().forEach(proxy -> proxy.response = ScriptedServer.text(""));
+    start();
+    awaitDetail("b", "the service answers only on the VIP");
+    awaitStates(PASSING, UNCHECKED, UNCHECKED);
+    assertThat(readiness("b").subjects()).doesNotContainKey("probe shop");
+  }
+
+  @Test
+  void witnessProbesButIsNotProbed() throws Exception {
+    create("a", "b", "w");
+    start();
+    awaitStates(PASSING, PASSING);
+    cluster.stop("b");
+    awaitDetail("b", "unreachable");
+    onVip.requests.clear();
+    soon().until(() -> onVip.requests.size() > 3);
+    awaitStates(PASSING, UNCHECKED);
+  }
+
+  @Test
+  void reloadAddsChangesAndRemovesProbes() throws Exception {
+    cluster.probes = name -> Probes.NONE;
+    start();
+    awaitStates();
+    cluster.probes = name -> probes(name.equals("c") ? "/other" : "/");
+    reload("a");
+    awaitDetail("a", "no other balancer can run this probe");
+    awaitDetail("b", "has no probes");
+    reload("b");
+    reload("c");
+    awaitDetail("c", "defines this probe differently");
+    awaitStates(PASSING, PASSING, UNCHECKED);
+    assertThat(proxies.get("c").requests).noneMatch(request -> request.contains("/other"));
+
+    proxies.get("b").response = status(503);
+    awaitStates(PASSING, NOT_READY, UNCHECKED);
+    cluster.probes = name -> Probes.NONE;
+    ADDRESSES.keySet().forEach(this::reload);
+    awaitStates();
+    soon().until(() -> !readiness("b").subjects().containsKey("probe shop"));
+  }
+
+  @Test
+  void memberInMaintenanceIsNotProbed() throws Exception {
+    startHealthy();
+    cluster.node("b").takeOutOfService(true);
+    awaitDetail("b", "maintenance mode");
+    cluster.node("b").takeOutOfService(false);
+    awaitStates(PASSING, PASSING, PASSING);
+  }
+
+  @Test
+  void memberWithoutAnAddressOfTheVipsFamilyIsUnchecked() throws Exception {
+    addresses.put("b", List.of(InetAddress.getByName("::1")));
+    start();
+    awaitDetail("b", "set promotion.probe-addresses");
+  }
+
+  @Test
+  void proberRunsOnlyItsOwnProbesAgainstMembersAndTheVip() throws Exception {
+    startHealthy();
+    Probe shop = probes("/").list().get(0);
+    try (ScriptedServer stranger = new ScriptedServer("127.0.9.50", onVip.port());
+        ProbeRunner c =
+            new ProbeRunner("c", probes("/"), cluster.logs.get("c"), address -> false)) {
+      assertThat(c.run("b", shop, "127.0.9.50", Probe.TIMEOUT).get())
+          .isEqualTo(ProbeResult.notRun("shop", "127.0.9.50 is not a member"));
+      assertThat(stranger.requests).isEmpty();
+      assertThat(c.probeVip("b", probes("/admin").list(), Probe.TIMEOUT).get())
+          .containsExactly(ProbeResult.notRun("shop", "b defines this probe differently"));
+      assertThat(c.probeVip("a", c.probes(), Probe.TIMEOUT).get())
+          .containsExactly(ProbeResult.notRun("shop", "a holds the VIP itself"));
+      assertThat(c.probeVip("b", c.probes(), Probe.TIMEOUT).get())
+          .singleElement()
+          .matches(ProbeResult::passed);
+      assertThat(c.probeVip("c", c.probes(), Probe.TIMEOUT).get())
+          .singleElement()
+          .matches(ProbeResult::passed);
+      cluster.stop("b");
+      assertThat(c.probeVip("b", c.probes(), Probe.TIMEOUT).get())
+          .extracting(ProbeResult::outcome)
+          .containsExactly(ProbeResult.Outcome.NOT_RUN);
+    }
+  }
+}
