@@ -1,6 +1,7 @@
 package io.ssyncd.ctl;
 
 import io.ssyncd.ctl.cluster.DrainCommand;
+import io.ssyncd.ctl.cluster.DrillCommand;
 import io.ssyncd.ctl.cluster.MaintenanceCommand;
 import io.ssyncd.ctl.cluster.MemberCommand;
 import io.ssyncd.ctl.cluster.QuitCommand;
@@ -58,6 +59,7 @@ enum CommandGroup {
       "Operate a balancer",
       WriteCommand.class,
       SwitchCommand.class,
+      DrillCommand.class,
       MaintenanceCommand.class,
       ReloadCommand.class,
       DrainCommand.class,

@@ -11,6 +11,7 @@ import io.ssyncd.node.admin.BackupFile;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.diff.TableDiff;
 import io.ssyncd.node.diff.TableDiffs;
+import io.ssyncd.node.handover.VerifiedHandovers;
 import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.history.LogHistory;
 import io.ssyncd.node.ingest.IngestCounters;
@@ -501,7 +502,16 @@ public final class SyncNode implements AutoCloseable {
    */
   public LeadershipTransferDecision checkLeadershipTransfer(@Nullable String member) {
     NodeComponents components = requireStartedComponents();
-    return components.plannedHandovers.check(member, components.feeds.hasRecentClientTraffic());
+    return components.plannedHandovers.check(
+        member, components.feeds.hasRecentClientTraffic(), /* retry= */ false);
+  }
+
+  /**
+   * Returns the handovers of {@code ssyncdctl}, which verify that the VIP follows. The returned
+   * type is internal to the daemon and may change; other programs use {@link #transfer}.
+   */
+  public VerifiedHandovers verifiedHandovers() {
+    return requireStartedComponents().verifiedHandovers;
   }
 
   /**

@@ -25,7 +25,8 @@ import picocli.CommandLine.Parameters;
       "",
       "In maintenance mode, a member keeps replicating, but does not become leader or",
       "take the VIP. The mode survives a restart. If leadership follows the VIP, move",
-      "the VIP to another host first.",
+      "the VIP to another host first. If the VIP follows the leader, this member keeps",
+      "serving unless its successor takes the VIP and passes the probes.",
       "",
       "Examples:",
       "  ssyncdctl maintenance on    run before you work on this host's Pound",
@@ -54,7 +55,8 @@ public final class MaintenanceCommand extends BaseCommand {
 
   @Option(
       names = "--force",
-      description = "Enter maintenance mode even if no other member is ready.")
+      description =
+          "Enter maintenance mode even if no other member is ready. The handover is not verified.")
   private boolean force;
 
   @Option(

@@ -25,13 +25,15 @@ import picocli.CommandLine.Parameters;
     footer = {
       "",
       "If the next leader is still catching up, the command waits. It refuses a member",
-      "that is less ready to serve clients than the current leader.",
+      "that is less ready to serve clients than the current leader. If the VIP follows",
+      "the leader, the next leader must take the VIP and pass the probes. Otherwise",
+      "leadership returns, and the command fails.",
       "",
       "Examples:",
       "  ssyncdctl switch master   make this member the leader",
       "  ssyncdctl switch backup   hand over to another member",
       "",
-      "Exit codes: 0 success; 75 no member can take over now."
+      "Exit codes: 0 success; 75 no member can take over now, or the handover failed."
     })
 public final class SwitchCommand extends BaseCommand {
   /** The role that the local member should take: master (leader) or backup (follower). */
@@ -64,7 +66,8 @@ public final class SwitchCommand extends BaseCommand {
   @Option(
       names = "--force",
       description =
-          "Transfer leadership at once, even to a member that is not ready to serve clients.")
+          "Transfer leadership at once, even to a member that is not ready to serve clients, and do"
+              + " not verify the result.")
   private boolean force;
 
   @Option(

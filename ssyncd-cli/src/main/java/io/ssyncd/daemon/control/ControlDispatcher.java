@@ -10,6 +10,7 @@ import io.ssyncd.daemon.control.api.NotPermittedException;
 import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.control.api.UntrustedText;
 import io.ssyncd.daemon.control.cluster.DrainHandler;
+import io.ssyncd.daemon.control.cluster.DrillHandler;
 import io.ssyncd.daemon.control.cluster.MaintenanceHandler;
 import io.ssyncd.daemon.control.cluster.MembershipHandlers;
 import io.ssyncd.daemon.control.cluster.PingHandler;
@@ -87,6 +88,7 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
     register(new FindAndHistoryHandlers(node).handlersByCommand());
     register(Map.of("top", new TopHandler(node)));
     register(Map.of("drain", new DrainHandler(node, extraHandoverTime, quit)));
+    register(Map.of("drill", new DrillHandler(node)));
     register(Map.of("maintenance", new MaintenanceHandler(node, extraHandoverTime)));
     register(Map.of("quit", new QuitHandler(extraHandoverTime, quit)));
     register(Map.of("ping", new PingHandler()));

@@ -46,14 +46,17 @@ public record PlannedHandovers(
   /**
    * @param member the successor, or null for the best one
    * @param hasClientTraffic whether clients have just used this member's proxy
+   * @param retry whether to disregard the marks of failed handovers
    */
-  public LeadershipTransferDecision check(@Nullable String member, boolean hasClientTraffic) {
+  public LeadershipTransferDecision check(
+      @Nullable String member, boolean hasClientTraffic, boolean retry) {
     Facts.Peer best = member == null ? controller.bestSuccessor() : null;
     return PlannedHandoverCheck.check(
         settings,
         collector.collectForPlannedHandover(),
         best == null ? member : best.name(),
-        hasClientTraffic);
+        hasClientTraffic,
+        retry);
   }
 
   /** Transfers leadership to the named member, or to the best successor if the name is null. */

@@ -42,7 +42,9 @@ import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.leader.FactCollector;
+import io.ssyncd.node.leader.HandoverCoordinator;
 import io.ssyncd.node.leader.HandoverPreparation;
+import io.ssyncd.node.leader.HandoverTrials;
 import io.ssyncd.node.leader.LeaderLeaseRenewer;
 import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.leader.LeaderTermComponentFactory;
@@ -118,6 +120,7 @@ public final class NodeComponents {
   public final ReplicatedStateBackupAndRestore snapshots;
   public final LeadershipController leadership;
   public final PlannedHandovers plannedHandovers;
+  public final HandoverCoordinator verifiedHandovers;
   final VipFlapDetector vipFlaps;
   final NodeThreadWatchdog stallWatch;
   final LocalReplicaRestorer restorer;
@@ -312,6 +315,19 @@ public final class NodeComponents {
     this.plannedHandovers =
         new PlannedHandovers(
             config, policySettings, loop, raft, services, facts, leadership, handoverPreparation);
+    this.verifiedHandovers =
+        new HandoverCoordinator(
+            plannedHandovers,
+            new HandoverTrials(
+                config,
+                raft,
+                members,
+                vipMonitor,
+                facts,
+                servingRecord,
+                () -> loop.execute(this::onHandoverTrialChanged)),
+            probes,
+            feeds::hasRecentClientTraffic);
     this.statusPublisher =
         new MemberStatusPublisher(
             raft,
@@ -464,6 +480,10 @@ public final class NodeComponents {
   }
 
   private void onVipMoved() {
+    dispatcher.onVipOrMaintenanceModeChanged();
+  }
+
+  private void onHandoverTrialChanged() {
     dispatcher.onVipOrMaintenanceModeChanged();
   }
 

@@ -85,7 +85,9 @@ public final class NodeEventDispatcher {
             components.merge.createMergeRequestHandler(
                 components.endpointRequests.createRequestHandler(
                     components.handoverPreparation.createRequestHandler(
-                        components.probes.createRequestHandler(components.diffs))))));
+                        components.probes.createRequestHandler(
+                            components.verifiedHandovers.createRequestHandler(
+                                components.diffs)))))));
     components.services.start(
         components.raft,
         components.proposer,

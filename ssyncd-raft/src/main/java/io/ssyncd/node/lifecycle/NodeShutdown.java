@@ -50,6 +50,7 @@ public final class NodeShutdown {
    * acting as the leader.
    */
   public void commitPendingChangesAndStopLeading() {
+    components.verifiedHandovers.close();
     // The handover itself interrupts the quorum, so this must be read first.
     hadQuorum = components.raft.status().quorum();
     if (components.leadership.bestSuccessor() != null) {

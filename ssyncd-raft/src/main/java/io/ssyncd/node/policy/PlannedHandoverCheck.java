@@ -17,9 +17,14 @@ public final class PlannedHandoverCheck {
    * Refuses a target that is less ready than the leader, and waits for one that is catching up.
    *
    * @param hasClientTraffic whether clients have just used this member's proxy
+   * @param retry whether to disregard the marks of failed handovers
    */
   public static LeadershipTransferDecision check(
-      PolicySettings settings, Facts facts, @Nullable String target, boolean hasClientTraffic) {
+      PolicySettings settings,
+      Facts facts,
+      @Nullable String target,
+      boolean hasClientTraffic,
+      boolean retry) {
     String leader = facts.raft().leader();
     Facts.Peer targetPeer = facts.peer(target);
     Facts.Peer leaderPeer = facts.peer(leader);
@@ -34,6 +39,10 @@ public final class PlannedHandoverCheck {
         || (leaderPeer != null && !leaderPeer.reachable())
         || (leader != null && leader.equals(target))) {
       return new LeadershipTransferDecision(target, Verdict.PROCEED, "");
+    }
+    if (retry) {
+      targetReadiness = targetReadiness.without(MemberReadiness.HANDOVER);
+      leaderReadiness = leaderReadiness.without(MemberReadiness.HANDOVER);
     }
     boolean targetHasClients =
         targetPeer == null ? facts.vip().here() || hasClientTraffic : targetPeer.holdsVip();

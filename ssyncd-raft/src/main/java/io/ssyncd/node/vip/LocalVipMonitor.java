@@ -121,6 +121,17 @@ public final class LocalVipMonitor implements AutoCloseable {
     return CompletableFuture.runAsync(NodeLoop.loggingFailures(this::poll), pollLoop);
   }
 
+  /** Like {@link #pollNow}, but checks only the VIP's location, so it may be called often. */
+  public CompletableFuture<Void> locateVipNow() {
+    return CompletableFuture.runAsync(
+        () -> {
+          if (vip.detectVipLocationChange()) {
+            onVipMoved.run();
+          }
+        },
+        pollLoop);
+  }
+
   private void onNotification(VrrpNotification notification) {
     if (states != null && states.applyNotification(notification)) {
       pollLoop.execute(this::poll);

@@ -151,7 +151,7 @@ final class Script {
   private void transfer(SimulatedMember on, String target, boolean force) {
     SimulatedMember.Daemon daemon = on.daemon;
     LeadershipTransferDecision check =
-        PlannedHandoverCheck.check(on.settings, daemon.facts(), target, false);
+        PlannedHandoverCheck.check(on.settings, daemon.facts(), target, false, false);
     boolean proceeds = force || check.verdict() == LeadershipTransferDecision.Verdict.PROCEED;
     verdict = proceeds ? "proceed" : check.verdict().name().toLowerCase(Locale.ROOT);
     if (!proceeds) {

@@ -71,6 +71,7 @@ final class DependencyRules {
           "io.ssyncd.node.history",
           "io.ssyncd.node.warning",
           "io.ssyncd.node.peer",
+          "io.ssyncd.node.handover",
           "io.ssyncd.node.base",
           "io.ssyncd.node.readiness",
           "io.ssyncd.node.vip",
@@ -91,7 +92,7 @@ final class DependencyRules {
    * The number of leading packages in {@link #NODE_LAYERS} that code outside the node packages may
    * use.
    */
-  private static final int PUBLIC_LAYER_COUNT = 5;
+  private static final int PUBLIC_LAYER_COUNT = 6;
 
   private static final int MAX_FILES_PER_PACKAGE = 40;
 

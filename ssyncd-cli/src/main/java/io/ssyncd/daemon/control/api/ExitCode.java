@@ -15,7 +15,8 @@ public final class ExitCode {
   public static final int NOT_FOUND = 1;
 
   /**
-   * Returned by {@code status} and {@code health} if the cluster has a quorum but is not healthy.
+   * Returned by {@code status} and {@code health} if the cluster has a quorum but is not healthy,
+   * and by a {@code drill} that failed.
    */
   public static final int DEGRADED = 1;
 

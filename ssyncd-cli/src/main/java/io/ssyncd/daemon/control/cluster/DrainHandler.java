@@ -71,7 +71,8 @@ public final class DrainHandler implements ControlHandler {
           QuitHandler.buildShutdownResponse(extraHandoverTime)
               .put("version", 1)
               .put("successor", successor)
-              .put("forced", obstacle.orElse(null)));
+              .put("forced", obstacle.orElse(null))
+              .put("verified", handOver.wasVerified()));
     } finally {
       quit.run(); // Stop the daemon even if the client disconnected before the response.
     }

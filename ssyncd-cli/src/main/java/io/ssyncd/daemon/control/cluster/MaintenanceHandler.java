@@ -36,11 +36,13 @@ public final class MaintenanceHandler implements ControlHandler {
     boolean maintenanceOn = to.equals("on");
     String successor = null;
     String forced = null;
+    boolean verified = false;
     if (maintenanceOn && !node.isOutOfService()) {
       PlannedHandover handOver = new PlannedHandover(node, extraHandoverTime, request);
       try {
         successor = handOver.handOverAndAwaitSuccessor(reply);
         forced = handOver.reasonSuccessorWasNotReady();
+        verified = handOver.wasVerified();
       } catch (LogUnavailableException e) {
         if (!request.path("force").asBoolean()) {
           throw e;
@@ -49,7 +51,8 @@ public final class MaintenanceHandler implements ControlHandler {
       }
     }
     saveMaintenanceMode(maintenanceOn);
-    reply.sendResult(ExitCode.OK, buildResponseJson(maintenanceOn, successor, forced));
+    reply.sendResult(
+        ExitCode.OK, buildResponseJson(maintenanceOn, successor, forced).put("verified", verified));
   }
 
   private void saveMaintenanceMode(boolean maintenanceOn) throws LogUnavailableException {

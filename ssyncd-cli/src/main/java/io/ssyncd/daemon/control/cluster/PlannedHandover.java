@@ -10,6 +10,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.MemberStatus;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.UnknownFarmException;
+import io.ssyncd.node.handover.HandoverReport;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
@@ -19,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Performs a planned leadership transfer (Ongaro's dissertation, section 3.10). Waits until the
- * target is ready, transfers leadership, and optionally waits until the new leader serves. Each
+ * target is ready, transfers leadership, and verifies the result if the setup allows that. Each
  * step is streamed to the control client.
  */
 final class PlannedHandover {
@@ -33,6 +34,7 @@ final class PlannedHandover {
   private final int timeoutSeconds;
   private final boolean force;
   private @Nullable String overriddenReason;
+  private boolean verified;
   private String lastStep = "";
   private long lastStepNanos;
 
@@ -45,10 +47,20 @@ final class PlannedHandover {
     this.node = node;
     this.extraHandoverTime = extraHandoverTime;
     this.force = request.path("force").asBoolean();
-    this.timeoutSeconds = request.path("timeoutSeconds").asInt(DEFAULT_TIMEOUT_SECONDS);
-    if (timeoutSeconds < 1 || timeoutSeconds > MAX_SECONDS) {
+    this.timeoutSeconds = timeoutSecondsOf(request);
+  }
+
+  static int timeoutSecondsOf(ObjectNode request) {
+    int seconds = request.path("timeoutSeconds").asInt(DEFAULT_TIMEOUT_SECONDS);
+    if (seconds < 1 || seconds > MAX_SECONDS) {
       throw new IllegalArgumentException("the timeout must be between 1 and " + MAX_SECONDS + " s");
     }
+    return seconds;
+  }
+
+  /** Returns whether leadership was transferred, and the successor was seen to serve the VIP. */
+  boolean wasVerified() {
+    return verified;
   }
 
   /**
@@ -63,13 +75,14 @@ final class PlannedHandover {
    * Waits until the target member has caught up, then transfers leadership to that member.
    *
    * @param member the name of the target member, or null to choose the most suitable one
+   * @param retry whether to accept a target to which the last handover failed
    * @throws LogUnavailableException if the target is less ready to serve clients than the current
-   *     leader, does not catch up in time, or does not become leader
+   *     leader, does not catch up in time, does not become leader, or fails the verification
    */
-  void transferLeadership(@Nullable String member, ControlResponse reply)
+  void transferLeadership(@Nullable String member, boolean retry, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
     long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(timeoutSeconds);
-    LeadershipTransferDecision check = node.checkLeadershipTransfer(member);
+    LeadershipTransferDecision check = check(member, retry);
     while (check.verdict() != LeadershipTransferDecision.Verdict.PROCEED && !force) {
       if (check.verdict() == LeadershipTransferDecision.Verdict.REFUSE) {
         throw new LogUnavailableException(
@@ -88,13 +101,31 @@ final class PlannedHandover {
       }
       reportProgress(check.reason(), reply);
       TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL.toMillis());
-      check = node.checkLeadershipTransfer(member);
+      check = check(member, retry);
     }
     overriddenReason =
         check.verdict() == LeadershipTransferDecision.Verdict.PROCEED ? null : check.reason();
     reply.sendProgress("transferring leadership");
+    if (!force && check.target() != null) {
+      HandoverReport report =
+          node.verifiedHandovers().handOver(check.target(), reply::sendProgress);
+      verified = report.outcome() == HandoverReport.Outcome.PASSED;
+      if (verified) {
+        return;
+      }
+      if (report.outcome() != HandoverReport.Outcome.UNVERIFIABLE) {
+        throw new LogUnavailableException(report.text());
+      }
+    }
     ClusterResponseWaiter.awaitLeadershipTransfer(
         node.transfer(check.target()), extraHandoverTime, reply);
+  }
+
+  /** A forced handover is not verified, so it cannot be a retry. */
+  private LeadershipTransferDecision check(@Nullable String member, boolean retry) {
+    return retry && !force
+        ? node.verifiedHandovers().checkRetry(member)
+        : node.checkLeadershipTransfer(member);
   }
 
   /**
@@ -119,9 +150,10 @@ final class PlannedHandover {
    */
   String handOverAndAwaitSuccessor(ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
+    node.verifiedHandovers().requireIdle();
     NodeStatus status = node.status();
     if (Objects.equals(status.leader(), status.node())) {
-      transferLeadership(null, reply);
+      transferLeadership(null, /* retry= */ false, reply);
     }
     long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(timeoutSeconds);
     while (true) {

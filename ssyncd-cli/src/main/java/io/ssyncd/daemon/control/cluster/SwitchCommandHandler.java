@@ -25,6 +25,7 @@ public final class SwitchCommandHandler implements ControlHandler {
   @Override
   public void handle(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
+    node.verifiedHandovers().requireIdle();
     NodeStatus status = node.status();
     boolean isLeader = status.role().equals("leader");
     String to = request.path("to").asText();
@@ -32,12 +33,12 @@ public final class SwitchCommandHandler implements ControlHandler {
     switch (to) {
       case "master" -> {
         if (!isLeader) {
-          handOver.transferLeadership(status.node(), reply);
+          handOver.transferLeadership(status.node(), /* retry= */ true, reply);
         }
       }
       case "backup" -> {
         if (isLeader) {
-          handOver.transferLeadership(null, reply);
+          handOver.transferLeadership(null, /* retry= */ true, reply);
         }
       }
       default ->
@@ -46,6 +47,9 @@ public final class SwitchCommandHandler implements ControlHandler {
     ObjectNode result = JsonNodeFactory.instance.objectNode();
     if (handOver.reasonSuccessorWasNotReady() != null) {
       result.put("forced", handOver.reasonSuccessorWasNotReady());
+    }
+    if (handOver.wasVerified()) {
+      result.put("verified", true);
     }
     reply.sendResult(ExitCode.OK, result);
   }

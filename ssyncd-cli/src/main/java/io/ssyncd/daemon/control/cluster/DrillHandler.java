@@ -1,0 +1,61 @@
+package io.ssyncd.daemon.control.cluster;
+
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.handover.HandoverReport;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Locale;
+
+/** Handles the {@code drill} request, which hands over to each standby and back. */
+public final class DrillHandler implements ControlHandler {
+  private final SyncNode node;
+
+  public DrillHandler(SyncNode node) {
+    this.node = node;
+  }
+
+  @Override
+  public void handle(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, LogUnavailableException {
+    Duration timeout = Duration.ofSeconds(PlannedHandover.timeoutSecondsOf(request));
+    node.verifiedHandovers().requireIdle();
+    HandoverReport report = node.verifiedHandovers().drill(timeout, reply::sendProgress);
+    switch (report.outcome()) {
+      case PASSED -> reply.sendResult(ExitCode.OK, toJson(report));
+      case FAILED -> reply.sendResult(ExitCode.DEGRADED, toJson(report));
+      case UNVERIFIABLE -> reply.sendError(ExitCode.CONFIGURATION, report.text());
+      default -> reply.sendError(ExitCode.TRY_AGAIN, report.text());
+    }
+  }
+
+  private static ObjectNode toJson(HandoverReport report) {
+    ObjectNode json =
+        JsonNodeFactory.instance
+            .objectNode()
+            .put("version", 1)
+            .put("result", report.outcome().name().toLowerCase(Locale.ROOT))
+            .put("text", report.text())
+            .put("serving", report.serving());
+    ArrayNode standbys = json.putArray("standbys");
+    for (HandoverReport.Standby standby : report.standbys()) {
+      Duration interruption = standby.interruption();
+      standbys
+          .addObject()
+          .put("name", standby.member())
+          .put("result", standby.outcome().name().toLowerCase(Locale.ROOT))
+          .put("why", standby.cause().isEmpty() ? null : standby.cause())
+          .put("probes", standby.probes())
+          .put(
+              "interruptionMs", interruption == null ? null : Long.valueOf(interruption.toMillis()))
+          .put("sessionsComplete", standby.sessionsComplete());
+    }
+    return json;
+  }
+}

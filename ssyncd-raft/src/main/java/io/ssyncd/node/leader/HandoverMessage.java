@@ -1,0 +1,56 @@
+package io.ssyncd.node.leader;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A request or response about a handover: a tag, and then fields of a length (u16) and UTF-8 text.
+ * A reader ignores trailing fields, so a later release may append some. The readers throw a runtime
+ * exception if the message is malformed.
+ */
+final class HandoverMessage {
+  private static final int MAX_FIELD_CHARS = 2_000;
+
+  private final ByteBuffer in;
+
+  HandoverMessage(byte[] message) {
+    this.in = ByteBuffer.wrap(message).position(1);
+  }
+
+  /** A null field is sent as empty text. */
+  static byte[] encode(byte tag, @Nullable Object... fields) {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    out.write(tag);
+    for (Object field : fields) {
+      String text = Objects.toString(field, "");
+      byte[] bytes = text.substring(0, Math.min(text.length(), MAX_FIELD_CHARS)).getBytes(UTF_8);
+      out.write(bytes.length >> 8);
+      out.write(bytes.length);
+      out.writeBytes(bytes);
+    }
+    return out.toByteArray();
+  }
+
+  String text() {
+    byte[] bytes = new byte[Short.toUnsignedInt(in.getShort())];
+    in.get(bytes);
+    return new String(bytes, UTF_8);
+  }
+
+  @Nullable String textOrNull() {
+    String text = text();
+    return text.isEmpty() ? null : text;
+  }
+
+  boolean flag() {
+    return Boolean.parseBoolean(text());
+  }
+
+  long number() {
+    return Long.parseLong(text());
+  }
+}

@@ -1,0 +1,138 @@
+package io.ssyncd.node.leader;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.base.ServingRecord;
+import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.MemberStatusMessage;
+import io.ssyncd.node.policy.Facts;
+import io.ssyncd.node.vip.LocalVipMonitor;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The requests with which the verifying member observes the two members of a handover, and tells
+ * them the result. Status messages would be too slow, because clients may be waiting. Thread-safe;
+ * never blocks.
+ *
+ * @param onReadinessChanged may be called on any thread
+ */
+public record HandoverTrials(
+    NodeConfig config,
+    ReplicatedLog raft,
+    ClusterMemberView members,
+    LocalVipMonitor vipMonitor,
+    FactCollector collector,
+    ServingRecord servingRecord,
+    Runnable onReadinessChanged) {
+
+  private static final byte TAG = 122;
+  private static final Logger log = LoggerFactory.getLogger(HandoverTrials.class);
+
+  /** Members exchange the names of these constants. See {@link ServingRecord} for their effect. */
+  enum Step {
+    BEGIN,
+    OBSERVE,
+    PASS,
+    FAIL,
+    END
+  }
+
+  /**
+   * A member's response to any step.
+   *
+   * @param verifiable whether it draws the VIP as the leader, and can tell that it holds it
+   * @param missing describes the records that it lacks as the leader; empty if none
+   */
+  record Observation(boolean verifiable, boolean holdsVip, boolean promoted, String missing) {}
+
+  /** Returns a handler for other members' requests, which passes on those of other types. */
+  ReplicatedLog.Questions createRequestHandler(ReplicatedLog.Questions next) {
+    return (from, request) ->
+        request.length > 0 && request[0] == TAG
+            ? completedFuture(request)
+                .thenApply(HandoverMessage::new)
+                .thenCompose(in -> apply(from, Step.valueOf(in.text()), in.text()))
+                .thenApply(
+                    its ->
+                        HandoverMessage.encode(
+                            TAG, its.verifiable(), its.holdsVip(), its.promoted(), its.missing()))
+            : next.answer(from, request);
+  }
+
+  /** Returns whether the member takes part in trials, as releases before 1.2.0 do not. */
+  boolean isSupportedBy(String member) {
+    return member.equals(config.name())
+        || members.find(member).filter(ClusterMemberView.MemberInfo::verifiesHandovers).isPresent();
+  }
+
+  /**
+   * Applies a step on a member, which may be this one. An older member is observed through its last
+   * status message.
+   */
+  CompletableFuture<Observation> send(String member, Step step, String cause) {
+    if (member.equals(config.name())) {
+      return apply(member, step, cause);
+    }
+    if (isSupportedBy(member)) {
+      return raft.ask(member, HandoverMessage.encode(TAG, step, cause))
+          .thenApply(HandoverMessage::new)
+          .thenApply(in -> new Observation(in.flag(), in.flag(), in.flag(), in.text()));
+    }
+    MemberStatusMessage its =
+        members.find(member).map(ClusterMemberView.MemberInfo::statusMessage).orElse(null);
+    boolean promoted =
+        its != null && (its.state() == NodeState.VERIFIED || its.state() == NodeState.INGESTING);
+    return completedFuture(new Observation(true, its != null && its.holdsVip(), promoted, ""));
+  }
+
+  private CompletableFuture<Observation> apply(String verifier, Step step, String cause) {
+    switch (step) {
+      case BEGIN -> {
+        if (!servingRecord.beginTrial(verifier)) {
+          return CompletableFuture.failedFuture(
+              new IllegalStateException("another handover to it is running"));
+        }
+      }
+      case OBSERVE -> servingRecord.renewTrial(verifier);
+      case PASS -> servingRecord.onHandoverPassed(System.currentTimeMillis());
+      case FAIL -> {
+        log.warn("The handover to this member failed, as seen by {}: {}.", verifier, cause);
+        servingRecord.onHandoverFailed(cause);
+      }
+      case END -> servingRecord.endTrial(verifier);
+    }
+    if (step != Step.OBSERVE) {
+      onReadinessChanged.run();
+    }
+    return vipMonitor.locateVipNow().thenApply(polled -> observe());
+  }
+
+  private Observation observe() {
+    Facts.Local local = collector.localFacts();
+    return new Observation(
+        config.promotion().verifiesHandovers(),
+        vipMonitor.vipWatch().holdsVip() && !vipMonitor.isKeepalivedUnexpectedlyStopped(),
+        local.promoted(),
+        describeMissingRecords(local));
+  }
+
+  private static String describeMissingRecords(Facts.Local local) {
+    if (!local.promoted()) {
+      return "its promotion has not finished";
+    }
+    if (local.refusedRecords() != null) {
+      return local.refusedRecords();
+    }
+    return local.readiness().resourcesWithProblems().entrySet().stream()
+        .filter(problem -> problem.getValue().impact() == Readiness.Impact.STATE_LOST)
+        .map(problem -> problem.getKey() + ": " + problem.getValue().describe())
+        .findFirst()
+        .orElse("");
+  }
+}

@@ -1,0 +1,328 @@
+package io.ssyncd.node;
+
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
+import static io.ssyncd.node.TestCluster.session;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.tuple;
+import static org.awaitility.Awaitility.await;
+
+import com.sun.net.httpserver.HttpServer;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.LeadershipTransferDecision.Verdict;
+import io.ssyncd.node.NodeConfig.Probe;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.handover.HandoverReport;
+import io.ssyncd.node.handover.HandoverReport.Outcome;
+import io.ssyncd.node.handover.HandoverReport.Standby;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Tests verified handovers and drills. A thread moves the VIP to the highest track value, as
+ * keepalived would, and a server on the VIP responds as the current holder would.
+ */
+@Tag("share-17")
+class VerifiedHandoverTest {
+  @TempDir Path directory;
+  private TestCluster cluster;
+  private HttpServer server;
+  private final NodeLoop keepalived = new NodeLoop("keepalived");
+  private final Set<String> ignoringTrackFile = ConcurrentHashMap.newKeySet();
+  private final Set<String> failingOnVip = ConcurrentHashMap.newKeySet();
+  private volatile String holder = "";
+
+  /** Starts the members with a serving. The probe "down" fails everywhere. */
+  private void start(boolean withProbes, String... names) throws Exception {
+    InetAddress vip = InetAddress.getByName("127.0.53.100");
+    server = HttpServer.create(new InetSocketAddress(vip, 0), 0);
+    server.createContext(
+        "/",
+        exchange -> {
+          boolean up = exchange.getRequestURI().getPath().equals("/web");
+          exchange.sendResponseHeaders(
+              up && !holder.isEmpty() && !failingOnVip.contains(holder) ? 200 : 503, -1);
+          exchange.close();
+        });
+    server.start();
+    cluster = new TestCluster(directory, names);
+    cluster.vip = List.of(vip);
+    cluster.gate = NodeConfig.Gate.STRICT;
+    cluster.holdDown = Duration.ofSeconds(30);
+    if (withProbes) {
+      cluster.probes =
+          name -> new NodeConfig.Probes(List.of(probe("web", vip), probe("down", vip)), Map.of());
+    }
+    cluster.startAll();
+    keepalived.scheduleRepeating(Duration.ofMillis(10), () -> moveVip(vip));
+    cluster.electAndAwaitIngest("a");
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
+    for (String name : names) {
+      awaitThat(
+          () ->
+              cluster.node(name).status().members().stream()
+                  .allMatch(member -> member.state() != null));
+    }
+  }
+
+  private Probe probe(String name, InetAddress vip) {
+    return new Probe(
+        name,
+        Probe.Type.HTTP,
+        Optional.of(vip),
+        server.getAddress().getPort(),
+        "",
+        "/" + name,
+        List.of(),
+        Probe.TIMEOUT);
+  }
+
+  private void moveVip(InetAddress vip) {
+    holder =
+        cluster.addresses.keySet().stream()
+            .filter(name -> !ignoringTrackFile.contains(name) && trackValue(name) > 0)
+            .max(Comparator.comparing(this::trackValue))
+            .orElse("");
+    cluster.addresses.forEach(
+        (name, addresses) -> {
+          boolean unused = name.equals(holder) ? addresses.add(vip) : addresses.remove(vip);
+        });
+  }
+
+  private int trackValue(String name) {
+    String text = cluster.readTrackValue(name);
+    return text.isEmpty() ? 0 : Integer.parseInt(text);
+  }
+
+  @AfterEach
+  void stop() {
+    ignoringTrackFile.addAll(cluster.addresses.keySet());
+    cluster.close();
+    keepalived.close();
+    server.stop(0);
+  }
+
+  private static void awaitThat(Callable<Boolean> condition) {
+    await().atMost(AWAIT_TIMEOUT).pollInterval(Duration.ofMillis(10)).until(condition);
+  }
+
+  private HandoverReport switchTo(String member) throws Exception {
+    return cluster.node(member).verifiedHandovers().handOver(member, step -> {});
+  }
+
+  private HandoverReport drillFrom(String member) throws Exception {
+    return cluster.node(member).verifiedHandovers().drill(AWAIT_TIMEOUT, step -> {});
+  }
+
+  private NodeStatus.MemberStatus statusOf(String member, String seenBy) {
+    return cluster.node(seenBy).status().members().stream()
+        .filter(each -> each.name().equals(member))
+        .findFirst()
+        .orElseThrow();
+  }
+
+  private boolean isMarked(String member, String seenBy) {
+    MemberReadiness readiness = statusOf(member, seenBy).readiness();
+    return readiness != null && readiness.readinessFor(MemberReadiness.HANDOVER).isProblem();
+  }
+
+  private void assertServing(String member) {
+    assertThat(cluster.log.leader()).isEqualTo(member);
+    assertThat(holder).isEqualTo(member);
+  }
+
+  @Test
+  void aDrillVisitsEachStandbyAndCountsOnlyProbesThatPassedBefore() throws Exception {
+    start(true, "a", "b", "c");
+    assertThat(statusOf("b", "c").lastServed()).isNull();
+    HandoverReport report = drillFrom("c");
+    assertThat(report.outcome()).as(report.text()).isEqualTo(Outcome.PASSED);
+    assertThat(report.serving()).isEqualTo("a");
+    assertThat(report.standbys())
+        .extracting(Standby::member, Standby::outcome, Standby::probes, Standby::sessionsComplete)
+        .containsExactly(tuple("b", Outcome.PASSED, 1, true), tuple("c", Outcome.PASSED, 1, true));
+    assertThat(cluster.log.transfers()).containsExactly("b", "a", "c", "a");
+    assertServing("a");
+    cluster.stop("b");
+    cluster.start("b");
+    awaitThat(
+        () -> statusOf("b", "b").lastServed() != null && statusOf("c", "b").lastServed() != null);
+  }
+
+  @Test
+  void aFailedSuccessorStaysMarkedAcrossARestartUntilASwitchPasses() throws Exception {
+    start(true, "a", "b", "c");
+    failingOnVip.add("b");
+    HandoverReport report = switchTo("b");
+    assertThat(report.outcome()).isEqualTo(Outcome.FAILED);
+    assertThat(report.text())
+        .contains(
+            "probe web failed on the VIP",
+            "status 503",
+            "a is serving again",
+            "b is not ready until");
+    assertThat(report.standbys().get(0).interruption()).isPositive();
+    assertServing("a");
+
+    cluster.stop("b");
+    cluster.start("b");
+    awaitThat(() -> isMarked("b", "a") && isMarked("b", "b") && isMarked("b", "c"));
+    awaitThat(
+        () -> cluster.node("b").verifiedHandovers().checkRetry("b").verdict() == Verdict.PROCEED);
+    assertThat(statusOf("b", "b").lastServed()).isNull();
+    assertThat(cluster.node("a").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.REFUSE);
+    assertThat(cluster.node("a").checkLeadershipTransfer(null).target()).isEqualTo("c");
+
+    failingOnVip.clear();
+    assertThat(switchTo("b").outcome()).isEqualTo(Outcome.PASSED);
+    assertServing("b");
+    awaitThat(() -> !isMarked("b", "b") && !isMarked("b", "c"));
+  }
+
+  @Test
+  void withoutProbesADrillStopsAtAStandbyThatDoesNotTakeTheVip() throws Exception {
+    start(false, "a", "b", "c");
+    ignoringTrackFile.add("b");
+    HandoverReport report = drillFrom("a");
+    assertThat(report.text()).contains("b did not take the VIP");
+    assertThat(report.standbys())
+        .extracting(Standby::outcome, Standby::interruption)
+        .containsExactly(tuple(Outcome.FAILED, null), tuple(Outcome.SKIPPED, null));
+    assertThat(cluster.log.transfers()).doesNotContain("c");
+    assertServing("a");
+    awaitThat(() -> isMarked("b", "c"));
+
+    ignoringTrackFile.clear();
+    assertThat(drillFrom("b").outcome()).isEqualTo(Outcome.PASSED);
+    awaitThat(() -> !isMarked("b", "c"));
+  }
+
+  @Test
+  void twoBalancersProbeEachOtherIfTheWitnessCannot() throws Exception {
+    start(true, "a", "b", "w");
+    cluster.stop("w");
+    var configured = cluster.probes;
+    cluster.probes = name -> name.equals("w") ? NodeConfig.Probes.NONE : configured.apply(name);
+    cluster.start("w");
+    assertThat(drillFrom("w").standbys())
+        .extracting(Standby::member, Standby::outcome, Standby::probes)
+        .containsExactly(tuple("b", Outcome.PASSED, 1));
+    failingOnVip.add("b");
+    assertThat(switchTo("b").text()).contains("probe web failed on the VIP");
+    assertServing("a");
+
+    cluster.farmEndpoint("a").unreachable = true;
+    cluster.farmEndpoint("a").readiness = Readiness.unavailable("the proxy is down");
+    awaitThat(() -> holder.equals("b"));
+  }
+
+  @Test
+  void anInterruptedDrillReturnsAndVisitsNoFurtherStandby() throws Exception {
+    start(true, "a", "b", "c");
+    CountDownLatch writes = new CountDownLatch(1);
+    cluster.farmEndpoint("b").gate = writes;
+    assertThatThrownBy(
+            () ->
+                cluster
+                    .node("c")
+                    .verifiedHandovers()
+                    .drill(
+                        AWAIT_TIMEOUT,
+                        step -> {
+                          if ("b".equals(cluster.log.leader())) {
+                            throw new IOException("Broken pipe");
+                          }
+                        }))
+        .isInstanceOf(IOException.class);
+    for (String member : List.of("a", "b", "c")) {
+      assertThatThrownBy(cluster.node(member).verifiedHandovers()::requireIdle)
+          .isInstanceOf(LogUnavailableException.class)
+          .hasMessageContaining("Another drill");
+    }
+    assertThat(switchTo("c").outcome()).isEqualTo(Outcome.REFUSED);
+    writes.countDown();
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .ignoreExceptions()
+        .untilAsserted(cluster.node("a").verifiedHandovers()::requireIdle);
+    assertThat(cluster.log.transfers()).containsExactly("b", "a");
+    assertServing("a");
+  }
+
+  @Test
+  void leadershipReturnsIfTheSuccessorCrashes() throws Exception {
+    start(true, "a", "b", "c");
+    cluster.farmEndpoint("b").gate = new CountDownLatch(1);
+    FutureTask<HandoverReport> drill = new FutureTask<>(() -> drillFrom("a"));
+    new Thread(drill).start();
+    cluster.awaitState("b", NodeState.WRITING);
+    cluster.log.crash("b");
+    cluster.log.elect("c");
+    assertThat(drill.get().text())
+        .contains("leadership moved to c", "a is serving again", "b could not be marked");
+    assertServing("a");
+  }
+
+  @Test
+  void aDrillReportsMissingSessionsAndSkipsAMemberInMaintenance() throws Exception {
+    start(false, "a", "b", "c");
+    cluster.node("b").takeOutOfService(true);
+    awaitThat(() -> statusOf("b", "a").readiness().isInMaintenance());
+    cluster.farmEndpoint("c").refusal = Reason.TABLE_FULL;
+    cluster.farmEndpoint("c").refusals = 1;
+    HandoverReport report = drillFrom("a");
+    assertThat(report.outcome()).isEqualTo(Outcome.FAILED);
+    assertThat(report.standbys())
+        .extracting(Standby::outcome, Standby::sessionsComplete)
+        .containsExactly(tuple(Outcome.SKIPPED, null), tuple(Outcome.FAILED, false));
+    assertServing("a");
+  }
+
+  @Test
+  void aDrillDoesNotHandOverToAStandbyWithAnotherFault() throws Exception {
+    start(false, "a", "b", "c");
+    cluster.farmEndpoint("b").readiness = Readiness.unavailable("the proxy is down");
+    awaitThat(
+        () -> cluster.node("a").verifiedHandovers().checkRetry("b").verdict() == Verdict.REFUSE);
+    assertThat(drillFrom("a").text()).contains("did not take place", "the proxy is down");
+    assertThat(cluster.log.transfers()).isEmpty();
+  }
+
+  @Test
+  void nothingIsVerifiedIfTheVipIsUnwatched() throws Exception {
+    start(false, "a", "b", "c");
+    cluster.stop("b");
+    cluster.vip = List.of();
+    cluster.start("b");
+    awaitThat(
+        () ->
+            cluster.node("a").checkLeadershipTransfer("b").verdict() == Verdict.PROCEED
+                && statusOf("b", "a").reachable());
+    assertThat(switchTo("b").outcome()).isEqualTo(Outcome.UNVERIFIABLE);
+    assertThat(cluster.node("a").verifiedHandovers().handOver("b", step -> {}).outcome())
+        .isEqualTo(Outcome.UNVERIFIABLE);
+    assertThat(drillFrom("a").text()).contains("b lacks promotion.track-file or promotion.vip");
+    assertThat(cluster.log.transfers()).isEmpty();
+
+    cluster.log.elect("b");
+    awaitThat(() -> "b".equals(cluster.node("c").status().leader()));
+    assertThat(drillFrom("c").outcome()).isEqualTo(Outcome.UNVERIFIABLE);
+  }
+}
