@@ -92,6 +92,12 @@ public final class ExampleHaproxy implements AutoCloseable {
             + "backend other\n    stick-table type ip size 10 peers ssyncd\n");
   }
 
+  /** Writes the example with one of its texts replaced. */
+  public ExampleHaproxy writeConfigWithReplacement(String oldText, String newText)
+      throws IOException {
+    return writeConfig(replace(config, oldText, newText));
+  }
+
   private ExampleHaproxy writeConfig(String text) throws IOException {
     Files.writeString(process.configFile(), text);
     return this;

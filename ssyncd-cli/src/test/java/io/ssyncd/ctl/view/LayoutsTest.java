@@ -123,6 +123,13 @@ class LayoutsTest {
           .put("text", "something about " + EVIL + " is wrong, and it takes many words to say so");
     }
     status.putArray("awaited").add(LONG).add(WIDE).add(EVIL).add("lb4");
+    status
+        .putArray("probes")
+        .addObject()
+        .put("probe", EVIL)
+        .put("member", WIDE)
+        .put("state", "unchecked")
+        .put("detail", EVIL + LONG);
     ObjectNode keepalived = status.putObject("keepalived");
     keepalived.put("vip", "here").put("track", 100).put("trackWhy", "written ".repeat(20));
     keepalived.putObject("instances").put("VI_" + LONG, "MASTER");

@@ -60,7 +60,8 @@ final class GuideBalancers implements AutoCloseable {
   }
 
   /** Configures the network's first three hosts, and starts nothing. */
-  GuideBalancers(BalancerNetwork network, Path directory) throws IOException {
+  GuideBalancers(BalancerNetwork network, Path directory, String... configLines)
+      throws IOException {
     this.network = network;
     UnpackedDistribution distribution = UnpackedDistribution.currentBuild();
     ClusterSpec spec =
@@ -71,6 +72,9 @@ final class GuideBalancers implements AutoCloseable {
             .addConfigLine("cluster.durability = fsync")
             .addConfigLine("promotion.gate = strict");
     KeepalivedExample.configureDaemonsToMonitorVip(spec);
+    for (String line : configLines) {
+      spec.addConfigLine(line);
+    }
     List<ExampleHaproxy> proxies = new ArrayList<>();
     for (int i = 0; i < COUNT; i++) {
       String name = "lb" + (i + 1);
