@@ -376,6 +376,7 @@ public record NodeConfig(
    * @param path the path and query of the GET request
    * @param statuses the expected HTTP statuses; empty for any from 200 to 399
    * @param timeout the time allowed for the connection and the response's header together
+   * @param standbys whether standbys are probed; false for a service that starts on promotion
    */
   public record Probe(
       String name,
@@ -385,7 +386,8 @@ public record NodeConfig(
       String host,
       String path,
       List<Integer> statuses,
-      Duration timeout) {
+      Duration timeout,
+      boolean standbys) {
     /** The default {@link #timeout}. It allows for one lost SYN, which costs a second. */
     public static final Duration TIMEOUT = Duration.ofSeconds(2);
 
@@ -419,6 +421,19 @@ public record NodeConfig(
         throw new IllegalArgumentException(
             "the path must start with a slash, and have up to 2048 ASCII characters and no space");
       }
+    }
+
+    /** Creates a probe of all balancers. */
+    public Probe(
+        String name,
+        Type type,
+        Optional<InetAddress> vip,
+        int port,
+        String host,
+        String path,
+        List<Integer> statuses,
+        Duration timeout) {
+      this(name, type, vip, port, host, path, statuses, timeout, /* standbys= */ true);
     }
 
     /** Returns whether a response with this HTTP status passes the probe. */

@@ -71,8 +71,17 @@ final class ProbesSection {
     }
     Duration timeout =
         probe.duration("timeout", Probe.TIMEOUT, Duration.ofMillis(100), Probe.MAX_TIMEOUT);
+    boolean standbys = probe.bool("standbys", true);
     probe.reportUnknownKeys();
     return new Probe(
-        name, type, vip.or(() -> vips.stream().findFirst()), port, host, path, statuses, timeout);
+        name,
+        type,
+        vip.or(() -> vips.stream().findFirst()),
+        port,
+        host,
+        path,
+        statuses,
+        timeout,
+        standbys);
   }
 }

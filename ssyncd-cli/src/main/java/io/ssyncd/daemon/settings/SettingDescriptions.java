@@ -250,6 +250,10 @@ final class SettingDescriptions {
         "promotion.probes.NAME.timeout",
         "Limits the time for the connection and the response's header together.");
     describeKey(
+        "promotion.probes.NAME.standbys",
+        "Chooses whether standbys are probed. Set it to false for a service that runs only on the"
+            + " serving balancer.");
+    describeKey(
         "promotion.probe-addresses.NAME",
         "Sets the address at which the member NAME is probed. Use it if the member's Raft address"
             + " is not on the clients' network. List one address for each IP version of the VIPs.");

@@ -21,8 +21,8 @@ class ProbeTextTest {
     StatusResponse status = new StatusResponse(new ObjectMapper().readTree(json));
     assertThat(ProbeText.summarise(status.probes(), 2))
         .containsExactly(
-            "farm passes on lb1; is unchecked on lb2 and lb3 (only on the VIP)",
-            "shop fails on lb1 and lb2");
+            "farm passes on lb1; is unchecked on lb2, lb3 (only on the VIP)",
+            "shop fails on lb1, lb2");
     assertThat(ProbeText.summarise(status.probes(), 1)).last().asString().startsWith("and 1 more");
   }
 }

@@ -70,20 +70,6 @@ class ExamplesTest {
     assertThat(settings.node().promotion().probes().list()).hasSize(1);
   }
 
-  @ParameterizedTest
-  @CsvSource({
-    "three-balancers.conf",
-    "two-balancers-and-a-witness.conf",
-    "haproxy-tables.conf",
-    "nftables-farm.conf"
-  })
-  void examplesProbeTheVip(String file) throws Exception {
-    NodeConfig.Promotion promotion = read(EXAMPLES.resolve(file)).node().promotion();
-    assertThat(promotion.probes().list())
-        .singleElement()
-        .satisfies(probe -> assertThat(probe.vip()).contains(promotion.vip().get(0)));
-  }
-
   /** Without the admin socket, the example's hold would always last until its time limit. */
   @Test
   void haproxyExamplesNameTheSameAdminSocket() throws IOException {

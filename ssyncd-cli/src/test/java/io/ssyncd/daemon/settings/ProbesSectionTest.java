@@ -85,7 +85,7 @@ class ProbesSectionTest {
           probes.a { host = "shop:80" }                   | the host must be a name
           probes.a { status = [200, ok] }                 | must be an HTTP status
           probes.a { vip = "10.0.0.99" }                  | must be one of the addresses in promotion.vip
-          probes.a { timeout = 1 min }                    | a.timeout must be between
+          probes.a { timeout = 60 s  }                    | a.timeout must be between
           probes.a { prot = 80 }                          | did you mean port?
           probes."a b" { port = 80 }                      | the name must have
           probe-addresses.lb1 = "lb1.example"             | must be a list of IP addresses

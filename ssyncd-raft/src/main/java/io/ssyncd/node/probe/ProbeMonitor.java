@@ -294,14 +294,15 @@ public final class ProbeMonitor implements AutoCloseable {
         return "the member is in maintenance mode";
       }
       boolean stoppedOnPurpose =
-          own.subjects().values().stream()
-              .anyMatch(its -> its.deliberate() && its.impact() == Readiness.Impact.OUTAGE);
-      if (stoppedOnPurpose && !serving && listener == Listener.NONE) {
-        String why = "its proxy does not run while it is a standby";
-        verdict.update(new Finding(Kind.CANNOT_BE_PROBED, why));
-        return why;
+          listener == Listener.NONE
+              && own.subjects().values().stream()
+                  .anyMatch(its -> its.deliberate() && its.impact() == Readiness.Impact.OUTAGE);
+      if (serving || (probe.standbys() && !stoppedOnPurpose)) {
+        return "";
       }
-      return "";
+      String why = "the service does not run on a standby";
+      verdict.update(new Finding(Kind.CANNOT_BE_PROBED, why));
+      return why;
     }
 
     /** Returns the reachable members, with the VIP holder first and the witnesses last. */

@@ -245,6 +245,26 @@ class ProbeClusterTest {
   }
 
   @Test
+  void serviceThatRunsOnlyOnTheHolderLeavesStandbysReady() throws Exception {
+    var probe =
+        new Probe(
+            "shop",
+            Probe.Type.HTTP,
+            Optional.of(vip),
+            onVip.port(),
+            "",
+            "/",
+            List.of(),
+            Probe.TIMEOUT,
+            /* standbys= */ false);
+    cluster.probes = name -> new Probes(List.of(probe), addresses);
+    proxies.get("b").response = status(503);
+    start();
+    awaitDetail("b", "the service does not run on a standby");
+    awaitStates(PASSING, UNCHECKED, UNCHECKED);
+  }
+
+  @Test
   void witnessProbesButIsNotProbed() throws Exception {
     create("a", "b", "w");
     start();

@@ -7,13 +7,13 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.ssyncd.log.tls.Authority;
+import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.system.haproxy.GuideBalancers.Balancer;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ExampleHaproxy;
 import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.NetworkNamespace;
-import io.ssyncd.testkit.ShowsLogsOnFailure;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -114,7 +114,7 @@ class ProbedBalancersTest {
     drop(second, "output", "tcp dport 8080");
     awaitWarningOnAll("not-ready", first, "shop", ":80 did not accept the connection");
     awaitWarningOnAll("not-ready", second, "shop", ":80 ");
-    assertThat(leader.member().runCtl("status").output())
+    assertThat(leader.member().runCtl("status").stdout())
         .contains("Probe    shop ", "passes on " + leader.member().name());
     assertThat(leader.holdsVip()).isTrue();
     first.namespace().run("nft", "flush ruleset");
