@@ -86,8 +86,9 @@ groups:
             on the leader for the reason.
 
       - alert: SsyncdWarning
-        # The excluded codes report configuration choices, not failures.
-        expr: ssyncd_warning{code!~"two-nodes|control-open|others-can-change|not-written"} > 0
+        # The excluded codes report configuration choices, not failures. For a member-fault, the member that has the
+        # fault raises this alert itself.
+        expr: ssyncd_warning{code!~"two-nodes|control-open|others-can-change|not-written|member-fault"} > 0
         for: 10m
         labels:
           severity: warning

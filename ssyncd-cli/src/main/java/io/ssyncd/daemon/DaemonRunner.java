@@ -121,8 +121,12 @@ final class DaemonRunner {
   private boolean runMemberUntilStopped(FreeDiskSpaceWaiter disk, SystemdNotifier systemd)
       throws IOException, LogRefusedException, InterruptedException {
     Process markerProcess = null;
-    ReloadHandler reload = new ReloadHandler(files.configFile(), settings, this::replaceSettings);
-    try (HookRunner hooks = startHooks();
+    ConfigurationMonitor configuration = new ConfigurationMonitor(files.configFile(), settings);
+    ReloadHandler reload =
+        new ReloadHandler(files.configFile(), settings, this::replaceSettings)
+            .afterEachAttempt(configuration::onReload);
+    try (configuration;
+        HookRunner hooks = startHooks();
         OptionalServices optionalServices = new OptionalServices(settings, hooks);
         SyncNode node = SyncNodeFactory.create(settings, optionalServices.clusterServices());
         LegacyCompatibilityServices legacy = new LegacyCompatibilityServices(settings, node);
@@ -133,6 +137,7 @@ final class DaemonRunner {
       node.show(legacy);
       node.show(control);
       node.show(files);
+      node.show(configuration);
       systemd.setStatusSupplier(
           () -> SystemdNotifier.DaemonStatusReport.starting("Replaying the Raft log"));
       StagedBackup backup = new StagedBackup(settings.node().dataDirectory());
@@ -170,6 +175,7 @@ final class DaemonRunner {
       }
       control.start();
       legacy.start();
+      configuration.start();
       String name = settings.node().name();
       log.info(
           "Member {} has started. Its control socket is {}.", name, settings.control().socket());

@@ -47,6 +47,7 @@ public final class ReloadHandler implements ControlHandler {
   private final SortedSet<String> failedKeys = new TreeSet<>();
 
   private final Consumer<Settings> settingsListener;
+  private Runnable attemptListener = () -> {};
 
   /** A component that can apply configuration changes while the daemon runs. */
   interface Reloadable {
@@ -81,6 +82,12 @@ public final class ReloadHandler implements ControlHandler {
     return this;
   }
 
+  /** Sets the task that runs before each response, whether the file was accepted or rejected. */
+  ReloadHandler afterEachAttempt(Runnable listener) {
+    attemptListener = listener;
+    return this;
+  }
+
   @Override
   public synchronized void handle(ObjectNode request, ControlResponse reply) throws IOException {
     if (file == null) {
@@ -92,8 +99,10 @@ public final class ReloadHandler implements ControlHandler {
     }
     try {
       ObjectNode result = applyReloadedSettings(SettingsFile.read(file));
+      attemptListener.run();
       reply.sendResult(result.path("failed").isEmpty() ? ExitCode.OK : ExitCode.REFUSED, result);
     } catch (SettingsException e) {
+      attemptListener.run();
       log.warn(
           "{} is invalid and was not reloaded. The daemon cannot restart until you fix the errors"
               + " that ssyncd --check lists.",

@@ -6,6 +6,8 @@ import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 
@@ -67,6 +69,18 @@ public interface EndpointFactory {
    */
   default List<Warning> findMissingHostPrerequisites() {
     return List.of();
+  }
+
+  /**
+   * Returns whether this host's proxy still runs, or its rules are still loaded, for a farm or
+   * record kind whose replication is stopped. If so, {@code status} reports the stop as a fault.
+   * Called every two seconds. The method may block briefly, and must change nothing.
+   *
+   * @param table the replicated records
+   * @throws IOException if the host cannot be inspected; the stop then counts as a fault
+   */
+  default boolean takesNewClients(Feed feed, TableView table) throws IOException {
+    return false;
   }
 
   /**

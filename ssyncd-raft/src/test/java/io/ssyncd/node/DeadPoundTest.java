@@ -163,6 +163,10 @@ class DeadPoundTest {
         .during(Duration.ofMillis(500))
         .until(() -> cluster.readTrackValue("a").equals("50"));
     assertThat(cluster.log.transfers()).as("neither is better").isEmpty();
+    assertThat(cluster.node("a").status().address().instances().values()).containsOnly("MASTER");
+    sendKeepalivedState("a", "MASTER_RX_LOWER_PRI", 1);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("a").status().address().lines() == 5);
+    assertThat(cluster.node("a").status().address().instances().values()).containsOnly("MASTER");
 
     sendKeepalivedState("b", "BACKUP_PRIORITY", 102);
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("100"));

@@ -452,6 +452,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     final Map<Feed, List<ScriptedEndpoint>> opened = new HashMap<>();
     final Map<Feed, ScriptedEndpoint> prepared = new HashMap<>();
     volatile @Nullable Feed refused;
+    volatile boolean proxyRuns;
 
     public EndpointFactory factory(io.ssyncd.session.Kind kind) {
       return new EndpointFactory() {
@@ -463,6 +464,11 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
         @Override
         public Endpoint open(Feed feed) {
           return Host.this.open(feed);
+        }
+
+        @Override
+        public boolean takesNewClients(Feed feed, TableView table) {
+          return proxyRuns;
         }
       };
     }

@@ -18,7 +18,8 @@ import picocli.CommandLine.Mixin;
     description = {
       "Stops replicating a farm, or all tables or maps of one kind.",
       "Forms: stop http FARM, stop recent, stop nft, stop haproxy.",
-      "The cluster keeps the records that it has already replicated."
+      "The cluster keeps the records that it has already replicated.",
+      "Until the farm is shut down, status exits with 1."
     },
     footer = {
       "",

@@ -2,7 +2,9 @@ package io.ssyncd.ctl.status;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.ClientPath;
 import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -17,6 +19,7 @@ import picocli.CommandLine.Command;
     footer = {
       "",
       "The word is healthy, degraded, no-quorum, not-running or unknown.",
+      "Without probes, healthy says nothing about the path to clients.",
       "",
       "Examples:",
       "  ssyncdctl health",
@@ -39,6 +42,7 @@ public final class HealthCommand extends BaseCommand {
       if (context.isJsonOutput()) {
         ObjectNode health = JsonNodeFactory.instance.objectNode();
         health.put("version", 1).put("health", word);
+        health.put("clientPath", ClientPath.of(new StatusResponse(response.result())).state());
         health.set("warnings", new ClusterView(response.result()).warningsJson());
         context.printJson(health);
       } else {

@@ -1,14 +1,20 @@
 package io.ssyncd.ctl.view;
 
+import io.ssyncd.cli.ClientPath;
 import io.ssyncd.cli.ReadinessSummary;
 import io.ssyncd.cli.StatusSummary;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.cli.response.MemberView.ComponentReadiness;
 import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.terminal.ColumnFormatter;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.ClusterWarning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -40,38 +46,54 @@ final class StatusHeadline {
     };
   }
 
+  /** Says what was checked and what was not. It promises nothing about a failover. */
   private static String describeHealthy(StatusResponse status) {
+    List<String> sentences = new ArrayList<>();
+    sentences.add("The sessions are in sync.");
+    sentences.add(ClientPath.of(status).text());
     if (StatusSummary.countTolerableMemberFailures(status) <= 0) {
-      return "Replication works, but the cluster is too small to survive the failure of any"
-          + " member.";
+      sentences.add("The cluster is too small to survive the failure of any member.");
     }
     if (!ReadinessSummary.statusIncludesReadiness(status)) {
-      return "Replication works. This daemon's release does not report readiness for a failover.";
-    }
-    if (!ReadinessSummary.expectedFailoverImpacts(status).isEmpty()) {
-      return "There is no fault, but a failover would have known costs. They are listed"
-          + " below.";
+      sentences.set(0, "Replication works.");
+      sentences.add("This daemon's release does not report readiness for a failover.");
+    } else if (!ReadinessSummary.expectedFailoverImpacts(status).isEmpty()) {
+      sentences.set(0, "There is no fault, but a failover would have the known costs below.");
     }
     if (status.warnings().stream()
         .anyMatch(each -> INCOMPLETE_CHECKS.contains(each.warningCode()))) {
-      return "There is no known fault, but the notices below name what is not checked or not"
-          + " replicated.";
+      sentences.add("The notices below name what is not checked or not replicated.");
     }
-    return status.datasets().isEmpty()
-        ? "A failover now would lose nothing."
-        : "A failover now would lose no sessions. If the leader crashes, datasets lose the writes"
-            + " since their last replicated snapshot.";
+    if (!status.membersAwaitingUpgrade().isEmpty()) {
+      sentences.add("Members of an older release do not report all their faults.");
+    }
+    if (!status.datasets().isEmpty()) {
+      sentences.add(
+          "If the leader crashes, datasets lose the writes since their last replicated snapshot.");
+    }
+    return String.join(" ", sentences);
   }
 
   private static String describeNoQuorum(StatusResponse status) {
     if (status.members().isEmpty()) {
       return "This member is not participating in its cluster. The warnings below give the reason.";
     }
+    if (status.warnings().stream()
+        .map(WarningView::toWarning)
+        .anyMatch(StatusHeadline::isOutside)) {
+      return "This member replicates no changes. A member that has not joined the cluster cannot"
+          + " vote. The warnings below say what it waits for.";
+    }
     return "This member replicates no changes. "
         + (StatusSummary.enoughVotersAreReachable(status)
             ? "Enough voters respond, but this member has no working leader. If this persists,"
                 + " check that the other members can connect to this member's cluster port."
             : "Too few voters are reachable to elect a leader.");
+  }
+
+  private static boolean isOutside(Warning warning) {
+    return ClusterWarning.NOT_A_MEMBER.matches(warning)
+        || ClusterWarning.NOT_A_MEMBER.code().equals(WarningField.CAUSE.valueIn(warning));
   }
 
   private static String describeDegradedCluster(StatusResponse status) {
@@ -92,8 +114,14 @@ final class StatusHeadline {
       }
     }
     List<String> sentences = new ArrayList<>(faults.stream().limit(MAX_MEMBERS).toList());
-    if (faults.isEmpty()) {
-      sentences.add("This member has warnings that need attention.");
+    ClientPath path = ClientPath.of(status);
+    if (path.isFailing()) {
+      sentences.add(path.text());
+      ClientPath.failingMembers(status).stream()
+          .map(ColumnFormatter::abbreviateName)
+          .forEach(ready::remove);
+    } else if (faults.isEmpty()) {
+      sentences.add(nameMembersWithFaults(status));
     }
     if (StatusSummary.countTolerableMemberFailures(status) <= 0) {
       sentences.add("The cluster may not survive another failure.");
@@ -102,6 +130,26 @@ final class StatusHeadline {
     }
     sentences.add("See the warnings below.");
     return String.join(" ", sentences);
+  }
+
+  /** A warning without a member comes from a 1.0.0 daemon, and is about that daemon. */
+  private static String nameMembersWithFaults(StatusResponse status) {
+    List<String> names =
+        status.warnings().stream()
+            .map(WarningView::toWarning)
+            .filter(warning -> WarningCatalogue.severityOf(warning).makesMemberUnhealthy())
+            .map(
+                warning ->
+                    warning.fields().getOrDefault(WarningField.MEMBER.key(), status.memberName()))
+            .distinct()
+            .sorted()
+            .map(ColumnFormatter::abbreviateName)
+            .toList();
+    return names.isEmpty()
+        ? "This member has warnings that need attention."
+        : StatusSummary.joinNames(names)
+            + (names.size() == 1 ? " has" : " have")
+            + " warnings that need attention.";
   }
 
   private static String describeFault(

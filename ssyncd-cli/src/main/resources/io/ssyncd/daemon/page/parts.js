@@ -12,6 +12,9 @@ const RECORD_NAMES = {
   http: ["Pound session", "Pound sessions"], recent: ["xt_recent entry", "xt_recent entries"], nft: ["nftables element", "nftables elements"],
   haproxy: ["stick-table entry", "stick-table entries"],
 };
+const CLIENT_PATHS = {
+  unchecked: ["Unchecked", ""], "partly-checked": ["Partly checked", ""], passing: ["Probes pass", ""], failing: ["Probes fail", "bad"],
+};
 const NOT_A_MEMBER = "This daemon is not a member of its cluster.";
 
 // Why there is no answer; null if there is one.
@@ -55,7 +58,10 @@ function told() {
   const unready = inState("not-ready");
   if (unready.length) return `${head} ${names(unready)} ${be(unready.length)} not ready for a failover.`;
   if (behind.length) return `${head} ${names(behind)} ${be(behind.length)} catching up.`;
-  return members.length === 1 ? `${head} The cluster has no other member.` : `${head} All ${members.length} members hold the same records.`;
+  if (status.clientPath === "failing") return `${head} ${status.clientPathText}`;
+  const faulty = members.filter(({ name }) => status.warnings.some(({ severity, fields }) => severity !== "notice" && fields.member === name));
+  if (faulty.length) return `${head} ${names(faulty)} ${faulty.length === 1 ? "has" : "have"} warnings that need attention.`;
+  return `${head} ${members.length === 1 ? "The cluster has no other member." : `All ${members.length} members hold the same records.`} ${status.clientPathText}`;
 }
 
 function head() {
@@ -129,6 +135,7 @@ function answers() {
     vipHolder(),
     sync(),
     failover(),
+    answer("Path to clients", ...CLIENT_PATHS[status.clientPath]),
     answer("Failure tolerance", spare > 0 ? many(spare, "member", "members") : spare < 0 ? "Exceeded" : "None", spare < 0 ? "bad" : spare === 0 ? "warn" : "",
       reachable, `a quorum needs ${needed}`),
     records(),

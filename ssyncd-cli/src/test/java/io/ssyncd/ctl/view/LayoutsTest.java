@@ -179,8 +179,64 @@ class LayoutsTest {
   }
 
   @Test
-  void statusReportsSafeFailoverOnlyWhenAllMembersAreReady() {
-    assertThat(headline(readyStatus(), ExitCode.OK)).contains("lose nothing");
+  void headlineSaysWhatTheProbesChecked() {
+    assertThat(headline(probed("passing", "passing", "passing"), ExitCode.OK))
+        .isEqualTo("HEALTHY: The sessions are in sync. All probes pass on all balancers.");
+    assertThat(headline(probed("passing", "passing", "unchecked"), ExitCode.OK))
+        .contains("not fully checked on lb3.");
+    assertThat(headline(probed("unchecked", "unchecked", "unchecked"), ExitCode.OK))
+        .endsWith("The path to clients is unchecked, because no probe has a result.");
+    assertThat(headline(probed("failing", "failing", "failing"), ExitCode.DEGRADED))
+        .startsWith("DEGRADED: The probe web fails on all balancers")
+        .doesNotContain("Ready to take over");
+    assertThat(headline(probed("passing", "failing", "passing"), ExitCode.DEGRADED))
+        .startsWith("DEGRADED: Probes fail on lb2. Ready to take over: lb3.");
+    assertThat(headline(probed("failing", "unchecked", "unchecked"), ExitCode.DEGRADED))
+        .startsWith("DEGRADED: Probes fail on lb1.");
+  }
+
+  private static ObjectNode probed(String... states) {
+    ObjectNode status = readyStatus();
+    for (int i = 0; i < states.length; i++) {
+      status
+          .withArray("probes")
+          .addObject()
+          .put("probe", "web")
+          .put("member", "lb" + (i + 1))
+          .put("state", states[i]);
+    }
+    return status;
+  }
+
+  private static ObjectNode withReportedFault(String cause) {
+    ObjectNode status = readyStatus();
+    ObjectNode warning = status.putArray("warnings").addObject().put("code", "member-fault");
+    warning.putObject("fields").put("member", "lb3").put("cause", cause);
+    return status;
+  }
+
+  @Test
+  void headlineNamesTheMemberThatReportsAFault() {
+    assertThat(headline(withReportedFault("certificate-expires"), ExitCode.DEGRADED))
+        .startsWith("DEGRADED: lb3 has warnings that need attention.");
+  }
+
+  @Test
+  void headlineDoesNotBlameThePortWhileAWipedMemberWaits() {
+    ObjectNode status = withReportedFault("not-a-member").put("quorum", false);
+    member(status, 1).put("reachable", false);
+    assertThat(headline(status, ExitCode.NO_QUORUM)).contains("cannot vote").doesNotContain("port");
+  }
+
+  @Test
+  void healthyHeadlineSaysWhatIsNotChecked() {
+    assertThat(headline(readyStatus(), ExitCode.OK))
+        .isEqualTo(
+            "HEALTHY: The sessions are in sync. The path to clients is unchecked, because no probes"
+                + " are configured.");
+    ObjectNode mixed = readyStatus();
+    mixed.putArray("awaited").add("lb3");
+    assertThat(headline(mixed, ExitCode.OK)).contains("do not report all their faults");
     ObjectNode unchecked = readyStatus();
     unchecked.putArray("warnings").addObject().put("code", "haproxy-servers-unchecked");
     assertThat(headline(unchecked, ExitCode.OK)).contains("what is not checked");
@@ -290,13 +346,12 @@ class LayoutsTest {
     ObjectNode status = healthyStatus(3, 1);
     status.path("members").forEach(member -> ((ObjectNode) member).putObject("readiness"));
     assertThat(StatusHeadline.format(new DaemonResponse(ExitCode.OK, status)))
-        .contains("lose nothing");
+        .doesNotContain("datasets lose");
 
     status.putArray("data").addObject().put("name", "www");
 
     assertThat(StatusHeadline.format(new DaemonResponse(ExitCode.OK, status)))
-        .contains("datasets lose")
-        .doesNotContain("lose nothing");
+        .contains("datasets lose");
   }
 
   @Test

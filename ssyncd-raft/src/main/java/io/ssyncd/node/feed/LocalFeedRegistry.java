@@ -14,10 +14,10 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -29,6 +29,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -46,8 +47,8 @@ import org.slf4j.LoggerFactory;
  * an operator has stopped it.
  *
  * <p>Confined to the node thread, except for {@link #allFeeds}, {@link #mayContainSecret}, {@link
- * #describeRecordsThatFailedToRestore}, {@link #tooManyFeedsWarning} and the {@link HostRecords}
- * methods.
+ * #describeRecordsThatFailedToRestore}, {@link #tooManyFeedsWarning}, {@link #takesNewClients} and
+ * the {@link HostRecords} methods.
  */
 public final class LocalFeedRegistry implements HostRecords {
   /**
@@ -66,7 +67,7 @@ public final class LocalFeedRegistry implements HostRecords {
   private final NodeLoop loop;
   private final Duration writeTimeout;
   private final Set<Kind> promotionKinds;
-  private final Map<Kind, EndpointFactory> factories = new EnumMap<>(Kind.class);
+  private final Map<Kind, EndpointFactory> factories = new ConcurrentHashMap<>();
   private final FeedStartStopListener listener;
   private final SortedMap<Feed, LocalFeed> live = new TreeMap<>();
 
@@ -212,6 +213,19 @@ public final class LocalFeedRegistry implements HostRecords {
   private <T> T queryEndpoint(SessionKey key, Function<Endpoint, T> query, T fallback) {
     LocalFeed local = byFeed.get(Feed.of(key));
     return local == null ? fallback : local.queryEndpoint(query, fallback);
+  }
+
+  /**
+   * See {@link EndpointFactory#takesNewClients}. May block, so the node thread must not call it.
+   */
+  public boolean takesNewClients(Feed feed) {
+    EndpointFactory factory = factories.get(feed.kind());
+    try {
+      return factory != null && factory.takesNewClients(feed, table.get());
+    } catch (IOException | RuntimeException | LinkageError e) {
+      log.debug("Cannot tell whether {} is shut down, so it counts as running.", feed, e);
+      return true;
+    }
   }
 
   /** Returns whether a client has recently changed a session in one of this host's proxies. */

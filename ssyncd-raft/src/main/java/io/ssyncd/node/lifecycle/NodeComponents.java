@@ -62,6 +62,8 @@ import io.ssyncd.node.probe.ProbeMonitor;
 import io.ssyncd.node.probe.ProbeRunner;
 import io.ssyncd.node.readiness.ReadinessChangeLogger;
 import io.ssyncd.node.service.ClusterServiceRegistry;
+import io.ssyncd.node.status.FaultMonitor;
+import io.ssyncd.node.status.ForgottenStopCheck;
 import io.ssyncd.node.status.LeaderChangeHistory;
 import io.ssyncd.node.status.MemberStatusPublisher;
 import io.ssyncd.node.status.NodeStateChangeNotifier;
@@ -136,6 +138,8 @@ public final class NodeComponents {
   public final WriteCommandExecutor writes;
   final FollowerTrafficDetector followerTraffic = new FollowerTrafficDetector();
   public final NodeStatusAssembler status;
+  final FaultMonitor faults = new FaultMonitor(this::ownWarnings, this::onFaultsChanged);
+  final ForgottenStopCheck stops;
   final NodeStateChangeNotifier changes;
   public final StandbySyncScheduler standbySync;
   final RecordMergeCoordinator merge;
@@ -338,6 +342,7 @@ public final class NodeComponents {
             gate,
             services,
             leadership,
+            faults,
             purgeCompactor,
             readiness);
     this.changes =
@@ -375,6 +380,8 @@ public final class NodeComponents {
             promotion::leaderFeedsOfCurrentTerm,
             new RecordMergeCoordinator.ForwardingThreads(
                 loop, threads.ingest(), threads.vipPoller()));
+    this.stops =
+        new ForgottenStopCheck(config, table, feeds, () -> vipMonitor.vipWatch().mayHoldVip());
     this.status =
         new NodeStatusAssembler(
             config,
@@ -401,7 +408,7 @@ public final class NodeComponents {
                 clears::clearFailureWarning,
                 directory::removedOrReplacedWarning,
                 this::haltWarning),
-            () -> Stream.concat(Stream.of(merge), observers.statusParts().stream()));
+            () -> Stream.concat(Stream.of(stops, merge), observers.statusParts().stream()));
     this.stallWatch = new NodeThreadWatchdog(this);
     this.dispatcher = new NodeEventDispatcher(this);
   }
@@ -477,6 +484,14 @@ public final class NodeComponents {
                   : leading.whenPendingChangesCommitted();
             },
             threads.node());
+  }
+
+  private List<Warning> ownWarnings() {
+    return status.ownWarnings();
+  }
+
+  private void onFaultsChanged() {
+    threads.node().execute(statusPublisher::publish);
   }
 
   private void onVipMoved() {

@@ -126,6 +126,12 @@ public final class NodeEventDispatcher {
         .scheduleRepeating(components.tuning.vipPollInterval(), components.vipMonitor::poll);
     components.stallWatch.start();
     components.probeMonitor.applyConfiguration();
+    Duration statusInterval = components.tuning.memberStatusInterval();
+    components.faults.start(components.threads.faults(), statusInterval);
+    components
+        .threads
+        .faults()
+        .scheduleRepeating(statusInterval.multipliedBy(8), components.stops::poll);
     components
         .threads
         .persistence()

@@ -12,6 +12,7 @@ import io.ssyncd.node.base.NodeLoop;
  * @param ingest batches changes and proposes them to the Raft log
  * @param vipPoller polls the operating system, mainly for the VIP
  * @param trackFileWriter writes keepalived's track file
+ * @param faults samples the warnings for the other members, and runs checks that may block
  * @param persistence writes to disk the time at which the local replica was last up to date
  */
 record NodeThreads(
@@ -19,6 +20,7 @@ record NodeThreads(
     NodeLoop ingest,
     NodeLoop vipPoller,
     NodeLoop trackFileWriter,
+    NodeLoop faults,
     NodeLoop persistence)
     implements AutoCloseable {
 
@@ -28,6 +30,7 @@ record NodeThreads(
         new NodeLoop("ssyncd-ingest-" + member),
         new NodeLoop("ssyncd-watch-" + member),
         new NodeLoop("ssyncd-track-" + member),
+        new NodeLoop("ssyncd-faults-" + member),
         new NodeLoop("ssyncd-keep-" + member));
   }
 
@@ -38,6 +41,7 @@ record NodeThreads(
     ingest.close();
     vipPoller.close();
     trackFileWriter.close();
+    faults.close();
     persistence.close();
   }
 }

@@ -500,6 +500,18 @@ public final class ClusterMemberView {
     return new MemberWarnings(self, clockLimit, raft::failure, listMembers()).collect(members);
   }
 
+  /** Returns the fault report of each other member that is reachable, ordered by name. */
+  public SortedMap<String, FaultReport> faultReportsOfPeers() {
+    SortedMap<String, FaultReport> reports = new TreeMap<>();
+    for (MemberInfo known : listMembers()) {
+      MemberStatusMessage message = known.statusMessage();
+      if (message != null && known.member().reachable() && !known.name().equals(self)) {
+        reports.put(known.name(), message.faults());
+      }
+    }
+    return reports;
+  }
+
   static boolean exceedsLagLimit(NodeStatus.MemberStatus member) {
     Long entries = member.lagEntries();
     Long ms = member.lagMs();

@@ -10,7 +10,9 @@ import io.ssyncd.table.MarkedScopes;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -69,6 +71,14 @@ public final class MemberStatusCodec {
 
   private static final int LAST_SERVED = 24;
 
+  /** The tag of the number of faults (u32). It precedes every field that may not fit. */
+  private static final int FAULT_COUNT = 27;
+
+  /** The tag of one fault: its code, member, subject and text, each with a length (u8). */
+  private static final int FAULT = 28;
+
+  private static final int MAX_FAULT_BYTES = 2 * 1024;
+
   /**
    * The maximum number of bytes that the record digests of all farms, tables and maps may occupy in
    * one status message. The limit leaves space for the configuration digests in the same message.
@@ -99,6 +109,9 @@ public final class MemberStatusCodec {
     }
     if (message.lastServedMs() != null) {
       putFieldHeader(to, LAST_SERVED, 8).putLong(message.lastServedMs());
+    }
+    if (message.faults().total() > 0) {
+      putFieldHeader(to, FAULT_COUNT, 4).putInt(message.faults().total());
     }
     if (message.purgedIndex() != 0) {
       putFieldHeader(to, PURGED, 8).putLong(message.purgedIndex());
@@ -141,9 +154,25 @@ public final class MemberStatusCodec {
             (farm, digest) ->
                 putNamedFieldIfItFits(to, CONFIGURATION, farm, truncateDigest(digest)));
     message.parts().forEach(part -> putNamedFieldIfItFits(to, PART, part, new byte[0]));
+    putFaults(to, message.faults());
     byte[] bytes = new byte[to.position()];
     to.flip().get(bytes);
     return bytes;
+  }
+
+  /** Call this last, so that faults never displace a field on which a decision depends. */
+  private static void putFaults(ByteBuffer to, FaultReport report) {
+    int end = Math.min(to.position() + MAX_FAULT_BYTES, to.capacity());
+    for (FaultReport.Fault fault : report.listed()) {
+      ByteBuffer body = ByteBuffer.allocate(MAX_FAULT_BYTES);
+      for (String text : List.of(fault.code(), fault.member(), fault.subject(), fault.text())) {
+        ReadinessCodec.putText(body, text);
+      }
+      if (to.position() + 3 + body.position() > end) {
+        return;
+      }
+      putFieldHeader(to, FAULT, body.position()).put(body.flip());
+    }
   }
 
   /** Writes a field with a name and a payload, or nothing if it does not fit. */
@@ -241,6 +270,8 @@ public final class MemberStatusCodec {
     Bytes probes = null;
     SortedSet<String> parts = new TreeSet<>();
     String release = null;
+    List<FaultReport.Fault> faults = new ArrayList<>();
+    int faultCount = 0;
     boolean hasRecords = false;
     Long lastServed = null;
     while (from.hasRemaining()) {
@@ -279,6 +310,11 @@ public final class MemberStatusCodec {
         case PROBES -> probes = Bytes.read(body, body.remaining());
         case PART -> parts.add(readName(body));
         case RELEASE -> release = readName(body);
+        case FAULT_COUNT -> faultCount = body.getInt();
+        case FAULT ->
+            faults.add(
+                new FaultReport.Fault(
+                    readName(body), readName(body), readName(body), readName(body)));
         case HAS_RECORDS -> hasRecords = true;
         case LAST_SERVED -> lastServed = body.getLong();
         default -> {
@@ -309,6 +345,7 @@ public final class MemberStatusCodec {
         probes,
         parts,
         release,
+        new FaultReport(faults, faultCount),
         hasRecords,
         lastServed);
   }

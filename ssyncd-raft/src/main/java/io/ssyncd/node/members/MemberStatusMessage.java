@@ -41,6 +41,8 @@ import org.jspecify.annotations.Nullable;
  *     it
  * @param lastServedMs when the member last served successfully, in Unix milliseconds, or 0; null
  *     before release 1.2.0, which also does not verify handovers
+ * @param faults the warnings that make the member's {@code status} fail; releases before 1.2.0
+ *     report none
  */
 public record MemberStatusMessage(
     long appliedIndex,
@@ -59,6 +61,7 @@ public record MemberStatusMessage(
     @Nullable Bytes probes,
     Set<String> parts,
     @Nullable String release,
+    FaultReport faults,
     boolean hasRecords,
     @Nullable Long lastServedMs) {
 
@@ -96,6 +99,7 @@ public record MemberStatusMessage(
         /* probes= */ null,
         Set.of(),
         null,
+        FaultReport.NONE,
         /* hasRecords= */ false,
         /* lastServedMs= */ null);
   }

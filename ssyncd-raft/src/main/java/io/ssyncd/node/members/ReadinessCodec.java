@@ -104,7 +104,7 @@ final class ReadinessCodec {
   }
 
   /** Writes length-prefixed UTF-8 text, truncating it at a character boundary if necessary. */
-  private static void putText(ByteBuffer to, String text) {
+  static void putText(ByteBuffer to, String text) {
     ByteBuffer bytes = ByteBuffer.allocate(MAX_TEXT_BYTES);
     StandardCharsets.UTF_8
         .newEncoder()

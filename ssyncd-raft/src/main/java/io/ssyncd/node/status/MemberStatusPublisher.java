@@ -45,6 +45,7 @@ public final class MemberStatusPublisher {
   private final ClusterServiceRegistry services;
   private final LeadershipController leadership;
   private final PostPurgeLogCompactor purged;
+  private final FaultMonitor faults;
   private final ReadinessMonitor monitor;
   private final long startedMs = System.currentTimeMillis();
   private @Nullable MemberStatusMessage last;
@@ -59,6 +60,7 @@ public final class MemberStatusPublisher {
       RollingUpgradeGate gate,
       ClusterServiceRegistry services,
       LeadershipController leadership,
+      FaultMonitor faults,
       PostPurgeLogCompactor purged,
       ReadinessMonitor monitor) {
     this.raft = raft;
@@ -69,6 +71,7 @@ public final class MemberStatusPublisher {
     this.gate = gate;
     this.services = services;
     this.leadership = leadership;
+    this.faults = faults;
     this.purged = purged;
     this.monitor = monitor;
   }
@@ -100,6 +103,7 @@ public final class MemberStatusPublisher {
             monitor.probes().statusField(),
             availableHostFeatures(),
             RELEASE,
+            faults.report(),
             leadership.localFacts().hasRecords(),
             monitor.lastServedMs()));
   }
@@ -136,6 +140,7 @@ public final class MemberStatusPublisher {
             message.probes(),
             message.parts(),
             RELEASE,
+            faults.report(),
             message.hasRecords(),
             message.lastServedMs()));
   }

@@ -21,6 +21,7 @@ import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.leader.LeadershipController;
 import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.FaultReport;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.vip.LocalVipMonitor;
@@ -35,6 +36,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -108,6 +110,8 @@ public final class NodeStatusAssembler {
     List<NodeStatus.MemberStatus> all =
         members.buildMemberStatuses(log, view.state(), readiness.reportedReadiness());
     DigestReport compared = digests.latestReport();
+    List<Warning> warnings = new ArrayList<>(warnings(log, view, all, compared));
+    warnings.addAll(FaultReport.warningsFor(members.faultReportsOfPeers(), warnings));
     return new NodeStatus(
         config.name(),
         ownRoleName(log),
@@ -127,9 +131,20 @@ public final class NodeStatusAssembler {
         table.counts(),
         buildFeedStatuses(),
         buildQueueStatuses(),
-        warnings(log, view, all, compared),
+        List.copyOf(warnings),
         gate.membersBlockingUpgrade(view.leads(), System.nanoTime()),
         readiness.probes().overview().statuses());
+  }
+
+  /** Returns the warnings of {@link #currentStatus} without the faults that others reported. */
+  public List<Warning> ownWarnings() {
+    LogStatus log = raft.status();
+    LeaderPromotion.Snapshot view = promotion.snapshot();
+    return warnings(
+        log,
+        view,
+        members.buildMemberStatuses(log, view.state(), readiness.reportedReadiness()),
+        digests.latestReport());
   }
 
   private String ownRoleName(LogStatus log) {
@@ -266,6 +281,10 @@ public final class NodeStatusAssembler {
    * reached a leader and on which members are reachable.
    */
   private String describeMissingQuorum(LogStatus log, List<NodeStatus.MemberStatus> all) {
+    String waiting = describeVotersThatHaveNotJoined(all, members.faultReportsOfPeers());
+    if (waiting != null) {
+      return waiting;
+    }
     ReplicaState replica = raft.replicaState();
     if (replica == ReplicaState.RECOVERED || replica == ReplicaState.INCOMPLETE) {
       return "This member has not reached a leader since it started. A majority of the members must"
@@ -285,6 +304,40 @@ public final class NodeStatusAssembler {
         ? "A majority of the members is reachable, but no changes are being committed. Check"
             + " for slow hosts or disks."
         : "A majority of the members is unreachable, so no changes can be committed.";
+  }
+
+  /**
+   * Explains a missing quorum if the reachable majority includes a member that cannot vote, such as
+   * a wiped member that waits for all others. Returns null otherwise.
+   */
+  private static @Nullable String describeVotersThatHaveNotJoined(
+      List<NodeStatus.MemberStatus> all, Map<String, FaultReport> reports) {
+    List<String> outside = new ArrayList<>();
+    List<String> unreachable = new ArrayList<>();
+    int voting = 0;
+    for (NodeStatus.MemberStatus member : all) {
+      if (!member.voter()) {
+        continue;
+      }
+      if (!member.reachable()) {
+        unreachable.add(member.name());
+      } else if (reports.getOrDefault(member.name(), FaultReport.NONE).listed().stream()
+          .anyMatch(fault -> fault.code().equals(ClusterWarning.NOT_A_MEMBER.code()))) {
+        outside.add(member.name());
+      } else {
+        voting++;
+      }
+    }
+    if (outside.isEmpty() || voting > outside.size() + unreachable.size()) {
+      return null;
+    }
+    return "No changes can be committed, because "
+        + String.join(" and ", outside)
+        + " cannot vote before joining the cluster. A member that has lost its data directory"
+        + " waits for the other members. "
+        + (unreachable.isEmpty()
+            ? "Run ssyncdctl status on " + outside.get(0) + "."
+            : "Start " + String.join(" and ", unreachable) + ".");
   }
 
   private void addWarningIfOnlyTwoVoters(List<Warning> warnings) {

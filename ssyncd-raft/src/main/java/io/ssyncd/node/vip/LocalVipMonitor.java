@@ -158,7 +158,9 @@ public final class LocalVipMonitor implements AutoCloseable {
   public SortedMap<String, String> vrrpInstanceStates() {
     SortedMap<String, String> stateNames = new TreeMap<>();
     Map<String, VrrpState> reportedStates = states == null ? Map.of() : states.statesByInstance();
-    reportedStates.forEach((name, state) -> stateNames.put(name, state.name()));
+    reportedStates.forEach(
+        (name, state) ->
+            stateNames.put(name, (state.isMaster() ? VrrpState.MASTER : state).name()));
     return stateNames;
   }
 

@@ -3,6 +3,7 @@ package io.ssyncd.node.warning;
 import io.ssyncd.node.Warning;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** Keeps client data out of the status page and the support archive. */
 public final class ClientDataRedactor {
@@ -29,6 +30,18 @@ public final class ClientDataRedactor {
     return start < 0 ? line : line.substring(0, start) + "(left out)";
   }
 
+  /** Returns a warning's text if it is public, and otherwise its generic title as a sentence. */
+  public static String publicText(Warning warning) {
+    WarningType entry = WarningCatalogue.find(warning.code()).orElse(null);
+    return entry != null && entry.definition().privacy() == WarningPrivacy.PUBLIC
+        ? stripPrivateText(warning.text())
+        : titleOf(entry) + ".";
+  }
+
+  private static String titleOf(@Nullable WarningType entry) {
+    return entry == null ? "A plug-in reports a problem" : entry.definition().title();
+  }
+
   /**
    * Returns the version of a warning that may be shown without a password. The text of a private
    * warning is replaced entirely with the generic title from {@link WarningCatalogue}.
@@ -45,13 +58,12 @@ public final class ClientDataRedactor {
         fields.put(field.key(), value);
       }
     }
-    String title = entry == null ? "A plug-in reports a problem" : entry.definition().title();
     Map<String, String> shown = new LinkedHashMap<>(fields);
     // Leave the subject out of the displayed text if it is just "cluster", which tells the reader
     // nothing. The warning's structured fields keep the subject.
     shown.remove(WarningField.SUBJECT.key(), "cluster");
     String where = shown.isEmpty() ? "" : " (" + String.join(", ", shown.values()) + ")";
     return new Warning(
-        warning.code(), title + where + ". Run ssyncdctl status for details.", fields);
+        warning.code(), titleOf(entry) + where + ". Run ssyncdctl status for details.", fields);
   }
 }

@@ -102,6 +102,16 @@ public enum ClusterWarning implements WarningType {
       };
     }
   },
+  MEMBER_FAULT(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "Another member reports a fault",
+      "Run ssyncdctl status on that member for the details and the remedy.",
+      "Another member has a degraded or critical warning that this member does not raise itself."
+          + " The message names that member and the warning's code. Of a private warning, it shows"
+          + " only the title and the affected component.",
+      "Run `ssyncdctl status` on the member that the message names, and follow its advice.",
+      WarningField.CAUSE),
   OUT_OF_SERVICE(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,

@@ -105,6 +105,16 @@ public enum HostWarning implements WarningType {
       "The data directory of a running member was removed or replaced.",
       "Restart the daemon while a majority of the other members is in sync. The restarted daemon"
           + " then copies the replicated state from the other members."),
+  RESTART_WOULD_FAIL(
+      Severity.DEGRADED,
+      WarningPrivacy.PRIVATE,
+      "The daemon would not start again with its configuration",
+      "Fix the file that the message names. Do not restart the daemon before.",
+      "The configuration file, a file that it includes, or a TLS or key file is invalid, missing or"
+          + " unreadable, or a changed setting cannot work on this host. The daemon keeps its"
+          + " settings, but would exit after a restart or reboot. Leadership and the VIP do not"
+          + " move.",
+      "Fix the error that the message names. The warning then clears without a reload."),
   CONTROL_OPEN(
       Severity.NOTICE,
       WarningPrivacy.PRIVATE,

@@ -46,6 +46,16 @@ public enum RecordWarning implements WarningType {
       "Enable the farm or record kind in the configuration, run `ssyncdctl start`, or correct"
           + " `promotion.write`. If no member needs the records any more, delete them with"
           + " `ssyncdctl clear`."),
+  STOPPED_BUT_SERVING(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "Replication is stopped for something that still serves clients",
+      "Resume replication with ssyncdctl start, or shut the farm down.",
+      "An operator ran `ssyncdctl stop`, but the proxy still runs on this host, or the rules are"
+          + " still loaded. A failover would lose the sessions. Leadership and the VIP do not"
+          + " move.",
+      "Run `ssyncdctl start`, or shut the farm down. To keep serving without replication, remove"
+          + " the farm or record kind from the configuration and run `ssyncdctl clear` for it."),
   CLEAR_FAILED(
       Severity.DEGRADED,
       WarningPrivacy.PRIVATE,

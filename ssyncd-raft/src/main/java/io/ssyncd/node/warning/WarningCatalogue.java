@@ -49,7 +49,7 @@ public final class WarningCatalogue {
 
   private WarningCatalogue() {}
 
-  static List<WarningType> all() {
+  public static List<WarningType> all() {
     return ALL;
   }
 

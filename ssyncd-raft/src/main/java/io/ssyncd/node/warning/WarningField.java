@@ -18,13 +18,17 @@ public enum WarningField {
       "subject",
       "The component that the warning is about: `http FARM` (a Pound farm), `recent` (the xt_recent"
           + " tables), `nft` (the nftables maps), `files SET`, `dataset SET`, `vip`, `maintenance`,"
-          + " `cluster`, or the name of a plug-in's record kind."),
+          + " `cluster`, `config FILE:LINE KEY`, or the name of a plug-in's record kind."),
   STATE("state", "`catching-up` or `not-ready`."),
   IMPACT(
       "impact",
       "What a failover to this member would cause: `delay` (the takeover waits for a backlog),"
           + " `state-lost` (some clients get another backend or old data), `not-replicated` (new"
           + " sessions are not replicated) or `outage` (clients are not served)."),
+  CAUSE(
+      "cause",
+      "The code of the warning on the member that has the fault. Absent if the message only counts"
+          + " further faults."),
   PID("pid", "The ID of the process that holds Pound's session socket."),
   MONITOR(
       "monitor",

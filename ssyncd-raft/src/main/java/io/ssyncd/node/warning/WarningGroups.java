@@ -122,6 +122,10 @@ public final class WarningGroups {
       return ClusterWarning.MEMBER_UNREACHABLE.matches(cause)
           || (sameSubject && canCauseNotReadyWarning(cause));
     }
+    if (effectType == ClusterWarning.MEMBER_FAULT) {
+      // The readiness warning leads the group, because its advice is more specific.
+      return sameSubject && ClusterWarning.NOT_READY.matches(cause);
+    }
     if (FAILED_WRITES.contains(effectType)) {
       return sameSubject && preventsWrites(cause);
     }
@@ -132,6 +136,7 @@ public final class WarningGroups {
   private static boolean canCauseNotReadyWarning(Warning cause) {
     return WarningCatalogue.severityOf(cause).makesMemberUnhealthy()
         && !ClusterWarning.NOT_READY.matches(cause)
+        && !ClusterWarning.MEMBER_FAULT.matches(cause)
         && !PoundWarning.MEMBER_UNPREPARED.matches(cause);
   }
 

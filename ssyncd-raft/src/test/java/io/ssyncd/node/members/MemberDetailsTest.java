@@ -39,6 +39,7 @@ class MemberDetailsTest {
             /* probes= */ null,
             Set.of(),
             "1.1.0",
+            FaultReport.NONE,
             /* hasRecords= */ false,
             /* lastServedMs= */ null);
     ClockOffset clock = new ClockOffset(Duration.ofHours(1), Duration.ZERO);

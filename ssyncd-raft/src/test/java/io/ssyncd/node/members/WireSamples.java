@@ -179,6 +179,7 @@ public final class WireSamples {
         /* probes= */ null,
         Set.of("source NAT"),
         "1.1.0",
+        FaultReport.NONE,
         /* hasRecords= */ false,
         /* lastServedMs= */ null);
   }

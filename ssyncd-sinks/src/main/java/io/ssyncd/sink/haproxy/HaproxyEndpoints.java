@@ -15,8 +15,14 @@ import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.haproxy.KeyType;
 import io.ssyncd.source.haproxy.StickEntry;
 import io.ssyncd.source.haproxy.StickEntryCodec;
+import io.ssyncd.source.socket.UnixSockets;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.Proxy;
+import java.net.Socket;
 import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
 import java.net.UnknownHostException;
@@ -30,6 +36,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Opens the endpoint for the local HAProxy, and defines how stick-table entries are displayed. */
 public final class HaproxyEndpoints implements EndpointFactory {
+  private static final int CONNECT_TIMEOUT_MS = 500;
+
   private final HaproxyConfig config;
 
   public HaproxyEndpoints(HaproxyConfig config) {
@@ -77,6 +85,19 @@ public final class HaproxyEndpoints implements EndpointFactory {
 
   private static boolean isAbsent(@Nullable SocketAddress address) {
     return address instanceof UnixDomainSocketAddress socket && Files.notExists(socket.getPath());
+  }
+
+  @Override
+  public boolean takesNewClients(Feed feed, TableView table) throws IOException {
+    if (config.peer() instanceof UnixDomainSocketAddress socket) {
+      return UnixSockets.isOpen(socket.getPath());
+    }
+    try (Socket socket = new Socket(Proxy.NO_PROXY)) {
+      socket.connect(config.peer(), CONNECT_TIMEOUT_MS);
+      return true;
+    } catch (ConnectException refused) {
+      return false;
+    }
   }
 
   @Override

@@ -14,7 +14,10 @@ import io.ssyncd.source.nft.FieldTypes;
 import io.ssyncd.source.nft.HostMaps;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftEntry;
+import io.ssyncd.source.nft.NftMaps;
 import io.ssyncd.source.nft.NftSource;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -67,6 +70,13 @@ public final class NftEndpoints implements EndpointFactory {
     return new NftConfigPreflightCheck(
             config, HostMaps::open, new IpForwardingSettings(Path.of("/proc/sys/net")))
         .findWarnings();
+  }
+
+  @Override
+  public boolean takesNewClients(Feed feed, TableView table) throws IOException {
+    try (NftMaps kernel = HostMaps.open()) {
+      return NftReadiness.isAnySelectedMapInUse(config, kernel);
+    }
   }
 
   @Override

@@ -338,6 +338,21 @@ final class NftReadiness implements ReadinessPoller.Check {
     return optionalParts;
   }
 
+  /** Returns whether an active rule uses a selected map. Rules that cannot be read count too. */
+  static boolean isAnySelectedMapInUse(NftConfig config, NftMaps kernel) throws IOException {
+    for (MapShape map : kernel.all()) {
+      if (config.maps().match(map.name())
+          && map.objection().isEmpty()
+          && kernel
+              .summarizeActiveRules(tableNameOfMap(map.name()))
+              .map(rules -> usesMap(rules, map.name()))
+              .orElse(true)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   private static boolean usesMap(NftTableRuleSummary activeRules, String map) {
     return activeRules.usedMaps().contains(map.substring(tableNameOfMap(map).length() + 1));
   }

@@ -10,9 +10,15 @@ import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.pound.FarmConfig;
+import io.ssyncd.source.pound.FarmConfigException;
 import io.ssyncd.source.pound.PoundLinkConfig;
 import io.ssyncd.source.pound.PoundctlTool;
 import io.ssyncd.source.pound.ShownPlace;
+import io.ssyncd.source.socket.UnixSockets;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
@@ -103,6 +109,22 @@ public final class PoundEndpoints implements EndpointFactory {
   /** Returns the poundctl settings by farm name, for the farms that have them. */
   public Map<String, PoundctlTool> tools() {
     return tools;
+  }
+
+  @Override
+  public boolean takesNewClients(Feed feed, TableView table) throws IOException {
+    PoundLinkConfig link = links.apply(feed.name());
+    if (UnixSockets.isOpen(link.socket())) {
+      return true;
+    }
+    // Pound names the socket after the farm's name in pound.cfg, which may be spelt differently.
+    Path file = configuration(feed.name()).filter(Files::exists).orElse(null);
+    try {
+      return file != null
+          && UnixSockets.isOpen(link.socket(FarmConfig.read(file, feed.name()).name()));
+    } catch (FarmConfigException unusable) {
+      return false;
+    }
   }
 
   @Override

@@ -13,6 +13,9 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.program.ProgramFile;
 import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentConfig;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -56,6 +59,24 @@ public final class RecentEndpoints implements EndpointFactory {
   /** Returns the settings that select the tables and control their polling. */
   public RecentConfig config() {
     return config;
+  }
+
+  /**
+   * The kernel keeps an xt_recent table only while an iptables rule uses it. Where farms use the
+   * tables, others are ignored, because a firewall's rate limits outlive the last farm.
+   */
+  @Override
+  public boolean takesNewClients(Feed feed, TableView table) throws IOException {
+    boolean usedByFarms =
+        table.counts().keySet().stream()
+            .anyMatch(scope -> scope.kind() == Kind.RECENT && isFarmTable(scope.name()));
+    return Files.exists(config.procDir())
+        && new KernelTables(config)
+            .names().stream().anyMatch(name -> !usedByFarms || isFarmTable(name));
+  }
+
+  private static boolean isFarmTable(String name) {
+    return NewestEntryByClient.tableNameWithoutFirewallMark(name).isPresent();
   }
 
   @Override

@@ -20,6 +20,7 @@ import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftConfig.RecentTables;
 import io.ssyncd.source.nft.NftEntry;
 import io.ssyncd.source.nft.NftMaps;
+import io.ssyncd.source.nft.NftSource;
 import io.ssyncd.source.recent.ProcTables;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import io.ssyncd.testkit.NetworkNamespace;
@@ -30,6 +31,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -105,6 +107,18 @@ class NftReadinessTest {
               System.currentTimeMillis());
       cluster.applyAsIfCommittedByAnotherMember(new Mutation.Put(entry.toRecord()));
     }
+  }
+
+  @Test
+  void stoppedFarmTakesClientsUntilItsRulesAreRemoved() throws Exception {
+    NftEndpoints nft = new NftEndpoints(config(Map.of(), "inet shop clients*"), List.of());
+    Callable<Boolean> serves = () -> nft.takesNewClients(NftSource.FEED, cluster.table());
+
+    assertThat(host.callInNamespace(serves)).isTrue();
+    host.run("nft", "flush table inet shop");
+    assertThat(host.callInNamespace(serves)).as("the maps remain, without rules").isFalse();
+    host.run("nft", "flush ruleset");
+    assertThat(host.callInNamespace(serves)).isFalse();
   }
 
   @Test

@@ -146,7 +146,7 @@ public record PoundLinkConfig(
    * Returns the socket path for the farm name as Pound spells it, which may include spaces or
    * quotes.
    */
-  Path socket(String nameInPound) {
+  public Path socket(String nameInPound) {
     return socketDirectory.resolve("ssync_" + nameInPound + ".socket");
   }
 

@@ -240,10 +240,7 @@ final class MishapCatalog {
     standby.haproxy().clearTable();
   }
 
-  /**
-   * Stops replication while new clients arrive, and starts it again. It must not stay stopped,
-   * because {@code status} treats that as deliberate and exits with 0.
-   */
+  /** Stops replication while new clients arrive, and starts it again. */
   private static void interruptHaproxyReplication(Mishap.Target target)
       throws IOException, InterruptedException {
     Optional<String> failure = target.daemon().trySetReplicating(FarmKind.HAPROXY, false);

@@ -291,6 +291,7 @@ final class DependencyRules {
           .resideOutsideOfPackages(
               "io.ssyncd.source.pound..",
               "io.ssyncd.source.iptables",
+              "io.ssyncd.source.socket",
               "io.ssyncd.source.nft",
               "io.ssyncd.daemon.systemd",
               "io.ssyncd.files",

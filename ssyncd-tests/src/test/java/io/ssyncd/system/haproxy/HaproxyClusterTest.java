@@ -93,6 +93,9 @@ class HaproxyClusterTest {
 
       ctl(leader, "stop", "haproxy");
       cluster.haproxy(leader).visit(List.of("while-stopped"));
+      cluster
+          .daemons()
+          .awaitThat("the stop is a fault", () -> leader.hasWarning("stopped-but-serving"));
       ctl(leader, "start", "haproxy");
       cluster.daemons().awaitRecordCount("haproxy", "shop", 301);
       cluster

@@ -210,11 +210,13 @@ class NftOperatorTest {
     network.namespaceOf(leader).run("nft", "add element", MAP, "{ 10.9.1.3 : 0x200 }");
     cluster.awaitThat(
         "who takes over does not write them", () -> follower.hasWarning("not-written"));
-    assertThat(follower.runCtl("health").assertSuccess().stdout()).isEqualTo("healthy\n");
+    cluster.awaitThat("the stop is a fault", () -> leader.hasWarning("stopped-but-serving"));
+    cluster.awaitThat("it shows on a follower", () -> follower.runCtl("health").exitCode() == 1);
 
     leader.runCtl("start", "nft").assertSuccess();
     cluster.awaitRecordCount("nft", MAP, 3);
     assertThat(follower.hasWarning("not-written")).isFalse();
+    cluster.awaitThat("the fault has cleared", () -> follower.runCtl("health").exitCode() == 0);
   }
 
   private static boolean kernelHasClient(TestClusterMember member, String client) {

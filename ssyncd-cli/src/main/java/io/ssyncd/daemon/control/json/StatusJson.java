@@ -3,7 +3,9 @@ package io.ssyncd.daemon.control.json;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.ClientPath;
 import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeStatus;
@@ -76,6 +78,7 @@ public final class StatusJson {
           .put("detail", probe.detail())
           .put("certificateExpiry", Objects.toString(probe.certificateExpiry(), null));
     }
+    node.put("clientPath", ClientPath.of(new StatusResponse(node)).state());
     return node;
   }
 

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.ClientPath;
 import io.ssyncd.cli.SessionLocationText;
 import io.ssyncd.cli.StatusSummary;
 import io.ssyncd.cli.TerminalEscaper;
@@ -107,6 +108,8 @@ public final class StatusPageData {
     ObjectNode document = all.deepCopy().retain(PUBLIC_STATUS_FIELDS);
     document.put("at", Instant.now().toString());
     document.put("health", HEALTH.get(StatusJson.exitCode(status)));
+    ClientPath path = ClientPath.of(new StatusResponse(all));
+    document.put("clientPath", path.state()).put("clientPathText", path.text());
     if (!all.path("awaited").isEmpty()) {
       document.put(
           "upgrade",

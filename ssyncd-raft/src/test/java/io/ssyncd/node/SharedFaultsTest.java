@@ -1,0 +1,199 @@
+package io.ssyncd.node;
+
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
+import static io.ssyncd.node.TestCluster.F1;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.log.Entry;
+import io.ssyncd.node.LeadershipTransferDecision.Verdict;
+import io.ssyncd.node.warning.ClusterWarning;
+import io.ssyncd.node.warning.HostWarning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.node.warning.WarningField;
+import java.net.InetAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests that one member's fault shows on all members, and moves neither leadership nor the VIP. */
+class SharedFaultsTest {
+  private static final List<String> ALL = List.of("a", "b", "c");
+  private static final InetAddress VIP = InetAddress.getLoopbackAddress();
+
+  /** Several polls for forgotten stops, and longer than the pause between two handovers. */
+  private static final Duration SETTLED = Duration.ofMillis(600);
+
+  @TempDir Path directory;
+  private TestCluster cluster;
+
+  @BeforeEach
+  void start() throws Exception {
+    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster.vip = List.of(VIP);
+    cluster.addresses.get("a").add(VIP);
+    cluster.startAll().electAndAwaitIngest("a");
+    cluster.farmEndpoint("a").putRecord(TestCluster.session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
+    ALL.forEach(this::awaitFaults);
+  }
+
+  @AfterEach
+  void close() {
+    cluster.close();
+  }
+
+  private void show(String member, Supplier<List<Warning>> source) {
+    cluster
+        .node(member)
+        .show(
+            new StatusPart() {
+              @Override
+              public List<Warning> warnings() {
+                return source.get();
+              }
+
+              @Override
+              public List<NodeStatus.QueueStatus> queues() {
+                return List.of();
+              }
+            });
+  }
+
+  private List<Warning> raise(String member, Warning warning) {
+    List<Warning> warnings = new CopyOnWriteArrayList<>(List.of(warning));
+    show(member, () -> warnings);
+    return warnings;
+  }
+
+  /** Lists the faults as "MEMBER CODE", with the original code for a reported fault. */
+  private List<String> faults(String observer) {
+    return cluster.node(observer).status().warnings().stream()
+        .filter(each -> WarningCatalogue.severityOf(each).makesMemberUnhealthy())
+        .map(
+            each ->
+                WarningField.MEMBER.valueIn(each)
+                    + " "
+                    + each.fields().getOrDefault("cause", each.code()))
+        .toList();
+  }
+
+  private void awaitFaults(String observer, String... expected) {
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .pollInterval(Duration.ofMillis(10))
+        .untilAsserted(() -> assertThat(faults(observer)).containsExactlyInAnyOrder(expected));
+  }
+
+  private void assertNothingMovesAndHandoverProceeds() {
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .during(SETTLED)
+        .until(() -> cluster.readTrackValue("a").equals("100"));
+    assertThat(cluster.log.transfers()).isEmpty();
+    assertThat(cluster.node("a").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
+  }
+
+  @Test
+  void expiringCertificateShowsOnAllMembersAndClearsWithoutEcho() {
+    List<Warning> onB = raise("b", ClusterWarning.CERTIFICATE_EXPIRES.createWarning("In 2 days."));
+
+    ALL.forEach(name -> awaitFaults(name, "b certificate-expires"));
+    assertThat(cluster.node("a").status().warnings())
+        .contains(new Warning("member-fault", "b reports certificate-expires: In 2 days."));
+    assertNothingMovesAndHandoverProceeds();
+    ALL.forEach(name -> assertThat(faults(name)).containsExactly("b certificate-expires"));
+
+    onB.clear();
+    ALL.forEach(this::awaitFaults);
+  }
+
+  @Test
+  void invalidConfigurationOnLeaderAndSuccessorMovesNothing() {
+    raise("a", HostWarning.RESTART_WOULD_FAIL.createWarning(""));
+    raise("b", HostWarning.RESTART_WOULD_FAIL.createWarning(""));
+
+    ALL.forEach(name -> awaitFaults(name, "a restart-would-fail", "b restart-would-fail"));
+    assertNothingMovesAndHandoverProceeds();
+  }
+
+  @Test
+  void lastReportOfUnreachableMemberIsNotShown() {
+    raise("b", HostWarning.HOOK_FAILED.createWarning(""));
+    awaitFaults("a", "b hook-failed");
+
+    cluster.log.isolate("b");
+    awaitFaults("a", "b member-unreachable");
+  }
+
+  @Test
+  void blockedWarningSourceDoesNotStallTheMember() {
+    CompletableFuture<Void> entered = new CompletableFuture<>();
+    CompletableFuture<List<Warning>> released = new CompletableFuture<>();
+    show(
+        "a",
+        () -> {
+          entered.complete(null);
+          return released.join();
+        });
+    try {
+      await().atMost(AWAIT_TIMEOUT).until(entered::isDone);
+      cluster.farmEndpoint("a").unreachable = true;
+      await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.log.transfers().isEmpty());
+      await().atMost(AWAIT_TIMEOUT).until(() -> faults("b").contains("a not-ready"));
+    } finally {
+      released.complete(List.of());
+    }
+  }
+
+  @Test
+  void stopIsAFaultOnlyWhileTheServingProxyRuns() {
+    cluster.hosts.values().forEach(host -> host.proxyRuns = true);
+    cluster.node("c").execute(new Entry.Operation.StopFeed(F1)).join();
+
+    ALL.forEach(name -> awaitFaults(name, "a stopped-but-serving"));
+    assertNothingMovesAndHandoverProceeds();
+
+    cluster.hosts.get("a").proxyRuns = false;
+    ALL.forEach(this::awaitFaults);
+
+    cluster.hosts.get("a").proxyRuns = true;
+    awaitFaults("b", "a stopped-but-serving");
+    cluster.node("c").execute(new Entry.Operation.StartFeed(F1)).join();
+    ALL.forEach(this::awaitFaults);
+  }
+
+  @Test
+  void stopOfAFarmThatIsNeitherConfiguredNorHasRecordsIsNoFault() {
+    cluster.hosts.get("a").proxyRuns = true;
+    cluster.node("a").execute(new Entry.Operation.StartFeed(TestCluster.F2)).join();
+    cluster.node("a").execute(new Entry.Operation.StopFeed(TestCluster.F2)).join();
+
+    await().atMost(AWAIT_TIMEOUT).during(SETTLED).until(() -> faults("a").isEmpty());
+  }
+
+  @Test
+  void missingQuorumNamesTheWipedMemberAndTheMemberToStart() {
+    raise("b", ClusterWarning.NOT_A_MEMBER.createWarning("It waits for c."));
+    cluster.log.isolate("c");
+    cluster.log.depose();
+
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .untilAsserted(
+            () ->
+                assertThat(cluster.node("a").status().warnings())
+                    .filteredOn(ClusterWarning.NO_QUORUM::matches)
+                    .extracting(Warning::text)
+                    .singleElement()
+                    .asString()
+                    .contains("b cannot vote", "Start c."));
+  }
+}
