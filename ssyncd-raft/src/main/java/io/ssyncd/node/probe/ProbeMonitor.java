@@ -50,6 +50,8 @@ public final class ProbeMonitor implements AutoCloseable {
   private static final Duration MAX_LATENESS = Duration.ofMillis(500);
 
   /**
+   * The monitor's view of the rest of the member.
+   *
    * @param members all members, including this one
    * @param readiness this member's readiness
    * @param servesWithoutKnownVip whether clients use this member, for a probe that has no VIP
@@ -236,6 +238,7 @@ public final class ProbeMonitor implements AutoCloseable {
       pause = findReasonToPause();
       if (!pause.isEmpty()) {
         certificate = null;
+        compared = false;
         return CompletableFuture.completedFuture(context.interval());
       }
       List<MemberInfo> members = listOtherMembers();

@@ -29,6 +29,8 @@ public record ProbeResult(
   }
 
   /**
+   * Identifies a server's certificate.
+   *
    * @param fingerprint the SHA-256 digest in hexadecimal
    */
   public record Certificate(String fingerprint, Instant notBefore, Instant notAfter) {}
