@@ -9,6 +9,7 @@ import io.ssyncd.daemon.control.status.StatusPageData;
 import io.ssyncd.daemon.files.FileSetControlAndMonitoring;
 import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.legacy.LegacyCompatibilityServices;
+import io.ssyncd.daemon.metrics.DiskFlushMetricsCollector;
 import io.ssyncd.daemon.metrics.HookMetricsCollector;
 import io.ssyncd.daemon.metrics.MetricsServer;
 import io.ssyncd.daemon.metrics.StandbySyncMetricsCollector;
@@ -296,6 +297,7 @@ final class DaemonRunner {
       List<MultiCollector> collectors = new ArrayList<>();
       collectors.add(new HookMetricsCollector(hooks::runCountsByEventAndResult));
       collectors.add(new StandbySyncMetricsCollector(node::followed));
+      collectors.add(new DiskFlushMetricsCollector(node::longestLogFlush));
       collectors.add(legacy.createMetricsCollector());
       optionalServices
           .configuredOptionalServices()

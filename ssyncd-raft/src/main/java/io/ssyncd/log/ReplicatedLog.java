@@ -201,6 +201,22 @@ public interface ReplicatedLog extends AutoCloseable {
     return LogFigures.NONE;
   }
 
+  /**
+   * Returns the longest flush of the local disk in the last 15 s, including a running one. Never
+   * blocks.
+   */
+  default Duration longestFlush() {
+    return Duration.ZERO;
+  }
+
+  /**
+   * Returns the time that a caller should add to its timeout for a commit or a leadership transfer,
+   * because a member's disk is slow. It is zero with healthy disks. Never blocks.
+   */
+  default Duration slowDiskAllowance() {
+    return Duration.ZERO;
+  }
+
   /** Returns all members, including the local one, sorted by name. Never blocks. */
   List<LogMember> members();
 

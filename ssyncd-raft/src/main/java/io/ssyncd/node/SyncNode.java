@@ -211,6 +211,11 @@ public final class SyncNode implements AutoCloseable {
     return raft.figures();
   }
 
+  /** Returns the longest flush of the Raft log's disk in the last 15 s. Never blocks. */
+  public Duration longestLogFlush() {
+    return raft.longestFlush();
+  }
+
   /** Returns the replicated state as applied on this member. */
   public TableView table() {
     return table;

@@ -247,7 +247,8 @@ public final class AtomixLog implements ReplicatedLog {
       return CompletableFuture.failedFuture(
           new IllegalArgumentException(successor + " is not a member of this cluster"));
     }
-    return new LeadershipTransfer(config, member).transferTo(successor, TRANSFER_TIMEOUT);
+    return new LeadershipTransfer(config, member)
+        .transferTo(successor, TRANSFER_TIMEOUT.plus(slowDiskAllowance()));
   }
 
   @Override
@@ -381,6 +382,18 @@ public final class AtomixLog implements ReplicatedLog {
   @Override
   public LogFigures figures() {
     return new LogFiles(config).diskUsage();
+  }
+
+  @Override
+  public Duration longestFlush() {
+    LocalRaftMember member = localMember;
+    return member == null ? Duration.ZERO : member.flushes.longestFlush();
+  }
+
+  @Override
+  public Duration slowDiskAllowance() {
+    LocalRaftMember member = localMember;
+    return member == null ? Duration.ZERO : member.flushes.timers().operationAllowance();
   }
 
   @Override

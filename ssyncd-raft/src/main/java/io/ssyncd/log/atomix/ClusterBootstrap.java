@@ -3,6 +3,7 @@ package io.ssyncd.log.atomix;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.formation.FormationBallot;
 import io.ssyncd.log.atomix.formation.IdentityGuard;
 import io.ssyncd.log.atomix.formation.JoinDecision;
@@ -72,6 +73,7 @@ final class ClusterBootstrap {
       Membership membership,
       ClusterJoiner joiner,
       FatalErrorHandler halt,
+      FlushMonitor flushes,
       ScheduledExecutorService thread) {
     this.config = config;
     this.transport = transport;
@@ -80,7 +82,7 @@ final class ClusterBootstrap {
     this.backup = joiner.backup();
     this.halt = halt;
     this.thread = thread;
-    poller = new PeerStatePoller(config.member(), transport, joiner::handle);
+    poller = new PeerStatePoller(config.member(), transport, flushes, joiner::handle);
     guard = new IdentityGuard(config.member(), membership, poller);
     if (joiner.hasJoined()) {
       guard.onJoined();

@@ -13,6 +13,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.OwnFiles;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.PeriodicRaftTasks;
@@ -28,6 +29,7 @@ import io.ssyncd.log.atomix.guard.CheckQuorum;
 import io.ssyncd.log.atomix.guard.CommitIndexAdvancer;
 import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
+import io.ssyncd.log.atomix.guard.ExtraHeartbeats;
 import io.ssyncd.log.atomix.guard.LeaderHeartbeats;
 import io.ssyncd.log.atomix.guard.LeakedLogReaderCloser;
 import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
@@ -49,6 +51,7 @@ import io.ssyncd.log.atomix.storage.IdleLogReaderAdvancer;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.SnapshotTaker;
 import io.ssyncd.log.concurrent.AdaptiveTicker;
+import io.ssyncd.log.concurrent.DeadlineTimer;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -56,6 +59,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.LongAccumulator;
 import java.util.function.Consumer;
@@ -78,6 +82,7 @@ final class EmbeddedRaftServer {
   private static final Logger log = LoggerFactory.getLogger(EmbeddedRaftServer.class);
 
   private static final int SERVICE_THREADS = 2;
+  private static final Duration TAKEOVER_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration TAKEOVER_REQUEST_WINDOW = Duration.ofSeconds(7);
   private static final Duration TICK_INTERVAL = Duration.ofMillis(50);
 
@@ -102,11 +107,11 @@ final class EmbeddedRaftServer {
   private final String name;
   private final AdaptiveTicker ticker;
   private final StaggeredElectionTimer electionTimer;
+  private final ExtraHeartbeats extraHeartbeats;
   private volatile RaftRoleLeaderAndTerm view = RaftRoleLeaderAndTerm.NONE;
   private volatile boolean started;
   private volatile long lastProgressNanos;
-  private volatile long takeoverRequestedNanos =
-      System.nanoTime() - TAKEOVER_REQUEST_WINDOW.toNanos();
+  private volatile long takeoverWindowEndNanos = System.nanoTime();
 
   /** Whether the log files have been closed. Accessed only on the Raft thread. */
   private boolean closed;
@@ -118,6 +123,7 @@ final class EmbeddedRaftServer {
    *
    * @param lastContact records the last Raft contact with each member
    * @param isReachable whether a member responds to probes, which bypass the Raft log
+   * @param probeThread a thread that does not wait for the disk
    * @param submitOperation proposes an operation from this member
    * @param onViewChanged called on the Raft thread when the role, leader or term changes
    */
@@ -130,6 +136,7 @@ final class EmbeddedRaftServer {
       VoteAndAckFiles voteAndAckFiles,
       DurabilityTrackingLogWriter.LogWriteComponents logWriteComponents,
       Predicate<String> isReachable,
+      ScheduledExecutorService probeThread,
       Function<PendingOperation, CompletableFuture<ProposalResponse.Success>> submitOperation,
       Consumer<RaftRoleLeaderAndTerm> onViewChanged,
       @Nullable InitialState backup) {}
@@ -146,6 +153,7 @@ final class EmbeddedRaftServer {
     onViewChanged = dependencies.onViewChanged();
     ledgers = dependencies.voteAndAckFiles();
     guards = dependencies.logWriteComponents();
+    FlushMonitor flushes = guards.flushes();
     VotingRestrictionAfterLogLoss lostLog = new VotingRestrictionAfterLogLoss(config);
     SafetyEnforcingRaftProtocol protocol =
         new SafetyEnforcingRaftProtocol(
@@ -154,10 +162,13 @@ final class EmbeddedRaftServer {
                 WireFormat.serializer(),
                 new RaftMessaging(
                     dependencies.transport(),
-                    RaftRequestTimeout.forElectionTimeout(config.electionTimeout()))),
+                    () ->
+                        RaftRequestTimeout.forElectionTimeout(config.electionTimeout())
+                            .plus(flushes.timers().allowance()))),
             dependencies.localRequestHandlers(),
             dependencies.lastContact(),
-            dependencies.logWriteComponents().syncer());
+            guards.syncer(),
+            flushes);
     context =
         new ServerContext(
             config.member(),
@@ -190,6 +201,16 @@ final class EmbeddedRaftServer {
             commitNotifier,
             dependencies.lastContact());
     protocol.setElectionEligibility(eligibility);
+    protocol.pausePreVotesWhile(context::isAwaitingSlowVotes);
+    extraHeartbeats =
+        new ExtraHeartbeats(
+            context,
+            eligibility.heartbeats(),
+            dependencies.lastContact(),
+            flushes,
+            protocol::sendAppendWithoutLogSync,
+            DeadlineTimer.schedulerOf(dependencies.probeThread()),
+            System::nanoTime);
     electionTimer =
         new StaggeredElectionTimer(
             context, dependencies.lastContact(), () -> membership.memberList().members());
@@ -202,6 +223,7 @@ final class EmbeddedRaftServer {
             eligibility,
             membership,
             new BackupInstaller(config, context, guards.ackRecorder(), dependencies.backup()),
+            flushes,
             this::refreshRoleLeaderAndTerm);
     reconfiguration =
         new RaftConfigurationReconciler(
@@ -242,8 +264,13 @@ final class EmbeddedRaftServer {
             context,
             () ->
                 dependencies
-                    .lastContact()
-                    .hadQuorumContactWithin(voters(), name, config.electionTimeout()),
+                        .lastContact()
+                        .hadQuorumContactWithin(
+                            voters(),
+                            name,
+                            config.electionTimeout().plus(flushes.timers().peerAllowance()))
+                    // Followers flush several times before their first response to a new leader.
+                    || context.isTermYoungerThan(flushes.timers().operationAllowance()),
             System.nanoTime());
     PeriodicRaftTasks periodicTasks =
         new PeriodicRaftTasks(guards.counters().failedTicks)
@@ -285,7 +312,8 @@ final class EmbeddedRaftServer {
     LeaderHeartbeats heartbeats = eligibility.heartbeats();
     PeriodicRaftTasks sendHeartbeats =
         new PeriodicRaftTasks(guards.counters().failedTicks)
-            .add("send heartbeats", heartbeats::sendHeartbeats);
+            .add("send heartbeats", heartbeats::sendHeartbeats)
+            .add("update the extra heartbeats", extraHeartbeats::update);
     context.addRoleChangeListener(role -> heartbeats.onRoleChanged(sendHeartbeats::run));
     context.addRoleChangeListener(role -> refreshRoleLeaderAndTerm());
     context.setLeaderLostListener(this::refreshRoleLeaderAndTerm);
@@ -359,6 +387,7 @@ final class EmbeddedRaftServer {
     if (!now.equals(view)) {
       view = now;
       electionTimer.restart();
+      extraHeartbeats.update();
       ticker.onEvent();
       onViewChanged.accept(now);
     }
@@ -386,9 +415,10 @@ final class EmbeddedRaftServer {
    * LeadershipTransferRequester}.
    */
   CompletableFuture<Void> takeOverLeadership() {
-    takeoverRequestedNanos = System.nanoTime();
+    Duration allowance = guards.flushes().timers().operationAllowance();
+    takeoverWindowEndNanos = System.nanoTime() + TAKEOVER_REQUEST_WINDOW.plus(allowance).toNanos();
     return context.getCluster().getMember().getType() == RaftMember.Type.ACTIVE
-        ? new LeadershipTransferRequester(context).becomeLeader()
+        ? new LeadershipTransferRequester(context, TAKEOVER_TIMEOUT.plus(allowance)).becomeLeader()
         : CompletableFuture.failedFuture(
             new IllegalStateException("this member is not a voter yet"));
   }
@@ -398,7 +428,7 @@ final class EmbeddedRaftServer {
    * latest election.
    */
   boolean hasRecentlyRequestedLeadership() {
-    return System.nanoTime() - takeoverRequestedNanos < TAKEOVER_REQUEST_WINDOW.toNanos();
+    return System.nanoTime() - takeoverWindowEndNanos < 0;
   }
 
   /**

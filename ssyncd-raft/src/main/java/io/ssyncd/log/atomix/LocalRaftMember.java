@@ -15,12 +15,14 @@ import io.ssyncd.log.Role;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.base.AppliedIndexTracker;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.PeriodicRaftTasks;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import io.ssyncd.log.atomix.base.ShutdownSequence;
+import io.ssyncd.log.atomix.base.SlowDiskTimers;
 import io.ssyncd.log.atomix.client.ProposalPipeline;
 import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.log.atomix.disk.SegmentPreallocator;
@@ -46,6 +48,7 @@ import io.ssyncd.log.atomix.storage.LeaderChangeLogger;
 import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
+import io.ssyncd.log.atomix.storage.SlowDiskWarning;
 import io.ssyncd.log.concurrent.Threads;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -90,6 +93,8 @@ final class LocalRaftMember {
   private final LastContactTracker lastContact = new LastContactTracker();
   private final AtomicBoolean stopped = new AtomicBoolean();
   private final DiskSpaceMonitor diskSpaceMonitor;
+  private final SlowDiskWarning slowDisk;
+  final FlushMonitor flushes = new FlushMonitor(System::nanoTime);
   final RaftLogEventCounters counters = new RaftLogEventCounters();
   private volatile RaftRoleLeaderAndTerm lastView = RaftRoleLeaderAndTerm.NONE;
   private volatile Comparator<LogMember> successorRanking = LeadershipTransfer.BY_NAME;
@@ -144,7 +149,7 @@ final class LocalRaftMember {
     leaderChangeLogger = new LeaderChangeLogger(config.member(), this::hasRecentLeaderContact);
     applied = new AppliedIndexTracker(proposalThread);
     membership = new Membership(config);
-    peers = new RaftPeerProber(config, transport, probeThread);
+    peers = new RaftPeerProber(config, transport, flushes, probeThread);
     directRequests = new MemberToMemberRpc(transport);
     removal =
         new RemovalTracker(
@@ -160,7 +165,9 @@ final class LocalRaftMember {
             new FreeSpace(config.directory(), tuning.minFreeBytes(), config.audience()),
             this::transferLeadership,
             halt);
-    AcknowledgedIndexRecorder ledger = new AcknowledgedIndexRecorder(disk, logEnd, ledgers.acks());
+    slowDisk = new SlowDiskWarning(config.directory(), flushes);
+    AcknowledgedIndexRecorder ledger =
+        new AcknowledgedIndexRecorder(disk, logEnd, ledgers.acks(), flushes);
     LogSyncer syncer = new LogSyncer(disk == null ? null : ledger, syncThread, halt, counters);
     SegmentPreallocator preallocator =
         new SegmentPreallocator(config.directory(), LogFiles.PREFIX, LogFiles.MAX_ENTRY_BYTES);
@@ -172,6 +179,7 @@ final class LocalRaftMember {
             proposalThread,
             () -> lastView.leader() != null,
             counters,
+            flushes,
             ReplicatedLog.MAX_WAITING,
             tuning.sessionTimeout());
     raftServer =
@@ -186,8 +194,9 @@ final class LocalRaftMember {
                 lastContact,
                 ledgers,
                 new DurabilityTrackingLogWriter.LogWriteComponents(
-                    preallocator, logEnd, ledger, syncer, counters, halt),
+                    preallocator, logEnd, ledger, syncer, flushes, counters, halt),
                 peers::isReachable,
+                probeThread,
                 proposals::submit,
                 this::onRaftStateChanged,
                 backup));
@@ -198,7 +207,7 @@ final class LocalRaftMember {
                 tuning.proposalTimeout(), config.electionTimeout().multipliedBy(QUORUM_TIMEOUTS)));
     clusterBootstrap =
         new ClusterBootstrap(
-            config, transport, membership, raftServer.clusterJoiner(), halt, probeThread);
+            config, transport, membership, raftServer.clusterJoiner(), halt, flushes, probeThread);
     transport.setRouter(clusterBootstrap.guard);
     identityMonitor =
         new IdentityMonitor(
@@ -221,6 +230,7 @@ final class LocalRaftMember {
     var unused =
         listenerThread.scheduleWithFixedDelay(
             new PeriodicRaftTasks(counters.failedTicks)
+                    .add("check the disk's speed", slowDisk::logChange)
                     .add("check the free disk space", diskSpaceMonitor)
                     .add("check for this member's removal", removal::update)
                     .add("compare the cluster identities", identityMonitor)
@@ -404,6 +414,7 @@ final class LocalRaftMember {
   List<LogWarning> warnings() {
     List<LogWarning> all = new ArrayList<>(transport.tlsAndNetworkWarnings());
     diskSpaceMonitor.lowSpaceWarning().ifPresent(text -> all.add(new LogWarning("disk-low", text)));
+    slowDisk.current().ifPresent(all::add);
     identityMonitor.warning(transport.retryingNonMembers()).ifPresent(all::add);
     clusterBootstrap.ignoredBackupWarning().ifPresent(all::add);
     List<String> blocked = peers.membersUnableToReachThisMember();
@@ -509,13 +520,17 @@ final class LocalRaftMember {
   private boolean hasQuorum(RaftRoleLeaderAndTerm raftState) {
     Duration window = config.electionTimeout().multipliedBy(QUORUM_TIMEOUTS);
     String leader = raftState.leader();
-    if (leader == null || !lastContact.hadCommitProgressWithin(raftState.term(), maxCommitAge)) {
+    SlowDiskTimers timers = flushes.timers();
+    if (leader == null
+        || !lastContact.hadCommitProgressWithin(
+            raftState.term(), maxCommitAge.plus(timers.allowance()))) {
       return false;
     }
     if (raftState.role() != Role.LEADER) {
-      return lastContact.hadContactWithin(leader, window);
+      return lastContact.hadContactWithin(leader, window.plus(timers.ownAllowance()));
     }
-    return lastContact.hadQuorumContactWithin(raftServer.voters(), config.member(), window);
+    return lastContact.hadQuorumContactWithin(
+        raftServer.voters(), config.member(), window.plus(timers.peerAllowance()));
   }
 
   /**

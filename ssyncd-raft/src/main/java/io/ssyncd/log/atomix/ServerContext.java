@@ -3,6 +3,7 @@ package io.ssyncd.log.atomix;
 import io.atomix.cluster.ClusterMembershipService;
 import io.atomix.cluster.MemberId;
 import io.atomix.primitive.PrimitiveTypeRegistry;
+import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.impl.RaftServiceManager;
 import io.atomix.protocols.raft.protocol.RaftServerProtocol;
@@ -16,6 +17,7 @@ import io.atomix.utils.concurrent.SingleThreadContext;
 import io.atomix.utils.concurrent.ThreadContext;
 import io.atomix.utils.concurrent.ThreadContextFactory;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.disk.SegmentFiles;
 import io.ssyncd.log.atomix.disk.VoteLedger;
 import io.ssyncd.log.atomix.storage.ChecksummedRaftConfigurationStore;
@@ -27,6 +29,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.reflect.Field;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import org.jspecify.annotations.Nullable;
@@ -57,12 +60,17 @@ public final class ServerContext extends RaftContext {
 
   private final VoteLedger votes;
   private final FatalErrorHandler halt;
+  private final FlushMonitor flushes;
   private final @Nullable FastSeekingRaftLog log;
   private final @Nullable DurabilityTrackingLogWriter writer;
   private final @Nullable CrashSafeSnapshotStore snapshots;
-  private final @Nullable ChecksummedRaftConfigurationStore members;
   private @Nullable Runnable commitListener;
   private @Nullable Runnable leaderLostListener;
+
+  /** When the current term was stored, or null if this process loaded it from disk. */
+  private @Nullable Long termStartNanos;
+
+  private long lastTermWithLeader;
 
   ServerContext(
       String name,
@@ -77,6 +85,7 @@ public final class ServerContext extends RaftContext {
     super(name, self, membership, protocol, storage, types, threads, true);
     this.votes = votes;
     this.halt = guards.fatalErrorHandler();
+    this.flushes = guards.flushes();
     this.log = new FastSeekingRaftLog(super.getLog());
     try {
       this.writer =
@@ -89,11 +98,26 @@ public final class ServerContext extends RaftContext {
     Path directory = storage.directory().toPath();
     this.snapshots =
         new CrashSafeSnapshotStore(storage, () -> SegmentFiles.syncDirectory(directory), halt);
-    this.members = new ChecksummedRaftConfigurationStore(storage);
+    replaceMetaStore(new ChecksummedRaftConfigurationStore(storage));
     ThreadContext idle = new SingleThreadContext("raft-load-" + name);
     highLoadMonitor = new AlwaysHighLoadMonitor(idle);
     idle.close();
     discardCancelledTimers();
+  }
+
+  /** Atomix stores terms and votes through its private field, and not through the getter. */
+  private void replaceMetaStore(MetaStore store) {
+    try {
+      MetaStore original = getMetaStore();
+      Field meta = RaftContext.class.getDeclaredField("meta");
+      meta.setAccessible(true);
+      meta.set(this, store);
+      original.close();
+    } catch (ReflectiveOperationException e) {
+      store.close();
+      close();
+      throw new IllegalStateException("unsupported Atomix version; ssyncd requires 3.1.12", e);
+    }
   }
 
   /**
@@ -123,6 +147,9 @@ public final class ServerContext extends RaftContext {
   @Override
   public void setLeader(@Nullable MemberId leader) {
     boolean lost = leader == null && getLeader() != null;
+    if (leader != null) {
+      lastTermWithLeader = getTerm();
+    }
     super.setLeader(leader);
     if (lost) {
       notifyLeaderLost();
@@ -131,11 +158,35 @@ public final class ServerContext extends RaftContext {
 
   @Override
   public void setTerm(long term) {
-    boolean newer = term > getTerm();
-    super.setTerm(term);
-    if (newer) {
+    if (term > getTerm()) {
+      flushes.measure(1, () -> super.setTerm(term));
+      termStartNanos = System.nanoTime();
       notifyLeaderLost();
     }
+  }
+
+  /**
+   * Returns a longer timeout to a candidate while disks are slow. Its vote requests then time out
+   * before it starts another term, which would discard the votes that are being stored.
+   */
+  @Override
+  public Duration getElectionTimeout() {
+    return getRole() == RaftServer.Role.CANDIDATE
+        ? super.getElectionTimeout().plus(flushes.timers().operationAllowance())
+        : super.getElectionTimeout();
+  }
+
+  /**
+   * Returns whether slow disks may still be storing the votes of the current term. Another election
+   * would then only discard them. Call it on the Raft thread.
+   */
+  boolean isAwaitingSlowVotes() {
+    return lastTermWithLeader != getTerm() && isTermYoungerThan(flushes.timers().allowance());
+  }
+
+  /** Call it on the Raft thread. */
+  boolean isTermYoungerThan(Duration age) {
+    return termStartNanos != null && System.nanoTime() - termStartNanos < age.toNanos();
   }
 
   private void notifyLeaderLost() {
@@ -202,19 +253,6 @@ public final class ServerContext extends RaftContext {
   @Override
   public SnapshotStore getSnapshotStore() {
     return snapshots == null ? super.getSnapshotStore() : snapshots;
-  }
-
-  @Override
-  public MetaStore getMetaStore() {
-    return members == null ? super.getMetaStore() : members;
-  }
-
-  @Override
-  public void close() {
-    super.close();
-    if (members != null) {
-      members.close();
-    }
   }
 
   @Override

@@ -37,11 +37,13 @@ public final class DeadlineTimer {
   }
 
   public static DeadlineTimer on(ScheduledExecutorService thread, Runnable task) {
-    return new DeadlineTimer(
-        (delay, run) -> {
-          var unused = thread.schedule(run, delay.toNanos(), TimeUnit.NANOSECONDS);
-        },
-        task);
+    return new DeadlineTimer(schedulerOf(thread), task);
+  }
+
+  public static Scheduler schedulerOf(ScheduledExecutorService thread) {
+    return (delay, run) -> {
+      var unused = thread.schedule(run, delay.toNanos(), TimeUnit.NANOSECONDS);
+    };
   }
 
   /** Runs the task after the given delay, unless it is already due earlier. */

@@ -93,11 +93,12 @@ public final class Proposer implements AutoCloseable {
   /**
    * Proposes an entry and retries until it is applied locally. On timeout, the future fails with
    * {@link LogUnavailableException}, but the entry may still commit later. Cancelling the future
-   * stops the retries.
+   * stops the retries. Slow disks extend the timeout.
    */
   public CompletableFuture<Committed> propose(byte[] entry, Duration timeout) {
     PendingProposal attempt = new PendingProposal(entry, () -> true, null);
-    NodeLoop.Timer late = timer.schedule(timeout, attempt::failWithTimeout);
+    NodeLoop.Timer late =
+        timer.schedule(timeout.plus(raft.slowDiskAllowance()), attempt::failWithTimeout);
     var unused = attempt.done.whenComplete((committed, error) -> late.cancel());
     return startProposal(attempt);
   }
@@ -136,7 +137,7 @@ public final class Proposer implements AutoCloseable {
    * @throws LogUnavailableException if the read barrier fails or times out
    */
   public void awaitReadBarrier() throws LogUnavailableException, InterruptedException {
-    long timeoutMs = tuning.barrierTimeout().toMillis();
+    long timeoutMs = tuning.barrierTimeout().plus(raft.slowDiskAllowance()).toMillis();
     try {
       long unused = raft.barrier().get(timeoutMs, TimeUnit.MILLISECONDS);
     } catch (ExecutionException | CancellationException e) {

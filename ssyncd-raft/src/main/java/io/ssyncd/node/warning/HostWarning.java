@@ -87,6 +87,17 @@ public enum HostWarning implements WarningType {
       "The disk of the Raft log has less than twice `cluster.min-free` of free space. Below"
           + " `cluster.min-free`, the member hands over leadership and stops replicating.",
       "Free up some disk space. The message names the directory, its free space and the minimum."),
+  DISK_SLOW(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "The disk of the Raft log is slow",
+      "Check the disk of the data directory, and what else writes to it.",
+      "Flushes to the disk of the Raft log keep taking 200 ms or more, or one flush has been"
+          + " running for 2 s. Replication and failovers take longer, and a crash of the leader"
+          + " loses more of the newest sessions. The warning ends within 15 s after the disk"
+          + " recovers.",
+      "The message names the directory, its device and the flush time. See [A disk is"
+          + " slow](../operations/troubleshooting.md#a-disk-is-slow)."),
   DISK_FULL(
       Severity.CRITICAL,
       WarningPrivacy.PUBLIC,

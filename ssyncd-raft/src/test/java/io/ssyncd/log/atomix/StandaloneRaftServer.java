@@ -30,6 +30,7 @@ import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.RecordingMachine;
 import io.ssyncd.log.atomix.base.AppliedIndexTracker;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
@@ -93,6 +94,9 @@ public final class StandaloneRaftServer implements AutoCloseable {
    */
   public final AtomicLong contactClock = new AtomicLong();
 
+  /** Its clock is {@link #contactClock}, so real flushes take no time. */
+  public final FlushMonitor flushes = new FlushMonitor(contactClock::get);
+
   final VoteAndAckFiles ledgers;
   public final ServerContext context;
   public final LogSyncer syncer;
@@ -155,14 +159,15 @@ public final class StandaloneRaftServer implements AutoCloseable {
     LogFiles files = new LogFiles(config);
     LogEndTracker end =
         new LogEndTracker(ledgers.acks().acknowledgedTerm(), files.verifyAndRecoverLog(ledgers));
-    AcknowledgedIndexRecorder ledger = new AcknowledgedIndexRecorder(disk, end, ledgers.acks());
+    AcknowledgedIndexRecorder ledger =
+        new AcknowledgedIndexRecorder(disk, end, ledgers.acks(), flushes);
     RaftLogEventCounters counters = new RaftLogEventCounters();
     syncer = new LogSyncer(ledger, Runnable::run, halt, counters);
     Membership membership = new Membership(config);
     LastContactTracker lastContact = new LastContactTracker(contactClock::get);
     SafetyEnforcingRaftProtocol guards =
         new SafetyEnforcingRaftProtocol(
-            protocol(), new LocalRaftRequestHandlers(), lastContact, syncer);
+            protocol(), new LocalRaftRequestHandlers(), lastContact, syncer, flushes);
     storage = files.buildStorage(AtomixLogTest.SMALL.segmentBytes());
     type =
         new StateMachineServiceType(
@@ -184,9 +189,11 @@ public final class StandaloneRaftServer implements AutoCloseable {
                 end,
                 ledger,
                 syncer,
+                flushes,
                 counters,
                 halt));
     context.setElectionTimeout(election);
+    guards.pausePreVotesWhile(context::isAwaitingSlowVotes);
     guards.setElectionEligibility(
         new ElectionEligibility(
             context,

@@ -18,6 +18,9 @@ import org.jspecify.annotations.Nullable;
  * it has either the old or the new content.
  */
 public final class ChecksummedFile {
+  /** A write flushes the content and then the directory. */
+  public static final int FLUSHES_PER_WRITE = 2;
+
   private final Path file;
   private final Path directory;
   private final int maxBytes;

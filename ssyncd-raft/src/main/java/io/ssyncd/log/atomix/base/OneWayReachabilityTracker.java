@@ -12,7 +12,7 @@ public final class OneWayReachabilityTracker {
    * How long one direction of a link counts as working after a successful probe in that direction.
    * It covers one probe interval and a pause of one second.
    */
-  private static final long RECENT_NANOS = Duration.ofMillis(1750).toNanos();
+  static final long RECENT_NANOS = Duration.ofMillis(1750).toNanos();
 
   /**
    * How long probes must succeed in only one direction before the link is reported as one-way.

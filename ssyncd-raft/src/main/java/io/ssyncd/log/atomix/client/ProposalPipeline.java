@@ -11,9 +11,11 @@ import io.atomix.protocols.raft.protocol.KeepAliveRequest;
 import io.atomix.protocols.raft.protocol.OpenSessionRequest;
 import io.atomix.protocols.raft.protocol.RaftResponse;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.ProposalResponse;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
+import io.ssyncd.log.atomix.base.SlowDiskTimers;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import java.time.Duration;
@@ -61,6 +63,7 @@ public final class ProposalPipeline {
   private final ScheduledExecutorService thread;
   private final BooleanSupplier leaderKnown;
   private final RaftLogEventCounters counters;
+  private final FlushMonitor flushes;
   private final long keepAliveNanos;
   private final ProposalQueue queue;
   private final DeadlineTimer timer;
@@ -94,6 +97,7 @@ public final class ProposalPipeline {
    * @param thread the executor that runs this pipeline; the caller must shut it down
    * @param leaderKnown returns whether a leader is known; no request is sent while it returns
    *     false. The caller must announce each change through {@link #onLeaderChanged}.
+   * @param flushes extends all timeouts while disks are slow, including those that are running
    * @param queueCapacity the maximum number of queued operations
    * @param sessionTimeout the idle time after which the cluster expires the Raft client session
    */
@@ -104,6 +108,7 @@ public final class ProposalPipeline {
       ScheduledExecutorService thread,
       BooleanSupplier leaderKnown,
       RaftLogEventCounters counters,
+      FlushMonitor flushes,
       int queueCapacity,
       Duration sessionTimeout) {
     this.server = server;
@@ -113,6 +118,7 @@ public final class ProposalPipeline {
     this.thread = thread;
     this.leaderKnown = leaderKnown;
     this.counters = counters;
+    this.flushes = flushes;
     this.queue = new ProposalQueue(queueCapacity);
     this.keepAliveNanos = sessionTimeout.toNanos() / 5;
     this.timer = DeadlineTimer.on(thread, this::checkTimeoutsAndSendNextRequest);
@@ -179,8 +185,10 @@ public final class ProposalPipeline {
   private void checkTimeoutsAndSendNextRequest() {
     try {
       long now = System.nanoTime();
+      SlowDiskTimers timers = flushes.timers();
+      long expiredBefore = now - timers.operationAllowance().toNanos();
       queue
-          .removeOverdueOperations(now)
+          .removeOverdueOperations(expiredBefore)
           .forEach(
               overdue ->
                   failWithTimeout(
@@ -188,11 +196,11 @@ public final class ProposalPipeline {
                       "the request timed out in the queue, because a quorum has not confirmed the"
                           + " earlier requests"));
       PendingOperation operation = current;
-      if (operation != null && operation.isOverdue(now)) {
+      if (operation != null && operation.isOverdue(expiredBefore)) {
         counters.timedOut.increment();
         failCurrentOperation(operation, "the request to the leader timed out");
       }
-      if (inFlight && now - sentAtNanos > ATTEMPT_TIMEOUT_NANOS) {
+      if (inFlight && now - sentAtNanos > ATTEMPT_TIMEOUT_NANOS + timers.allowance().toNanos()) {
         log.debug(
             "The leader did not respond within {} ms. Retrying the request.",
             TimeUnit.NANOSECONDS.toMillis(now - sentAtNanos));
@@ -231,17 +239,19 @@ public final class ProposalPipeline {
     if (queue.closeReason() != null) {
       return;
     }
+    SlowDiskTimers timers = flushes.timers();
+    long extension = timers.operationAllowance().toNanos();
     if (inFlight) {
-      timer.runBy(sentAtNanos + ATTEMPT_TIMEOUT_NANOS);
+      timer.runBy(sentAtNanos + ATTEMPT_TIMEOUT_NANOS + timers.allowance().toNanos());
     } else if (retryAtNanos != 0 && now - retryAtNanos < 0) {
       timer.runBy(retryAtNanos);
     } else if (now - lastKeepAliveNanos <= keepAliveNanos) {
       timer.runBy(lastKeepAliveNanos + keepAliveNanos);
     }
     if (current != null) {
-      timer.runBy(current.deadlineNanos);
+      timer.runBy(current.deadlineNanos + extension);
     }
-    queue.earliestDeadlineNanos().ifPresent(timer::runBy);
+    queue.earliestDeadlineNanos().ifPresent(deadline -> timer.runBy(deadline + extension));
   }
 
   private void sendRequestIfPossible(long now) {

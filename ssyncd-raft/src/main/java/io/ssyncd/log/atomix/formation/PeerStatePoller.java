@@ -1,5 +1,6 @@
 package io.ssyncd.log.atomix.formation;
 
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.net.Transport;
 import java.time.Duration;
 import java.util.Collection;
@@ -17,14 +18,17 @@ public final class PeerStatePoller {
 
   private final String self;
   private final Transport transport;
+  private final FlushMonitor flushes;
   private final Function<StateRequest, CompletableFuture<PeerState>> localHandler;
 
   public PeerStatePoller(
       String self,
       Transport transport,
+      FlushMonitor flushes,
       Function<StateRequest, CompletableFuture<PeerState>> localHandler) {
     this.self = self;
     this.transport = transport;
+    this.flushes = flushes;
     this.localHandler = localHandler;
   }
 
@@ -51,7 +55,11 @@ public final class PeerStatePoller {
     return member.equals(self)
         ? localHandler.apply(request)
         : transport
-            .sendRequest(member, StateRequest.SUBJECT, request.encode(), RESPONSE_TIMEOUT)
+            .sendRequest(
+                member,
+                StateRequest.SUBJECT,
+                request.encode(),
+                RESPONSE_TIMEOUT.plus(flushes.timers().allowance()))
             .thenApply(PeerState::decode);
   }
 }

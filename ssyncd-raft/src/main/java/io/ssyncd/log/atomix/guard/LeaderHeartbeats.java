@@ -6,8 +6,8 @@ import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.utils.concurrent.Scheduled;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 public final class LeaderHeartbeats {
   private final RaftContext context;
   private final AtomixLeaderInternals leader;
-  private final Map<MemberId, Long> lastAppendNanos = new HashMap<>();
+  private final Map<MemberId, Long> lastAppendNanos = new ConcurrentHashMap<>();
   private @Nullable Scheduled timer;
 
   LeaderHeartbeats(RaftContext context, AtomixLeaderInternals leader) {
@@ -49,6 +49,12 @@ public final class LeaderHeartbeats {
 
   void recordAppendSent(MemberId member) {
     lastAppendNanos.put(member, System.nanoTime());
+  }
+
+  /** Returns whether a member has missed a heartbeat. Thread-safe. */
+  boolean isOverdue(MemberId member, long nowNanos) {
+    Long sent = lastAppendNanos.get(member);
+    return sent == null || nowNanos - sent > context.getHeartbeatInterval().toNanos() * 5 / 4;
   }
 
   /** Sends a heartbeat to each member that was sent nothing in the last quarter of an interval. */

@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix.guard;
 
 import io.atomix.cluster.MemberId;
 import io.atomix.protocols.raft.RaftError;
+import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.protocol.AppendRequest;
 import io.atomix.protocols.raft.protocol.AppendResponse;
@@ -32,13 +33,16 @@ import io.atomix.protocols.raft.protocol.TransferResponse;
 import io.atomix.protocols.raft.protocol.VoteRequest;
 import io.atomix.protocols.raft.protocol.VoteResponse;
 import io.atomix.protocols.raft.session.RaftSession;
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.LogSyncer;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -58,7 +62,8 @@ import org.slf4j.LoggerFactory;
  * <p>It also ensures that an entry counts towards a quorum only once it is on disk (Raft paper,
  * Figure 2). A follower syncs its log before it responds to an append. The leader syncs its log
  * before it processes that response, because the leader always counts its own copy. Heartbeats are
- * treated the same way, because their responses acknowledge all earlier entries.
+ * treated the same way, because their responses acknowledge all earlier entries. The only exception
+ * are {@link ExtraHeartbeats}.
  */
 public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol {
   /**
@@ -74,16 +79,20 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
   private final LocalRaftRequestHandlers local;
   private final LastContactTracker lastContact;
   private final LogSyncer syncer;
+  private final FlushMonitor flushes;
   private final SpareFollowerPacer pacer = new SpareFollowerPacer(System.nanoTime());
   private volatile @Nullable ElectionEligibility eligibility;
+  private volatile BooleanSupplier preVotesPaused = () -> false;
 
   public SafetyEnforcingRaftProtocol(
       RaftServerProtocol delegate,
       LocalRaftRequestHandlers local,
       LastContactTracker lastContact,
-      LogSyncer syncer) {
+      LogSyncer syncer,
+      FlushMonitor flushes) {
     super(delegate);
     this.syncer = syncer;
+    this.flushes = flushes;
     this.local = local;
     this.lastContact = lastContact;
   }
@@ -94,6 +103,11 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
    */
   public void setElectionEligibility(ElectionEligibility serverEligibility) {
     eligibility = serverEligibility;
+  }
+
+  /** Makes this member request no pre-votes while the condition holds on the Raft thread. */
+  public void pausePreVotesWhile(BooleanSupplier condition) {
+    preVotesPaused = condition;
   }
 
   /**
@@ -127,12 +141,43 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     CompletableFuture<AppendResponse> paced =
         responseFuture.thenComposeAsync(
             response -> pacer.pace(context, member, request, response), context.getThreadContext());
-    return requireElectionEligibility().staleResponseFilter().dropIfStale(member, paced);
+    return passToAtomix(member, paced);
+  }
+
+  /** Completes on the Raft thread, unless the response is stale. */
+  private <T> CompletableFuture<T> passToAtomix(MemberId member, CompletableFuture<T> response) {
+    return requireElectionEligibility()
+        .staleResponseFilter()
+        .dropIfStale(member, response)
+        .whenComplete(
+            (value, error) -> {
+              if (error != null) {
+                reportContactsToAtomix();
+              }
+            });
+  }
+
+  /**
+   * Updates Atomix's record of the followers' last responses. After a failed request, Atomix steps
+   * down if no quorum has responded lately. It knows of neither extra heartbeats nor slow disks.
+   */
+  private void reportContactsToAtomix() {
+    Duration excused = flushes.timers().peerAllowance();
+    for (RaftMemberContext follower :
+        requireElectionEligibility().raftContext().getCluster().getRemoteMemberStates()) {
+      Duration silence = lastContact.timeSinceContact(follower.getMember().memberId().id());
+      if (silence != null) {
+        follower.setResponseTime(
+            System.currentTimeMillis() - Math.max(0, silence.minus(excused).toMillis()));
+      }
+    }
   }
 
   private CompletableFuture<Boolean> awaitSuccessor(MemberId successor) {
     pacer.exempt(successor, System.nanoTime());
-    return requireElectionEligibility().successorCatchUpWaiter().awaitCatchUp(successor);
+    return requireElectionEligibility()
+        .successorCatchUpWaiter()
+        .awaitCatchUp(successor, flushes.timers().allowance());
   }
 
   private CompletableFuture<CommandResponse> expediteFollowerProposal(
@@ -160,21 +205,20 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
   @Override
   public CompletableFuture<ConfigureResponse> configure(MemberId member, ConfigureRequest request) {
     requireElectionEligibility().configurationTracker().persistConfiguration();
-    return requireElectionEligibility()
-        .staleResponseFilter()
-        .dropIfStale(member, super.configure(member, request));
+    return passToAtomix(member, super.configure(member, request));
   }
 
   @Override
   public CompletableFuture<PollResponse> poll(MemberId member, PollRequest request) {
-    return requestVote(
-        member,
-        () -> super.poll(member, request),
+    PollResponse refusal =
         PollResponse.builder()
             .withStatus(RaftResponse.Status.OK)
             .withTerm(request.term())
             .withAccepted(false)
-            .build());
+            .build();
+    return preVotesPaused.getAsBoolean()
+        ? CompletableFuture.completedFuture(refusal)
+        : requestVote(member, () -> super.poll(member, request), refusal);
   }
 
   @Override
@@ -224,17 +268,15 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
 
   @Override
   public CompletableFuture<InstallResponse> install(MemberId member, InstallRequest request) {
-    return requireElectionEligibility()
-        .staleResponseFilter()
-        .dropIfStale(
-            member,
-            super.install(member, request)
-                .whenComplete(
-                    (raftResponse, error) -> {
-                      if (error == null && isOk(raftResponse)) {
-                        lastContact.recordContact(member.id());
-                      }
-                    }));
+    return passToAtomix(
+        member,
+        super.install(member, request)
+            .whenComplete(
+                (raftResponse, error) -> {
+                  if (error == null && isOk(raftResponse)) {
+                    lastContact.recordContact(member.id());
+                  }
+                }));
   }
 
   @Override
@@ -364,7 +406,9 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
                   lastContact.recordLeaderCommitIndex(
                       request.term(), request.commitIndex(), nothingPending));
     }
-    return logSynced.thenApply(synced -> raftResponse);
+    return ExtraHeartbeats.acknowledgesNothing(request) && !flushes.isHung()
+        ? CompletableFuture.completedFuture(raftResponse)
+        : logSynced.thenApply(synced -> raftResponse);
   }
 
   @Override

@@ -36,18 +36,20 @@ final class SuccessorCatchUpWaiter {
    * Waits for the successor to replicate the leader's log up to its current last entry. May be
    * called from any thread.
    *
+   * @param diskAllowance the time by which slow disks extend the timeout of the transfer request
    * @return a future that completes with true when the successor has caught up, or with false after
    *     a timeout. It also completes with true if there is nothing to wait for, because this member
    *     is not the leader or the successor is unknown.
    */
-  CompletableFuture<Boolean> awaitCatchUp(MemberId successor) {
+  CompletableFuture<Boolean> awaitCatchUp(MemberId successor, Duration diskAllowance) {
     CompletableFuture<Boolean> caughtUp = new CompletableFuture<>();
     context
         .getThreadContext()
         .execute(
             () -> {
               long lastIndex = context.getLogWriter().getLastIndex();
-              long timeoutNanos = catchUpTimeout(context.getElectionTimeout()).toNanos();
+              long timeoutNanos =
+                  catchUpTimeout(context.getElectionTimeout()).plus(diskAllowance).toNanos();
               pollMatchIndex(successor, lastIndex, System.nanoTime() + timeoutNanos, caughtUp);
             });
     return caughtUp;

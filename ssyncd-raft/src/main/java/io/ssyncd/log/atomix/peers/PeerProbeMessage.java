@@ -12,7 +12,8 @@ import io.ssyncd.log.atomix.codec.FieldWriter;
  * wall clock, counted from 1970.
  *
  * @param sentMicros when the requester sent the request; the response echoes this value
- * @param receivedMicros when the responder received the request; 0 in a request
+ * @param receivedMicros when the responder received the request. In a request, the field holds the
+ *     sender's longest recent disk flush instead. Releases up to 1.1.0 send 0 there and ignore it.
  * @param respondedMicros when the responder sent the response; 0 in a request
  * @param statusMessage the sender's latest member status message
  */

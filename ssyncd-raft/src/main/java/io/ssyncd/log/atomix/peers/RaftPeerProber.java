@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix.peers;
 
 import io.ssyncd.log.ClockOffset;
 import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import java.time.Duration;
@@ -13,6 +14,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -20,8 +22,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Probes the other members outside the Raft log, to exchange status messages and measure
- * reachability and clock offsets. It also carries requests to take over leadership. All messages
- * have a small, bounded size.
+ * reachability and clock offsets. The probes also report each member's disk flush time. It also
+ * carries requests to take over leadership. All messages have a small, bounded size.
  */
 public final class RaftPeerProber {
   private static final Logger log = LoggerFactory.getLogger(RaftPeerProber.class);
@@ -35,6 +37,7 @@ public final class RaftPeerProber {
 
   private final Transport transport;
 
+  private final FlushMonitor flushes;
   private final String self;
   private final Map<String, RaftPeer> peers = new ConcurrentHashMap<>();
   private final DeadlineTimer timer;
@@ -46,9 +49,14 @@ public final class RaftPeerProber {
   /**
    * @param thread the executor that sends the periodic probes
    */
-  public RaftPeerProber(LogConfig config, Transport transport, ScheduledExecutorService thread) {
+  public RaftPeerProber(
+      LogConfig config,
+      Transport transport,
+      FlushMonitor flushes,
+      ScheduledExecutorService thread) {
     this.self = config.member();
     this.transport = transport;
+    this.flushes = flushes;
     this.timer = DeadlineTimer.on(thread, this::probeAll);
   }
 
@@ -143,7 +151,8 @@ public final class RaftPeerProber {
 
   private void sendProbe(RaftPeer peer) {
     byte[] sentStatus = statusMessage;
-    byte[] request = new PeerProbeMessage(monotonicMicros(), 0, 0, sentStatus).encode();
+    long flushMicros = TimeUnit.MICROSECONDS.convert(flushes.timers().ownFlush());
+    byte[] request = new PeerProbeMessage(monotonicMicros(), flushMicros, 0, sentStatus).encode();
     var unused =
         transport
             .sendRequest(peer.name, PROBE_SUBJECT, request, PROBE_TIMEOUT)
@@ -179,6 +188,8 @@ public final class RaftPeerProber {
     RaftPeer peer = peers.get(senderName);
     if (peer != null) {
       peer.onProbeRequest(request);
+      flushes.recordPeerFlush(
+          senderName, Duration.ofNanos(TimeUnit.MICROSECONDS.toNanos(request.receivedMicros())));
       if (!peer.isReachable() && peer.tryStartProbe()) {
         // The member has just started or reconnected, so do not wait for the next periodic probe.
         sendProbe(peer);

@@ -2,6 +2,8 @@ package io.ssyncd.log.atomix.server;
 
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.storage.snapshot.Snapshot;
+import io.ssyncd.log.atomix.base.ChecksummedFile;
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.formation.FormationBallot;
 import io.ssyncd.log.atomix.formation.JoinDecision;
@@ -11,6 +13,7 @@ import io.ssyncd.log.atomix.guard.ElectionEligibility;
 import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
 import io.ssyncd.log.atomix.roster.ClusterIdentity;
 import io.ssyncd.log.atomix.roster.ClusterStateResponse;
+import io.ssyncd.log.atomix.roster.FormationVote;
 import io.ssyncd.log.atomix.roster.IdentityStore;
 import io.ssyncd.log.atomix.roster.Membership;
 import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
@@ -33,6 +36,7 @@ public final class ClusterJoiner {
   private final ElectionEligibility eligibility;
   private final Membership membership;
   private final BackupInstaller backup;
+  private final FlushMonitor flushes;
   private final Runnable onJoined;
 
   /**
@@ -45,6 +49,7 @@ public final class ClusterJoiner {
       ElectionEligibility eligibility,
       Membership membership,
       BackupInstaller backup,
+      FlushMonitor flushes,
       Runnable onJoined) {
     this.context = context;
     this.configurations = configurations;
@@ -52,6 +57,7 @@ public final class ClusterJoiner {
     this.eligibility = eligibility;
     this.membership = membership;
     this.backup = backup;
+    this.flushes = flushes;
     this.onJoined = onJoined;
     if (!configurations.hasConfiguration()) {
       // A crash may have interrupted a join, before this member took part in Raft.
@@ -154,8 +160,9 @@ public final class ClusterJoiner {
     return eligibility.callOnRaftThread(
         () -> {
           IdentityStore identities = membership.identities();
-          if (!hasJoined()) {
-            identities.setVote(identities.vote().after(request.ballot(), request.proposal()));
+          FormationVote vote = identities.vote().after(request.ballot(), request.proposal());
+          if (!hasJoined() && !vote.equals(identities.vote())) {
+            flushes.measure(ChecksummedFile.FLUSHES_PER_WRITE, () -> identities.setVote(vote));
           }
           return new PeerState(
               /* supportsIdentity= */ true,

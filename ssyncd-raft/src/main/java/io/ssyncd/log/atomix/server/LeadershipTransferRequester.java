@@ -31,7 +31,6 @@ import org.jspecify.annotations.Nullable;
  * again. With a slow witness, each transfer can fail in the same way.
  */
 public final class LeadershipTransferRequester {
-  private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
   private final RaftContext context;
@@ -47,14 +46,10 @@ public final class LeadershipTransferRequester {
   /** Set when a third member won the election, which stops the retries. */
   private volatile boolean otherMemberElected;
 
-  public LeadershipTransferRequester(RaftContext context) {
-    this(context, DEFAULT_TIMEOUT);
-  }
-
   /**
    * @param timeout how long the takeover is retried
    */
-  LeadershipTransferRequester(RaftContext context, Duration timeout) {
+  public LeadershipTransferRequester(RaftContext context, Duration timeout) {
     this.context = context;
     this.timeout = timeout;
     this.self = context.getCluster().getMember().memberId();

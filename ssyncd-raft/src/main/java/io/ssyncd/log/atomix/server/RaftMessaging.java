@@ -10,6 +10,7 @@ import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,12 +21,12 @@ public final class RaftMessaging implements ClusterCommunicationService {
   private static final byte[] NONE = new byte[0];
 
   private final Transport transport;
-  private final Duration timeout;
+  private final Supplier<Duration> timeout;
 
   /**
-   * @param timeout the default timeout for requests that do not specify one
+   * @param timeout supplies the default timeout for requests that do not specify one
    */
-  public RaftMessaging(Transport transport, Duration timeout) {
+  public RaftMessaging(Transport transport, Supplier<Duration> timeout) {
     this.transport = transport;
     this.timeout = timeout;
   }
@@ -44,7 +45,7 @@ public final class RaftMessaging implements ClusterCommunicationService {
               to.id(),
               subject,
               encoder.apply(message),
-              requestTimeout == null ? timeout : requestTimeout)
+              requestTimeout == null ? timeout.get() : requestTimeout)
           .thenApply(decoder);
     } catch (RuntimeException e) {
       return CompletableFuture.failedFuture(e);
@@ -79,7 +80,7 @@ public final class RaftMessaging implements ClusterCommunicationService {
   public <M> CompletableFuture<Void> unicast(
       String subject, M message, Function<M, byte[]> encoder, MemberId to, boolean reliable) {
     return transport
-        .sendRequest(to.id(), subject, encoder.apply(message), timeout)
+        .sendRequest(to.id(), subject, encoder.apply(message), timeout.get())
         .thenAccept(response -> {});
   }
 

@@ -1,5 +1,6 @@
 package io.ssyncd.log.atomix.storage;
 
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.disk.AcknowledgedIndexFile;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -16,24 +17,34 @@ public final class AcknowledgedIndexRecorder implements LogSyncer.FsyncTarget {
   private final LogSyncer.@Nullable FsyncTarget disk;
   private final LogEndTracker logEnd;
   private final AcknowledgedIndexFile acks;
+  private final FlushMonitor flushes;
 
   /**
    * @param disk syncs the log segments, or null if fsync is disabled
    */
   public AcknowledgedIndexRecorder(
-      LogSyncer.@Nullable FsyncTarget disk, LogEndTracker logEnd, AcknowledgedIndexFile acks) {
+      LogSyncer.@Nullable FsyncTarget disk,
+      LogEndTracker logEnd,
+      AcknowledgedIndexFile acks,
+      FlushMonitor flushes) {
     this.disk = disk;
     this.logEnd = logEnd;
     this.acks = acks;
+    this.flushes = flushes;
   }
 
   @Override
   public synchronized void sync() throws IOException {
     LogEndTracker.Position position = logEnd.endPosition();
     if (disk != null) {
-      disk.sync();
+      disk.sync(flushes);
     }
-    acks.raiseAcknowledgedIndex(position.term(), position.index(), disk != null);
+    if (disk != null && position.index() > acks.acknowledgedIndex()) {
+      flushes.measure(
+          1, () -> acks.raiseAcknowledgedIndex(position.term(), position.index(), true));
+    } else {
+      acks.raiseAcknowledgedIndex(position.term(), position.index(), disk != null);
+    }
   }
 
   /**

@@ -6,6 +6,7 @@ import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
 import io.atomix.storage.StorageException;
 import io.atomix.storage.journal.Indexed;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.disk.SegmentPreallocator;
 import java.io.IOException;
@@ -56,6 +57,7 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
       LogEndTracker logEnd,
       AcknowledgedIndexRecorder ackRecorder,
       LogSyncer syncer,
+      FlushMonitor flushes,
       RaftLogEventCounters counters,
       FatalErrorHandler fatalErrorHandler) {}
 

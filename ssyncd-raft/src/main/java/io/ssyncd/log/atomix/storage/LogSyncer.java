@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix.storage;
 
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
@@ -37,6 +38,13 @@ public final class LogSyncer {
   @FunctionalInterface
   public interface FsyncTarget {
     void sync() throws IOException;
+
+    /**
+     * Syncs and reports the time to the monitor. A target that flushes several times overrides it.
+     */
+    default void sync(FlushMonitor flushes) throws IOException {
+      flushes.measure(1, this::sync);
+    }
 
     /**
      * Announces that the log is about to be truncated or reset, so the next sync must assume that

@@ -1,5 +1,6 @@
 package io.ssyncd.log.atomix.storage;
 
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.disk.SegmentFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -55,10 +56,16 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
 
   @Override
   public void sync() throws IOException {
+    sync(new FlushMonitor(System::nanoTime));
+  }
+
+  @Override
+  public void sync(FlushMonitor flushes) throws IOException {
     if (newestSynced != 0 && segmentExists(newestSynced) && !segmentExists(newestSynced + 1)) {
-      fileSync.syncFile(SegmentFiles.segmentPath(directory, prefix, newestSynced));
+      Path newest = SegmentFiles.segmentPath(directory, prefix, newestSynced);
+      flushes.measure(1, () -> fileSync.syncFile(newest));
     } else {
-      syncChangedSegments();
+      syncChangedSegments(flushes);
     }
   }
 
@@ -70,7 +77,7 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
     return Files.exists(SegmentFiles.segmentPath(directory, prefix, segmentNumber));
   }
 
-  private void syncChangedSegments() throws IOException {
+  private void syncChangedSegments(FlushMonitor flushes) throws IOException {
     SortedMap<Long, Path> files = SegmentFiles.list(directory, prefix);
     if (files.isEmpty()) {
       throw new IOException(directory + " contains no log segment");
@@ -78,11 +85,11 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
     boolean wasReset = files.lastKey() < newestSynced;
     for (Map.Entry<Long, Path> file : files.entrySet()) {
       if (wasReset || file.getKey() >= newestSynced) {
-        fileSync.syncFile(file.getValue());
+        flushes.measure(1, () -> fileSync.syncFile(file.getValue()));
       }
     }
     if (files.lastKey() != newestSynced) {
-      fileSync.syncDirectory(directory);
+      flushes.measure(1, () -> fileSync.syncDirectory(directory));
       newestSynced = files.lastKey();
     }
   }

@@ -15,6 +15,7 @@ import io.atomix.protocols.raft.protocol.RaftResponse;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.atomix.base.AppliedIndexTracker;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.ProposalResponse;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
@@ -100,6 +101,7 @@ class ProposalPipelineTest {
             thread,
             () -> true,
             counters,
+            new FlushMonitor(System::nanoTime),
             8,
             Duration.ofSeconds(60));
     pipeline.start();

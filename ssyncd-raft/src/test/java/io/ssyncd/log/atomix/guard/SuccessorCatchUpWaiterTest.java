@@ -54,7 +54,10 @@ class SuccessorCatchUpWaiterTest {
   void nonLeaderDoesNotWaitForSuccessorToCatchUp() throws Exception {
     try (StandaloneRaftServer server =
         new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
-      assertThat(awaitResult(new SuccessorCatchUpWaiter(server.context).awaitCatchUp(A))).isTrue();
+      assertThat(
+              awaitResult(
+                  new SuccessorCatchUpWaiter(server.context).awaitCatchUp(A, Duration.ZERO)))
+          .isTrue();
     }
   }
 
@@ -64,7 +67,7 @@ class SuccessorCatchUpWaiterTest {
         new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
       SuccessorCatchUpWaiter handover = new SuccessorCatchUpWaiter(server.context);
       forceLeaderRole(server);
-      CompletableFuture<Boolean> transferAllowed = handover.awaitCatchUp(A);
+      CompletableFuture<Boolean> transferAllowed = handover.awaitCatchUp(A, Duration.ZERO);
       runOnRaftThread(server, () -> assertThat(transferAllowed).as("A holds nothing").isNotDone());
       runOnRaftThread(
           server,
@@ -84,7 +87,10 @@ class SuccessorCatchUpWaiterTest {
         new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
       forceLeaderRole(server);
       server.context.setElectionTimeout(Duration.ofMillis(20));
-      assertThat(awaitResult(new SuccessorCatchUpWaiter(server.context).awaitCatchUp(A))).isFalse();
+      assertThat(
+              awaitResult(
+                  new SuccessorCatchUpWaiter(server.context).awaitCatchUp(A, Duration.ZERO)))
+          .isFalse();
     }
   }
 }

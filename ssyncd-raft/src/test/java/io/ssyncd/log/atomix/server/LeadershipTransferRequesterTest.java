@@ -60,7 +60,8 @@ class LeadershipTransferRequesterTest {
     server.stubResponse(
         "transfer", TransferResponse.builder().withStatus(RaftResponse.Status.OK).build());
     server.heartbeat("A", 1);
-    CompletableFuture<Void> leads = new LeadershipTransferRequester(server.context).becomeLeader();
+    CompletableFuture<Void> leads =
+        new LeadershipTransferRequester(server.context, Duration.ofSeconds(5)).becomeLeader();
     await().atMost(TIMEOUT).until(() -> server.sentCount("vote") > 0);
     return leads;
   }

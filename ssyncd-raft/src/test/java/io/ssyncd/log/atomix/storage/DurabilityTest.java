@@ -9,6 +9,7 @@ import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.atomix.AtomixLog;
 import io.ssyncd.log.atomix.AtomixLogTest;
@@ -95,6 +96,24 @@ public class DurabilityTest {
       assertThat(follower.machine().entries()).containsExactly("one");
       disk.release();
       held.get(10, TimeUnit.SECONDS);
+    }
+  }
+
+  @Test
+  @Tag("share-17")
+  void leaderWithHangingDiskIsReplaced() throws Exception {
+    try (LogCluster cluster = cluster(3).startAll()) {
+      Node leader = cluster.leader();
+      Node follower = cluster.followers().get(0);
+      HeldDisk disk = disks.get(leader.name());
+      disk.hold();
+      try {
+        await().atMost(LogCluster.TIMEOUT).until(() -> !cluster.leader().equals(leader));
+        follower.propose("one");
+        assertThat(leader.log().warnings()).extracting(LogWarning::code).contains("disk-slow");
+      } finally {
+        disk.release();
+      }
     }
   }
 

@@ -1,0 +1,57 @@
+package io.ssyncd.log.atomix.base;
+
+import java.time.Duration;
+
+/**
+ * Decides how much longer Raft's timeouts must be, given the measured disk flushes. With healthy
+ * disks, no timeout changes. The time after which a follower replaces a silent leader never does.
+ *
+ * @param ownFlush this member's longest recent flush
+ * @param peerFlush the longest recent flush that another reachable member reports
+ */
+public record SlowDiskTimers(Duration ownFlush, Duration peerFlush) {
+  /**
+   * A flush that is still running after this time means that the disk hangs. Waiting would not
+   * help, so such a disk extends no timeout, and a leader with such a disk is replaced.
+   */
+  public static final Duration HUNG_FLUSH = Duration.ofSeconds(2);
+
+  /** Shorter flushes fit into the configured timeouts. */
+  private static final Duration HEALTHY_FLUSH = Duration.ofMillis(25);
+
+  /**
+   * The most flushes that one request waits for. An append can wait for a running log sync and then
+   * for its own. Each takes two flushes, and two more when it covers a new log segment.
+   */
+  private static final int FLUSHES_PER_REQUEST = 6;
+
+  /** Returns the time to add to the timeout of one request, whichever member's disk delays it. */
+  public Duration allowance() {
+    return allowanceFor(ownFlush.compareTo(peerFlush) > 0 ? ownFlush : peerFlush);
+  }
+
+  /** Returns how long this member's flushes can block its Raft thread. */
+  public Duration ownAllowance() {
+    return allowanceFor(ownFlush);
+  }
+
+  /** Returns how long another member's flushes can keep it from responding. */
+  public Duration peerAllowance() {
+    return allowanceFor(peerFlush);
+  }
+
+  /**
+   * Returns the time to add to the timeout of several consecutive requests, such as an election and
+   * its first commit, or a proposal and its retry.
+   */
+  public Duration operationAllowance() {
+    return allowance().multipliedBy(2);
+  }
+
+  private static Duration allowanceFor(Duration flush) {
+    if (flush.compareTo(HEALTHY_FLUSH) <= 0) {
+      return Duration.ZERO;
+    }
+    return (flush.compareTo(HUNG_FLUSH) < 0 ? flush : HUNG_FLUSH).multipliedBy(FLUSHES_PER_REQUEST);
+  }
+}
