@@ -232,6 +232,7 @@ final class EmbeddedRaftServer {
             membership,
             dependencies.localRequestHandlers(),
             dependencies.lastContact(),
+            flushes,
             dependencies.submitOperation());
 
     snapshots =

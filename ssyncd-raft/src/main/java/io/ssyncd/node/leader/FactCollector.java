@@ -72,6 +72,7 @@ public final class FactCollector {
           false,
           false);
   private boolean ledAtLastRefresh;
+  private long slowDiskDelayMillis;
 
   /**
    * The first poll for the VIP after this member lost leadership. The new leader may have noticed
@@ -97,6 +98,24 @@ public final class FactCollector {
     return TimeUnit.NANOSECONDS.toMillis(nanos - startNanos);
   }
 
+  /**
+   * Returns the start of the promotion, postponed by the time that slow disks took to commit the
+   * term's first entry. The deadline would otherwise pass before the restore can begin, and this
+   * leader would take the VIP from a member that has newer sessions.
+   */
+  private @Nullable Long promotionStart(LeaderPromotion.Snapshot promotion) {
+    if (!promotion.leads()) {
+      slowDiskDelayMillis = 0;
+      return null;
+    }
+    long elected = toPolicyTime(promotion.electedNanos());
+    if (promotion.state() == NodeState.ELECTED) {
+      slowDiskDelayMillis =
+          Math.min(now() - elected, sources.raft().slowDiskAllowance().toMillis());
+    }
+    return elected + slowDiskDelayMillis;
+  }
+
   void refreshLocalFacts(boolean stopping) {
     LogStatus status = sources.raft().status();
     LeaderPromotion.Snapshot promotion = sources.promotion().snapshot();
@@ -113,7 +132,7 @@ public final class FactCollector {
     local =
         new Facts.Local(
             promotion.state(),
-            promotion.leads() ? Long.valueOf(toPolicyTime(promotion.electedNanos())) : null,
+            promotionStart(promotion),
             promotion.allRecordsRestored(),
             sources.restorer().isRestored(),
             sources.restorer().hasWriteEnded(),

@@ -13,6 +13,7 @@ import io.atomix.protocols.raft.protocol.ReconfigureRequest;
 import io.atomix.protocols.raft.storage.system.Configuration;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogConfig.MemberAddress;
+import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.ProposalResponse;
@@ -66,6 +67,7 @@ public final class RaftConfigurationReconciler {
   private final Membership membership;
   private final LocalRaftRequestHandlers local;
   private final LastContactTracker lastContact;
+  private final FlushMonitor flushes;
   private final Function<PendingOperation, CompletableFuture<ProposalResponse.Success>>
       submitOperation;
   private long readyTerm;
@@ -82,12 +84,14 @@ public final class RaftConfigurationReconciler {
       Membership membership,
       LocalRaftRequestHandlers local,
       LastContactTracker lastContact,
+      FlushMonitor flushes,
       Function<PendingOperation, CompletableFuture<ProposalResponse.Success>> submitOperation) {
     this.config = config;
     this.context = context;
     this.membership = membership;
     this.local = local;
     this.lastContact = lastContact;
+    this.flushes = flushes;
     this.submitOperation = submitOperation;
   }
 
@@ -207,8 +211,9 @@ public final class RaftConfigurationReconciler {
 
   private void trackReconfigurationStep(CompletableFuture<Void> step, String description) {
     stepInProgress = true;
+    Duration timeout = STEP_TIMEOUT.plus(flushes.timers().operationAllowance());
     var unused =
-        step.orTimeout(STEP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+        step.orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS)
             .whenComplete(
                 (done, error) -> runOnRaftThread(() -> onStepCompleted(description, error)));
   }
