@@ -64,6 +64,8 @@ public final class ServerContext extends RaftContext {
   private final @Nullable FastSeekingRaftLog log;
   private final @Nullable DurabilityTrackingLogWriter writer;
   private final @Nullable CrashSafeSnapshotStore snapshots;
+  private final @Nullable ChecksummedRaftConfigurationStore members;
+  private @Nullable MetaStore replacedMetaStore;
   private @Nullable Runnable commitListener;
   private @Nullable Runnable leaderLostListener;
 
@@ -98,7 +100,8 @@ public final class ServerContext extends RaftContext {
     Path directory = storage.directory().toPath();
     this.snapshots =
         new CrashSafeSnapshotStore(storage, () -> SegmentFiles.syncDirectory(directory), halt);
-    replaceMetaStore(new ChecksummedRaftConfigurationStore(storage));
+    this.members = new ChecksummedRaftConfigurationStore(storage);
+    replaceMetaStore(members);
     ThreadContext idle = new SingleThreadContext("raft-load-" + name);
     highLoadMonitor = new AlwaysHighLoadMonitor(idle);
     idle.close();
@@ -108,11 +111,11 @@ public final class ServerContext extends RaftContext {
   /** Atomix stores terms and votes through its private field, and not through the getter. */
   private void replaceMetaStore(MetaStore store) {
     try {
-      MetaStore original = getMetaStore();
+      MetaStore original = super.getMetaStore();
       Field meta = RaftContext.class.getDeclaredField("meta");
       meta.setAccessible(true);
       meta.set(this, store);
-      original.close();
+      replacedMetaStore = original;
     } catch (ReflectiveOperationException e) {
       store.close();
       close();
@@ -253,6 +256,19 @@ public final class ServerContext extends RaftContext {
   @Override
   public SnapshotStore getSnapshotStore() {
     return snapshots == null ? super.getSnapshotStore() : snapshots;
+  }
+
+  @Override
+  public MetaStore getMetaStore() {
+    return members == null ? super.getMetaStore() : members;
+  }
+
+  @Override
+  public void close() {
+    super.close();
+    if (replacedMetaStore != null) {
+      replacedMetaStore.close();
+    }
   }
 
   @Override
