@@ -208,7 +208,11 @@ final class BalancerDaemonController {
           ? Optional.empty()
           : Optional.of(
               "%s on %s exited %d: %s"
-                  .formatted(commandName, name, reply.exitCode(), reply.error()));
+                  .formatted(
+                      commandName,
+                      name,
+                      reply.exitCode(),
+                      reply.error() == null ? reply.result() : reply.error()));
     } catch (IOException e) {
       return Optional.of(
           "%s on %s got no response: %s".formatted(commandName, name, e.getMessage()));

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -36,15 +37,29 @@ final class SimulatedOperator {
     void apply(SimulatedBalancerHost balancer) throws IOException, InterruptedException;
   }
 
+  /** Stands for a {@code not-ready} warning that only a successful handover clears. */
+  private static final String NEEDS_DRILL = "failed handover";
+
   /** Maps a warning code to the remedy that is applied on the member that reports the warning. */
   private static final Map<String, Remedy> ADVICE =
       Map.of(
-          "pound-deaf", balancer -> balancer.pound().killWorker(),
-          "pound-unreachable", SimulatedBalancerHost::startPound,
-          "configuration-newer-than-process", balancer -> balancer.pound().restart(),
-          "restart-pending", balancer -> balancer.pound().restart(),
-          "halted", balancer -> balancer.daemon().restart(),
-          "data-directory-gone", balancer -> balancer.daemon().restart());
+          "pound-deaf",
+          balancer -> balancer.pound().killWorker(),
+          "pound-unreachable",
+          SimulatedBalancerHost::startPound,
+          "configuration-newer-than-process",
+          balancer -> balancer.pound().restart(),
+          "restart-pending",
+          balancer -> balancer.pound().restart(),
+          "halted",
+          balancer -> balancer.daemon().restart(),
+          "data-directory-gone",
+          balancer -> balancer.daemon().restart(),
+          NEEDS_DRILL,
+          balancer -> {
+            // A failed drill leaves the warning in place, so it is repeated.
+            Optional<String> unused = balancer.daemon().tryRunDrill();
+          });
 
   private final MishapTestbed testbed;
   private final Map<String, Long> warnedSince = new HashMap<>();
@@ -137,7 +152,11 @@ final class SimulatedOperator {
       actions.add("not running on " + balancer);
       balancer.daemon().start();
     }
-    Set<String> codes = status.warnings().keySet();
+    Set<String> codes = new HashSet<>(status.warnings().keySet());
+    if (status.isActiveLeaderHoldingVip()
+        && status.json().path("warnings").toString().contains("(handover)")) {
+      codes.add(NEEDS_DRILL);
+    }
     for (Map.Entry<String, Remedy> advice : ADVICE.entrySet()) {
       String warning = advice.getKey() + " on " + balancer;
       if (!codes.contains(advice.getKey())) {
