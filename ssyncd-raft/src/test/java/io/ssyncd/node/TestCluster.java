@@ -9,6 +9,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.RollingUpgradeGate;
+import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;
@@ -53,6 +54,10 @@ public final class TestCluster implements AutoCloseable {
    */
   public Function<String, List<EndpointFactory>> endpoints =
       name -> Arrays.stream(Kind.values()).map(hosts.get(name)::factory).toList();
+
+  /** Creates the view that a node has of its host's network, given the member name. */
+  public Function<String, VipWatch.HostNetworkState> network =
+      name -> addresses.get(name)::contains;
 
   public List<InetAddress> vip = List.of();
   public Function<String, NodeConfig.Probes> probes = name -> NodeConfig.Probes.NONE;
@@ -202,7 +207,6 @@ public final class TestCluster implements AutoCloseable {
 
   public SyncNode start(String name) throws LogRefusedException {
     LoopbackLog own = log.log(name);
-    Set<InetAddress> here = addresses.get(name);
     SyncNode node =
         new SyncNode(
             config(name),
@@ -210,7 +214,7 @@ public final class TestCluster implements AutoCloseable {
             name.startsWith("w") ? List.of() : endpoints.apply(name),
             services.apply(name),
             tuning,
-            here::contains);
+            network.apply(name));
     node.start();
     logs.put(name, own);
     nodes.put(name, node);

@@ -100,8 +100,11 @@ public final class KeepalivedProcess implements AutoCloseable {
       // start if a pid file names any running process.
       Files.deleteIfExists(directory.resolve(PID));
       Files.deleteIfExists(directory.resolve(VRRP_PID));
+      ProcessBuilder builder = new ProcessBuilder(command);
+      // Otherwise all balancers would write their dumps to the same file in /tmp.
+      builder.environment().put("TMPDIR", directory.toAbsolutePath().toString());
       process =
-          new ProcessBuilder(command)
+          builder
               .redirectErrorStream(true)
               .redirectOutput(ProcessBuilder.Redirect.appendTo(logFile().toFile()))
               .start();

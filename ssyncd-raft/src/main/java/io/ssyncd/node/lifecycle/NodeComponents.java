@@ -467,7 +467,10 @@ public final class NodeComponents {
   }
 
   private Readiness readinessToHoldVip() {
-    return vipMonitor.readinessToTakeVip(track.value()).worseOf(track.readiness());
+    return vipMonitor
+        .readinessToTakeVip(track.value())
+        .worseOf(track.readiness())
+        .worseOf(members.keepalivedAgreement().readinessOf(config.name()));
   }
 
   private boolean hasCaughtUp() {

@@ -124,6 +124,7 @@ public final class NodeEventDispatcher {
         .threads
         .vipPoller()
         .scheduleRepeating(components.tuning.vipPollInterval(), components.vipMonitor::poll);
+    components.vipMonitor.startCheckingKeepalived(components.threads.keepalivedChecker());
     components.stallWatch.start();
     components.probeMonitor.applyConfiguration();
     Duration statusInterval = components.tuning.memberStatusInterval();

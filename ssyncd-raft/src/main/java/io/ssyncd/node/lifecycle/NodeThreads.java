@@ -11,6 +11,7 @@ import io.ssyncd.node.base.NodeLoop;
  * @param node owns the promotion and replication state
  * @param ingest batches changes and proposes them to the Raft log
  * @param vipPoller polls the operating system, mainly for the VIP
+ * @param keepalivedChecker waits for keepalived's dump
  * @param trackFileWriter writes keepalived's track file
  * @param faults samples the warnings for the other members, and runs checks that may block
  * @param persistence writes to disk the time at which the local replica was last up to date
@@ -19,6 +20,7 @@ record NodeThreads(
     NodeLoop node,
     NodeLoop ingest,
     NodeLoop vipPoller,
+    NodeLoop keepalivedChecker,
     NodeLoop trackFileWriter,
     NodeLoop faults,
     NodeLoop persistence)
@@ -29,6 +31,7 @@ record NodeThreads(
         new NodeLoop("ssyncd-node-" + member),
         new NodeLoop("ssyncd-ingest-" + member),
         new NodeLoop("ssyncd-watch-" + member),
+        new NodeLoop("ssyncd-vrrp-" + member),
         new NodeLoop("ssyncd-track-" + member),
         new NodeLoop("ssyncd-faults-" + member),
         new NodeLoop("ssyncd-keep-" + member));
@@ -40,6 +43,7 @@ record NodeThreads(
     node.close();
     ingest.close();
     vipPoller.close();
+    keepalivedChecker.close();
     trackFileWriter.close();
     faults.close();
     persistence.close();

@@ -12,6 +12,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.MemberDetails;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.vip.KeepalivedAgreement;
 import io.ssyncd.session.Bytes;
 import java.time.Duration;
 import java.time.Instant;
@@ -494,6 +495,24 @@ public final class ClusterMemberView {
         members.stream().filter(NodeStatus.MemberStatus::voter).toList();
     long reachableVoters = voters.stream().filter(NodeStatus.MemberStatus::reachable).count();
     return reachableVoters > voters.size() / 2;
+  }
+
+  public KeepalivedAgreement keepalivedAgreement() {
+    String leader = raft.status().leader();
+    List<KeepalivedAgreement.Member> all = new ArrayList<>();
+    for (MemberInfo each : listMembers()) {
+      MemberStatusMessage message = each.statusMessage();
+      if (message != null) {
+        all.add(
+            new KeepalivedAgreement.Member(
+                each.name(),
+                message.keepalived(),
+                each.member().reachable(),
+                each.holdsVip(),
+                each.name().equals(leader)));
+      }
+    }
+    return new KeepalivedAgreement(all);
   }
 
   public List<Warning> warnings(List<NodeStatus.MemberStatus> members) {

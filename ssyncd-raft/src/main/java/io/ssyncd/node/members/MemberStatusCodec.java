@@ -3,6 +3,7 @@ package io.ssyncd.node.members;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.vip.KeepalivedReport;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -79,6 +80,11 @@ public final class MemberStatusCodec {
 
   private static final int MAX_FAULT_BYTES = 2 * 1024;
 
+  /** The tags of the two texts of a {@link KeepalivedReport}. */
+  private static final int KEEPALIVED_SUMMARY = 22;
+
+  private static final int KEEPALIVED_UNCHECKED = 23;
+
   /**
    * The maximum number of bytes that the record digests of all farms, tables and maps may occupy in
    * one status message. The limit leaves space for the configuration digests in the same message.
@@ -141,6 +147,8 @@ public final class MemberStatusCodec {
     if (message.release() != null) {
       putNamedFieldIfItFits(to, RELEASE, message.release(), new byte[0]);
     }
+    putTextIfItFits(to, KEEPALIVED_SUMMARY, message.keepalived().summary());
+    putTextIfItFits(to, KEEPALIVED_UNCHECKED, message.keepalived().uncheckedReason());
     message
         .maintenance()
         .forEach(
@@ -182,6 +190,15 @@ public final class MemberStatusCodec {
     int length = 1 + name.length + payload.length;
     if (name.length < 256 && to.remaining() >= 3 + length) {
       putFieldHeader(to, tag, length).put((byte) name.length).put(name).put(payload);
+    }
+  }
+
+  private static void putTextIfItFits(ByteBuffer to, int tag, @Nullable String text) {
+    if (text != null) {
+      byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
+      if (to.remaining() >= 3 + bytes.length) {
+        putFieldHeader(to, tag, bytes.length).put(bytes);
+      }
     }
   }
 
@@ -269,6 +286,8 @@ public final class MemberStatusCodec {
     MemberReadiness readiness = null;
     Bytes probes = null;
     SortedSet<String> parts = new TreeSet<>();
+    String keepalivedSummary = null;
+    String keepalivedUnchecked = null;
     String release = null;
     List<FaultReport.Fault> faults = new ArrayList<>();
     int faultCount = 0;
@@ -309,6 +328,8 @@ public final class MemberStatusCodec {
         case READINESS -> readiness = ReadinessCodec.decode(body);
         case PROBES -> probes = Bytes.read(body, body.remaining());
         case PART -> parts.add(readName(body));
+        case KEEPALIVED_SUMMARY -> keepalivedSummary = readText(body);
+        case KEEPALIVED_UNCHECKED -> keepalivedUnchecked = readText(body);
         case RELEASE -> release = readName(body);
         case FAULT_COUNT -> faultCount = body.getInt();
         case FAULT ->
@@ -344,6 +365,7 @@ public final class MemberStatusCodec {
         readiness == null ? health.toReadiness() : readiness,
         probes,
         parts,
+        new KeepalivedReport(keepalivedSummary, keepalivedUnchecked),
         release,
         new FaultReport(faults, faultCount),
         hasRecords,

@@ -3,6 +3,7 @@ package io.ssyncd.node.members;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.vip.KeepalivedReport;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.MarkedScopes;
@@ -36,6 +37,7 @@ import org.jspecify.annotations.Nullable;
  *     before 1.2.0
  * @param parts the {@linkplain Endpoint#optionalHostFeatures optional features} that the host has,
  *     such as a source NAT rule
+ * @param keepalived what the member's keepalived has loaded
  * @param release the software version, such as {@code 1.1.0}; null if not reported
  * @param hasRecords whether the member's replica has records; releases before 1.2.0 do not report
  *     it
@@ -60,6 +62,7 @@ public record MemberStatusMessage(
     MemberReadiness readiness,
     @Nullable Bytes probes,
     Set<String> parts,
+    KeepalivedReport keepalived,
     @Nullable String release,
     FaultReport faults,
     boolean hasRecords,
@@ -98,6 +101,7 @@ public record MemberStatusMessage(
         health.toReadiness(),
         /* probes= */ null,
         Set.of(),
+        KeepalivedReport.NONE,
         null,
         FaultReport.NONE,
         /* hasRecords= */ false,

@@ -263,6 +263,7 @@ public final class NodeStatusAssembler {
           .warnings()
           .forEach(each -> warnings.add(WarningField.SUBJECT.addToWarningIfAbsent(each, subject)));
     }
+    warnings.addAll(members.keepalivedAgreement().warnings());
     vipMonitor.warnings().forEach(warnings::add);
     warnings.addAll(leadership.warnings());
     warnings.addAll(readiness.probes().overview().warnings(Instant.now()));

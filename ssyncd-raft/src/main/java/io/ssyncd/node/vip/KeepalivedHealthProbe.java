@@ -47,29 +47,48 @@ final class KeepalivedHealthProbe {
     return obstacle;
   }
 
-  void poll() {
+  /**
+   * @param verdict names the VIP's interfaces; null if keepalived's dump is unavailable
+   */
+  void poll(@Nullable KeepalivedVerdict verdict) {
     try {
-      obstacle = findVipIneligibilityReason();
+      obstacle = findVipIneligibilityReason(verdict);
     } catch (IOException e) {
       obstacle = "the state of the network interfaces cannot be read: " + e.getMessage();
     }
   }
 
-  private @Nullable String findVipIneligibilityReason() throws IOException {
+  private @Nullable String findVipIneligibilityReason(@Nullable KeepalivedVerdict verdict)
+      throws IOException {
     OptionalLong unread = host.unreadBytesInVrrpSockets();
     boolean running = unread.isPresent();
     detectHangFromVrrpReceiveQueue(unread.orElse(0));
     expectsKeepalived |= running;
-    for (InetAddress address : addresses) {
-      Optional<String> down = host.findDownInterface(address);
-      if (down.isPresent()) {
-        return "the VIP's interface " + down.get() + " is down";
-      }
+    Optional<HostInterface> down = findDownInterface(verdict);
+    if (down.isPresent()) {
+      return "the VIP's interface " + down.get().name() + " is down";
     }
     if (hung) {
       return "keepalived is hung and does not read incoming VRRP advertisements";
     }
     return expectsKeepalived && !running ? VipIneligibilityDetector.NOT_RUNNING : null;
+  }
+
+  /** Without a dump, any interface on a VIP's subnet may be the one that keepalived uses. */
+  private Optional<HostInterface> findDownInterface(@Nullable KeepalivedVerdict verdict)
+      throws IOException {
+    List<HostInterface> all =
+        verdict == null && addresses.isEmpty() ? List.of() : host.interfaces();
+    if (verdict != null) {
+      return all.stream()
+          .filter(each -> !each.up() && verdict.devices().contains(each.name()))
+          .findFirst();
+    }
+    return addresses.stream()
+        .map(vip -> all.stream().filter(each -> each.isOnSubnetOf(vip)).toList())
+        .filter(candidates -> candidates.stream().noneMatch(HostInterface::up))
+        .flatMap(List::stream)
+        .findFirst();
   }
 
   /**

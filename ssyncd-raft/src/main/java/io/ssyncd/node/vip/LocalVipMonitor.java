@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -33,6 +34,7 @@ public final class LocalVipMonitor implements AutoCloseable {
   private final @Nullable VrrpStateTracker states;
   private final @Nullable NotifyFifo fifo;
   private final @Nullable KeepalivedHealthProbe keepalivedProbe;
+  private final @Nullable KeepalivedConfigMonitor keepalivedConfig;
   private final VipIneligibilityDetector refusal;
   private volatile @Nullable String refusalReason;
 
@@ -59,6 +61,11 @@ public final class LocalVipMonitor implements AutoCloseable {
         movesVip
             ? new KeepalivedHealthProbe(host, addresses, readsNotifyFifo && !addresses.isEmpty())
             : null;
+    this.keepalivedConfig =
+        host.keepalived()
+            .filter(source -> movesVip)
+            .map(source -> new KeepalivedConfigMonitor(config.promotion(), host, source))
+            .orElse(null);
     this.refusal =
         new VipIneligibilityDetector(
             states == null ? new VrrpStateTracker(List.of()) : states,
@@ -75,6 +82,27 @@ public final class LocalVipMonitor implements AutoCloseable {
     }
   }
 
+  /**
+   * Starts checking the configuration that keepalived has loaded.
+   *
+   * @param loop a thread that may block for seconds
+   */
+  public void startCheckingKeepalived(NodeLoop loop) {
+    KeepalivedConfigMonitor monitor = keepalivedConfig;
+    if (monitor != null) {
+      loop.scheduleRepeating(
+          KeepalivedConfigMonitor.POLL_INTERVAL, () -> monitor.poll(System.nanoTime()));
+    }
+  }
+
+  public KeepalivedReport keepalivedReport() {
+    return keepalivedConfig == null ? KeepalivedReport.NONE : keepalivedConfig.report();
+  }
+
+  private @Nullable KeepalivedVerdict keepalivedVerdict() {
+    return keepalivedConfig == null ? null : keepalivedConfig.verdict();
+  }
+
   public VipWatch vipWatch() {
     return vip;
   }
@@ -89,7 +117,14 @@ public final class LocalVipMonitor implements AutoCloseable {
     String obstacle = keepalivedProbe == null ? null : keepalivedProbe.lastVipIneligibilityReason();
     String reason = refusal.findVipIneligibilityReason(trackFileValue, obstacle, System.nanoTime());
     refusalReason = reason;
-    return reason == null ? Readiness.READY : Readiness.unavailable(reason);
+    KeepalivedVerdict verdict = keepalivedVerdict();
+    Readiness loaded = verdict == null ? Readiness.READY : verdict.readiness();
+    if (reason == null) {
+      return loaded;
+    }
+    // A wrong configuration explains a FAULT, but says nothing about a keepalived that has stopped.
+    Readiness refused = Readiness.unavailable(reason);
+    return isKeepalivedUnexpectedlyStopped() ? refused : loaded.worseOf(refused);
   }
 
   public boolean isKeepalivedUnexpectedlyStopped() {
@@ -111,8 +146,12 @@ public final class LocalVipMonitor implements AutoCloseable {
     if (vip.detectVipLocationChange()) {
       onVipMoved.run();
     }
+    KeepalivedVerdict verdict = keepalivedVerdict();
+    if (states != null) {
+      states.setVipInstances(verdict == null ? Set.of() : verdict.instances());
+    }
     if (keepalivedProbe != null) {
-      keepalivedProbe.poll();
+      keepalivedProbe.poll(verdict);
     }
   }
 

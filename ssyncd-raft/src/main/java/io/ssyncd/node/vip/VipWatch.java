@@ -49,11 +49,12 @@ public final class VipWatch {
       return OptionalLong.of(0);
     }
 
-    /**
-     * Checks whether all of this host's interfaces on the address's subnet are down. If so, returns
-     * the name of one of them. Otherwise returns empty.
-     */
-    default Optional<String> findDownInterface(InetAddress address) throws SocketException {
+    default List<HostInterface> interfaces() throws SocketException {
+      return List.of();
+    }
+
+    /** Returns empty if keepalived's configuration is not to be checked. */
+    default Optional<KeepalivedDumpSource> keepalived() {
       return Optional.empty();
     }
 

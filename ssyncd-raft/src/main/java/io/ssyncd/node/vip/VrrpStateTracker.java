@@ -62,6 +62,9 @@ final class VrrpStateTracker {
 
   private @Nullable Long masterNanos;
 
+  /** The instances that move the VIP according to keepalived's dump; empty if unknown. */
+  private Set<String> vipInstances = Set.of();
+
   /**
    * @param monitoredInstances the names of the VRRP instances to monitor; empty for all
    */
@@ -155,22 +158,36 @@ final class VrrpStateTracker {
     return masterNanos != null && System.nanoTime() - masterNanos < time.toNanos();
   }
 
-  /**
-   * Returns whether every instance is in one of the given states. Returns false if no instance is
-   * known.
-   */
-  synchronized boolean areAllInstancesInStates(VrrpState... states) {
-    return !lastStates.isEmpty() && List.of(states).containsAll(lastStates.values());
+  /** Keeps a healthy, unrelated instance from hiding a fault of the instances that move the VIP. */
+  synchronized void setVipInstances(Set<String> names) {
+    vipInstances = names;
+  }
+
+  private <T> List<T> ofVipInstances(Map<String, T> byInstance) {
+    return byInstance.entrySet().stream()
+        .filter(each -> vipInstances.isEmpty() || vipInstances.contains(each.getKey()))
+        .map(Map.Entry::getValue)
+        .toList();
   }
 
   /**
-   * Returns whether every instance has VRRP priority 1. Returns false if the priorities are
-   * unknown.
+   * Returns whether every instance that may move the VIP is in one of the given states. Returns
+   * false if no instance is known.
+   */
+  synchronized boolean areAllInstancesInStates(VrrpState... states) {
+    List<VrrpState> reported = ofVipInstances(lastStates);
+    return !reported.isEmpty() && List.of(states).containsAll(reported);
+  }
+
+  /**
+   * Returns whether every instance that may move the VIP has VRRP priority 1. Returns false if the
+   * priorities are unknown.
    */
   synchronized boolean allInstancesHaveLowestVrrpPriority() {
+    List<Integer> reported = ofVipInstances(priorities);
     return reportsPriorities
-        && !priorities.isEmpty()
-        && priorities.values().stream().allMatch(each -> each == 1);
+        && !reported.isEmpty()
+        && reported.stream().allMatch(each -> each == 1);
   }
 
   /** Returns a copy of the last reported states, keyed by instance name. */

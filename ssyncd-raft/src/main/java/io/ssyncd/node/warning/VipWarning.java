@@ -39,11 +39,31 @@ public enum VipWarning implements WarningType {
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "keepalived would not take the VIP on a host",
-      "Start keepalived on that host. If it runs, read its log.",
+      "On that host, start keepalived, or check its log and keepalived.conf.",
       "On one host, keepalived would not take the VIP, whatever priority ssyncd writes to the track"
-          + " file. Either keepalived is stopped, or one of its checks has failed, such as the HTTP"
-          + " check of Pound.",
-      "Read keepalived's log on that host, and check whether its Pound hangs."),
+          + " file. Either keepalived is stopped, its configuration is wrong, or one of its checks"
+          + " has failed, such as the HTTP check of Pound.",
+      "The warning `not-ready` gives the cause. Read keepalived's log on that host, and check"
+          + " whether its Pound hangs."),
+  KEEPALIVED_DIFFERS(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "keepalived's configuration differs between members",
+      "Correct keepalived.conf on that member, and reload keepalived.",
+      "A member's keepalived has loaded another `virtual_router_id` or other addresses than most"
+          + " members, or in a tie than the VIP holder. The member is not ready, unless it is the"
+          + " leader and holds the VIP.",
+      "Use the same router ID and addresses on all balancers, and reload keepalived. Interface"
+          + " names may differ."),
+  KEEPALIVED_UNCHECKED(
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "keepalived's configuration is unchecked",
+      "Remove the cause that the message names, and reload keepalived.",
+      "A member cannot read keepalived's dump, so a wrong address, interface, track file or"
+          + " `nopreempt` would go unnoticed there. The member's readiness rests on the other"
+          + " checks.",
+      "See [the requirements of the check](../guides/keepalived.md#if-the-dump-is-unavailable)."),
   VIP_FLAPS(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,

@@ -6,6 +6,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.vip.KeepalivedReport;
 import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.HostWarning;
@@ -51,6 +52,7 @@ class FaultReportTest {
             MemberReadiness.of(Map.of()),
             null,
             Set.of(),
+            KeepalivedReport.NONE,
             null,
             FaultReport.of(FaultReport.faultsAmong(raisedBy("lb2", warnings))),
             false,

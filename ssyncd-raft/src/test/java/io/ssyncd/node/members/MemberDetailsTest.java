@@ -8,6 +8,7 @@ import io.ssyncd.log.Role;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus.MemberDetails;
+import io.ssyncd.node.vip.KeepalivedReport;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
@@ -38,6 +39,7 @@ class MemberDetailsTest {
             MemberReadiness.of(Map.of()),
             /* probes= */ null,
             Set.of(),
+            KeepalivedReport.NONE,
             "1.1.0",
             FaultReport.NONE,
             /* hasRecords= */ false,

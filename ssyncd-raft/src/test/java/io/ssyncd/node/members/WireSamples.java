@@ -10,6 +10,7 @@ import io.ssyncd.log.StateMachine;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.vip.KeepalivedReport;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpKey;
@@ -178,6 +179,7 @@ public final class WireSamples {
                 "vip", Readiness.unavailable("no keepalived"))),
         /* probes= */ null,
         Set.of("source NAT"),
+        KeepalivedReport.NONE,
         "1.1.0",
         FaultReport.NONE,
         /* hasRecords= */ false,

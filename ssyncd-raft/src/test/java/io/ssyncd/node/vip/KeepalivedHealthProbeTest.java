@@ -2,9 +2,11 @@ package io.ssyncd.node.vip;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.node.Readiness;
 import java.net.InetAddress;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class KeepalivedHealthProbeTest {
@@ -29,7 +31,7 @@ class KeepalivedHealthProbeTest {
   private String problemAfterPolls(long... queueSizes) {
     for (long size : queueSizes) {
       unreadBytes = size;
-      obstacles.poll();
+      obstacles.poll(null);
     }
     return obstacles.lastVipIneligibilityReason();
   }
@@ -39,6 +41,24 @@ class KeepalivedHealthProbeTest {
     assertThat(problemAfterPolls(0, 832, 1664)).contains("keepalived is hung");
     assertThat(problemAfterPolls(1664)).contains("keepalived is hung");
     assertThat(problemAfterPolls(0)).isNull();
+  }
+
+  @Test
+  void dumpReplacesTheGuessThatTheVipUsesAnInterfaceOnItsSubnet() {
+    RecordedKeepalived host = new RecordedKeepalived();
+    host.interfaces =
+        List.of(
+            RecordedKeepalived.hostInterface("eth0", true, "10.0.0.1/24"),
+            RecordedKeepalived.hostInterface("eth1", false, "10.0.0.2/24"));
+    var probe = new KeepalivedHealthProbe(host, List.of(RecordedKeepalived.ip("10.0.0.100")), true);
+    probe.poll(null);
+    assertThat(probe.lastVipIneligibilityReason()).isNull();
+    probe.poll(new KeepalivedVerdict(Readiness.READY, Set.of("VI_1"), Set.of("eth1"), null));
+    assertThat(probe.lastVipIneligibilityReason()).isEqualTo("the VIP's interface eth1 is down");
+
+    host.interfaces = List.of(RecordedKeepalived.hostInterface("eth0", false, "10.0.0.1/24"));
+    probe.poll(null);
+    assertThat(probe.lastVipIneligibilityReason()).isEqualTo("the VIP's interface eth0 is down");
   }
 
   @Test

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /** Replays the notifications that keepalived 2.2.7 sends in each situation. */
@@ -21,6 +22,15 @@ class VrrpStateTrackerTest {
     for (String name : names) {
       reportState(name, VrrpState.MASTER);
     }
+  }
+
+  @Test
+  void unrelatedInstanceDoesNotHideAFaultOnceTheDumpNamesTheVipsInstance() {
+    reportState("VI_1", VrrpState.FAULT);
+    reportState("other", VrrpState.BACKUP);
+    assertThat(states.areAllInstancesInStates(VrrpState.FAULT)).isFalse();
+    states.setVipInstances(Set.of("VI_1"));
+    assertThat(states.areAllInstancesInStates(VrrpState.FAULT)).isTrue();
   }
 
   @Test

@@ -1,0 +1,136 @@
+package io.ssyncd.node.vip;
+
+import io.ssyncd.node.NodeConfig;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps a {@link KeepalivedVerdict} current. keepalived logs every dump, so this class requests one
+ * only after keepalived has started or reloaded, and once an hour. One thread polls, and blocks
+ * while it waits for a dump. Any thread may read the results.
+ */
+final class KeepalivedConfigMonitor {
+  static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
+  private static final Duration REFRESH_INTERVAL = Duration.ofHours(1);
+  private static final int RETRY_BACKOFF_FACTOR = 4;
+  private static final Logger log = LoggerFactory.getLogger(KeepalivedConfigMonitor.class);
+
+  private final NodeConfig.Promotion settings;
+  private final VipWatch.HostNetworkState host;
+  private final KeepalivedDumpSource source;
+  private Set<String> sockets = Set.of();
+  private long requestedNanos;
+  private long pauseNanos;
+  private @Nullable KeepalivedDump dump;
+
+  /** Whether {@link #dump} was written since keepalived opened {@link #sockets}. */
+  private boolean dumpIsCurrent;
+
+  private volatile @Nullable KeepalivedVerdict verdict;
+  private volatile @Nullable String uncheckedReason;
+
+  KeepalivedConfigMonitor(
+      NodeConfig.Promotion settings, VipWatch.HostNetworkState host, KeepalivedDumpSource source) {
+    this.settings = settings;
+    this.host = host;
+    this.source = source;
+  }
+
+  /** Returns null if no dump is available. A stopped keepalived keeps its last verdict. */
+  @Nullable KeepalivedVerdict verdict() {
+    return verdict;
+  }
+
+  KeepalivedReport report() {
+    KeepalivedVerdict last = verdict;
+    return last == null
+        ? new KeepalivedReport(null, uncheckedReason)
+        : new KeepalivedReport(last.summary(), null);
+  }
+
+  void poll(long nowNanos) {
+    try {
+      refreshDumpIfDue(nowNanos);
+      // The host's addresses can change while keepalived's configuration does not.
+      verdict =
+          dump == null
+              ? null
+              : KeepalivedVerdict.of(dump, settings, host.interfaces(), this::isTrackFile);
+    } catch (IOException e) {
+      if (dumpIsCurrent) {
+        log.debug("Cannot repeat the check of keepalived. Its last result still applies.", e);
+        return;
+      }
+      String reason = Objects.requireNonNullElse(e.getMessage(), e.toString());
+      if (!reason.equals(uncheckedReason)) {
+        log.info("keepalived's configuration is unchecked: {}.", reason);
+      }
+      uncheckedReason = reason;
+      dump = null;
+      verdict = null;
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void refreshDumpIfDue(long nowNanos) throws IOException, InterruptedException {
+    Set<String> open = source.vrrpSockets();
+    if (open.isEmpty()) {
+      if (sockets.isEmpty() && !settings.vip().isEmpty()) {
+        uncheckedReason = "keepalived does not run in ssyncd's network namespace";
+      }
+      return;
+    }
+    if (!open.equals(sockets)) {
+      sockets = open;
+      dumpIsCurrent = false;
+      pauseNanos = 0;
+    } else if (nowNanos - requestedNanos < pauseNanos) {
+      return;
+    }
+    requestedNanos = nowNanos;
+    pauseNanos =
+        Math.min(
+            Math.max(POLL_INTERVAL.toNanos(), pauseNanos * RETRY_BACKOFF_FACTOR),
+            REFRESH_INTERVAL.toNanos());
+    dump = source.requestDump(sharedDirectories());
+    if (!dumpIsCurrent) {
+      log.info("Read the configuration that keepalived has loaded.");
+    }
+    dumpIsCurrent = true;
+    uncheckedReason = null;
+    pauseNanos = REFRESH_INTERVAL.toNanos();
+  }
+
+  private List<Path> sharedDirectories() {
+    return Stream.concat(settings.trackFile().stream(), settings.following().notifyFifo().stream())
+        .map(file -> file.toAbsolutePath().resolveSibling(""))
+        .toList();
+  }
+
+  /** keepalived resolves symbolic links, so the dump can spell the path differently. */
+  private boolean isTrackFile(String path) {
+    if (settings.trackFile().isEmpty()) {
+      return false;
+    }
+    Path own = settings.trackFile().get().toAbsolutePath();
+    try {
+      Path real =
+          Files.exists(own)
+              ? own.toRealPath()
+              : own.resolveSibling("").toRealPath().resolve(own.getFileName());
+      return path.equals(real.toString()) || path.equals(own.toString());
+    } catch (IOException missingDirectory) {
+      return path.equals(own.toString());
+    }
+  }
+}

@@ -1,0 +1,194 @@
+package io.ssyncd.node.vip;
+
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * The configuration that keepalived has loaded, parsed from its file {@code keepalived.data}. That
+ * file can contain the VRRP password, so neither this record nor an exception holds any other text
+ * from it than the fields below.
+ *
+ * @param links the network interfaces that keepalived sees, which identify its network namespace
+ */
+public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
+  private static final String INTERFACES = "------< Interfaces >------";
+  private static final String TRACK_FILES = "------< VRRP Track files >------";
+  private static final Pattern ADDRESS =
+      Pattern.compile(
+          "(\\d+(?:\\.\\d+){3}|[0-9a-f]*:[0-9a-f:.]+)(?:/(\\d+))?.*? dev ([^ @]+)(?:@(\\S+))?.*");
+  private static final Pattern TRACKER = Pattern.compile("(.+), weight (-?\\d+)( reverse)?.*");
+
+  /**
+   * A VRRP instance.
+   *
+   * @param syncGroup the name of its sync group; empty if it has none
+   * @param disabled whether a configuration error keeps it in FAULT
+   * @param addresses includes those of {@code virtual_ipaddress_excluded}
+   * @param hasWeightedChecks whether a script, process, file or BFD session changes its priority
+   */
+  record Instance(
+      String name,
+      String syncGroup,
+      int routerId,
+      boolean disabled,
+      boolean preempts,
+      double preemptDelaySeconds,
+      List<VirtualAddress> addresses,
+      List<TrackedFile> trackedFiles,
+      boolean hasWeightedChecks) {}
+
+  /**
+   * @param device the interface to which keepalived adds the address
+   * @param baseDevice the interface below a macvlan or ipvlan {@code device}, and otherwise equal
+   *     to {@code device}
+   */
+  record VirtualAddress(InetAddress ip, int prefixLength, String device, String baseDevice) {}
+
+  /**
+   * @param weight negated if the configuration says {@code reverse}
+   * @param value the number in the file at the time of the dump
+   */
+  record TrackedFile(String path, int weight, long value) {}
+
+  record Link(String name, int index, String mac) {}
+
+  /**
+   * Parses a dump of keepalived 2.2.7 or later. Returns empty if the text is incomplete or has an
+   * unknown format. keepalived writes the file in place and without an end mark, but the section on
+   * interfaces is the last one. Only {@link #links} can therefore be incomplete.
+   */
+  static Optional<KeepalivedDump> parse(String text) {
+    if (!text.contains("\n" + INTERFACES + "\n")) {
+      return Optional.empty();
+    }
+    List<Block> blocks = split(text.substring(0, text.lastIndexOf('\n')));
+    List<Instance> instances = new ArrayList<>();
+    Set<Link> links = new HashSet<>();
+    try {
+      for (Block block : blocks) {
+        Map<String, String> values = block.values();
+        if (values.containsKey("VRRP Instance")) {
+          instances.add(parseInstance(block, blocks));
+        } else if (block.section().equals(INTERFACES) && values.containsKey("MAC")) {
+          int index = Integer.parseInt(block.require("index").split(" ", 2)[0]);
+          links.add(new Link(block.require("Name"), index, block.require("MAC")));
+        }
+      }
+    } catch (IllegalArgumentException | UnknownHostException unknownFormat) {
+      return Optional.empty();
+    }
+    return instances.isEmpty()
+        ? Optional.empty()
+        : Optional.of(new KeepalivedDump(List.copyOf(instances), Set.copyOf(links)));
+  }
+
+  private static Instance parseInstance(Block block, List<Block> all) throws UnknownHostException {
+    String name = block.require("VRRP Instance");
+    List<VirtualAddress> addresses = new ArrayList<>();
+    for (String line : block.itemsOf("Virtual IP")) {
+      Matcher address = match(ADDRESS, line);
+      InetAddress ip = InetAddress.getByName(address.group(1));
+      int hostPrefix = ip.getAddress().length * Byte.SIZE;
+      addresses.add(
+          new VirtualAddress(
+              ip,
+              address.group(2) == null ? hostPrefix : Integer.parseInt(address.group(2)),
+              address.group(3),
+              address.group(address.group(4) == null ? 3 : 4)));
+    }
+    // Each tracked object lists its instances with the weight in effect. The instance's own list
+    // omits what it tracks through a sync group.
+    List<TrackedFile> files = new ArrayList<>();
+    boolean weighted = false;
+    for (Block tracked : all) {
+      if (tracked.section().equals(INTERFACES)) {
+        break;
+      }
+      for (String line : tracked.itemsOf("Tracking ")) {
+        if (line.startsWith(name + ", weight ")) {
+          Matcher tracker = match(TRACKER, line);
+          int weight = Integer.parseInt(tracker.group(2)) * (tracker.group(3) == null ? 1 : -1);
+          weighted |= weight != 0;
+          if (tracked.section().equals(TRACK_FILES)) {
+            long value = Long.parseLong(tracked.require("Status"));
+            files.add(new TrackedFile(tracked.require("File"), weight, value));
+          }
+        }
+      }
+    }
+    Map<String, String> values = block.values();
+    return new Instance(
+        name,
+        values.getOrDefault("Sync group", ""),
+        Integer.parseInt(block.require("Virtual Router ID")),
+        !values.getOrDefault("Number of config faults", "0").equals("0"),
+        !block.require("Preempt").equals("disabled"),
+        Double.parseDouble(values.getOrDefault("Preempt delay", "0").split(" ", 2)[0]),
+        List.copyOf(addresses),
+        List.copyOf(files),
+        weighted);
+  }
+
+  private static Matcher match(Pattern pattern, String line) {
+    Matcher matcher = pattern.matcher(line);
+    if (!matcher.matches()) {
+      throw new IllegalArgumentException("a line does not match " + pattern);
+    }
+    return matcher;
+  }
+
+  /**
+   * One object of the dump. Its first line is indented by one space, its other values and the
+   * headings of its lists by three, and the items of a list by five.
+   */
+  private record Block(String section, Map<String, String> values, List<Item> items) {
+    record Item(String heading, String text) {}
+
+    String require(String key) {
+      String value = values.get(key);
+      if (value == null) {
+        throw new IllegalArgumentException(key + " is missing");
+      }
+      return value;
+    }
+
+    List<String> itemsOf(String headingPrefix) {
+      return items.stream()
+          .filter(item -> item.heading().startsWith(headingPrefix))
+          .map(Item::text)
+          .toList();
+    }
+  }
+
+  private static List<Block> split(String text) {
+    List<Block> blocks = new ArrayList<>();
+    Block block = new Block("", new HashMap<>(), new ArrayList<>());
+    String heading = "";
+    for (String line : text.replaceAll("[\\p{Cc}&&[^\n]]", "?").lines().toList()) {
+      if (line.startsWith("     ")) {
+        block.items().add(new Block.Item(heading, line.strip()));
+        continue;
+      }
+      if (!line.startsWith("  ")) {
+        String section = line.startsWith("------<") ? line : block.section();
+        block = new Block(section, new HashMap<>(), new ArrayList<>());
+        blocks.add(block);
+      }
+      heading = line.strip();
+      String[] pair = heading.split(" = ", 2);
+      if (pair.length == 2) {
+        block.values().put(pair[0], pair[1]);
+      }
+    }
+    return blocks;
+  }
+}

@@ -1,0 +1,15 @@
+package io.ssyncd.node.vip;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a member tells the others about the configuration that its keepalived has loaded.
+ *
+ * @param summary the router IDs and addresses, as text for operators; null if they are unknown or
+ *     the configuration is faulty. Members compare this text, so its format must not change.
+ * @param uncheckedReason why keepalived's dump is unavailable, or null
+ */
+public record KeepalivedReport(@Nullable String summary, @Nullable String uncheckedReason) {
+  /** The report of a member that does not use keepalived, or runs a release before 1.2.0. */
+  public static final KeepalivedReport NONE = new KeepalivedReport(null, null);
+}

@@ -1,0 +1,249 @@
+package io.ssyncd.node.vip;
+
+import static java.util.stream.Collectors.joining;
+import static java.util.stream.Collectors.toSet;
+
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.vip.KeepalivedDump.Instance;
+import io.ssyncd.node.vip.KeepalivedDump.TrackedFile;
+import io.ssyncd.node.vip.KeepalivedDump.VirtualAddress;
+import java.net.InetAddress;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The result of comparing keepalived's loaded configuration with ssyncd's settings and the host's
+ * interfaces. The comparison does no I/O.
+ *
+ * <p>A finding is an outage only if the host could serve on no VIP at all. Other findings make the
+ * member not ready with a lesser impact, so that it still takes over from a leader whose proxy has
+ * died.
+ *
+ * @param instances the names of the VRRP instances that move the VIPs
+ * @param devices the interfaces to which keepalived adds the VIPs
+ * @param summary the router IDs and addresses of those instances, on which the members must agree;
+ *     null if there is a finding, because a faulty member must not outvote the others
+ */
+record KeepalivedVerdict(
+    Readiness readiness, Set<String> instances, Set<String> devices, @Nullable String summary) {
+
+  /** A subnet with a shorter prefix is so wide that a routed VIP can lie in it by chance. */
+  private static final int MIN_TELLING_PREFIX = 16;
+
+  private static final int MAX_SUMMARY_LENGTH = 80;
+
+  /**
+   * @param isTrackFile tells whether a path in the dump names {@code promotion.track-file}
+   */
+  static KeepalivedVerdict of(
+      KeepalivedDump dump,
+      NodeConfig.Promotion settings,
+      List<HostInterface> host,
+      Predicate<String> isTrackFile) {
+    return new Judge(dump.instances(), settings, host, isTrackFile).judge();
+  }
+
+  private record Judge(
+      List<Instance> all,
+      NodeConfig.Promotion settings,
+      List<HostInterface> host,
+      Predicate<String> isTrackFile) {
+
+    KeepalivedVerdict judge() {
+      List<Instance> relevant = selectInstances();
+      List<Readiness> results = new ArrayList<>();
+      for (Instance instance : relevant) {
+        Readiness own = checkInstance(instance);
+        List<VirtualAddress> vips = vipsOf(instance);
+        vips.forEach(vip -> results.add(checkInterface(vip).worseOf(own)));
+        if (vips.isEmpty()) {
+          results.add(own);
+        }
+      }
+      // An instance without addresses leaves them to a notify script, as is usual in clouds.
+      if (relevant.stream().noneMatch(instance -> instance.addresses().isEmpty())) {
+        settings.vip().stream()
+            .filter(vip -> !isVirtual(vip))
+            .forEach(vip -> results.add(missingAddress(vip)));
+      }
+      if (results.isEmpty()) {
+        results.add(
+            Readiness.notReady(
+                "keepalived has none of the VRRP instances that promotion.instances names"));
+      }
+      Readiness worst = results.stream().reduce(Readiness.READY, Readiness::worseOf);
+      boolean servesSome = results.stream().anyMatch(each -> each.impact() != worst.impact());
+      return new KeepalivedVerdict(
+          worst.isProblem() && servesSome ? Readiness.notReady(worst.reason()) : worst,
+          relevant.stream().map(Instance::name).collect(toSet()),
+          relevant.stream()
+              .flatMap(instance -> vipsOf(instance).stream())
+              .map(VirtualAddress::baseDevice)
+              .collect(toSet()),
+          worst.isProblem() ? null : summarize(relevant));
+    }
+
+    /** Returns the instances that move ssyncd's VIPs. Other instances are not judged. */
+    private List<Instance> selectInstances() {
+      List<String> names = settings.following().instances();
+      List<Instance> named =
+          all.stream().filter(each -> names.isEmpty() || names.contains(each.name())).toList();
+      if (!settings.vip().isEmpty()) {
+        List<Instance> carriers = all.stream().filter(each -> !vipsOf(each).isEmpty()).toList();
+        if (!carriers.isEmpty()) {
+          return carriers;
+        }
+        named = named.stream().filter(each -> each.addresses().isEmpty()).toList();
+      }
+      List<Instance> tracking = named.stream().filter(each -> !ownFiles(each).isEmpty()).toList();
+      return names.isEmpty() && !tracking.isEmpty() ? tracking : named;
+    }
+
+    private List<VirtualAddress> vipsOf(Instance instance) {
+      return instance.addresses().stream()
+          .filter(each -> settings.vip().isEmpty() || settings.vip().contains(each.ip()))
+          .toList();
+    }
+
+    private boolean isVirtual(InetAddress ip) {
+      return all.stream()
+          .anyMatch(each -> each.addresses().stream().anyMatch(vip -> vip.ip().equals(ip)));
+    }
+
+    private Readiness missingAddress(InetAddress vip) {
+      return Readiness.unavailable(
+          "keepalived does not have the VIP "
+              + vip.getHostAddress()
+              + " (promotion.vip); it has "
+              + describeAddresses(all));
+    }
+
+    /** A VIP outside all of the host's subnets is routed, so any interface can be right. */
+    private Readiness checkInterface(VirtualAddress vip) {
+      List<String> onSubnet =
+          host.stream()
+              .filter(each -> each.addresses().stream().anyMatch(own -> placesVip(own, vip)))
+              .map(HostInterface::name)
+              .toList();
+      if (onSubnet.isEmpty()
+          || onSubnet.contains(vip.device())
+          || onSubnet.contains(vip.baseDevice())
+          || vip.device().equals("lo")
+          || vip.ip().isLinkLocalAddress()) {
+        return Readiness.READY;
+      }
+      return Readiness.unavailable(
+          "keepalived puts the VIP "
+              + vip.ip().getHostAddress()
+              + " on "
+              + vip.baseDevice()
+              + ", but its subnet is on "
+              + onSubnet.get(0));
+    }
+
+    /** Addresses that keepalived added prove nothing, because they may be misplaced themselves. */
+    private boolean placesVip(HostInterface.Address own, VirtualAddress vip) {
+      return own.isOnSameSubnet(vip.ip())
+          && own.prefixLength() >= Math.min(vip.prefixLength(), MIN_TELLING_PREFIX)
+          && !isVirtual(own.ip());
+    }
+
+    private Readiness checkInstance(Instance instance) {
+      String subject = "keepalived's instance " + instance.name();
+      if (instance.disabled()) {
+        return Readiness.unavailable(
+            subject
+                + " stays in FAULT because of a configuration error that keepalived has logged");
+      }
+      return checkTrackFile(instance, subject).worseOf(checkPreemption(instance, subject));
+    }
+
+    private Readiness checkTrackFile(Instance instance, String subject) {
+      // If leadership follows the VIP, the track file may serve only to name the heartbeat file.
+      if (settings.trackFile().isEmpty()
+          || (!settings.drawsAddress() && settings.gate() != NodeConfig.Gate.STRICT)) {
+        return Readiness.READY;
+      }
+      String expected = settings.trackFile().get() + " (promotion.track-file)";
+      List<TrackedFile> own = ownFiles(instance);
+      if (own.stream().anyMatch(file -> file.weight() <= 0)) {
+        return Readiness.unavailable(subject + " must track " + expected + " with weight 1");
+      }
+      if (!own.isEmpty()) {
+        return Readiness.READY;
+      }
+      List<TrackedFile> others = instance.trackedFiles();
+      if (others.isEmpty()) {
+        return Readiness.notReady(
+            subject
+                + " does not track "
+                + expected
+                + "; keepalived drops a track_file whose directory is missing at its start");
+      }
+      String paths = others.stream().map(TrackedFile::path).collect(joining(", "));
+      String reason = subject + " tracks " + paths + " instead of " + expected;
+      return others.stream().anyMatch(file -> file.value() * file.weight() <= TrackFile.FORCE_FAULT)
+          ? Readiness.unavailable(reason)
+          : Readiness.notReady(reason);
+    }
+
+    /** The instances of a sync group move together, so one of them can track the file for all. */
+    private List<TrackedFile> ownFiles(Instance instance) {
+      String group = instance.syncGroup();
+      return all.stream()
+          .filter(each -> group.isEmpty() ? each.equals(instance) : each.syncGroup().equals(group))
+          .flatMap(each -> each.trackedFiles().stream())
+          .filter(file -> isTrackFile.test(file.path()))
+          .toList();
+    }
+
+    /** {@code nopreempt} is harmless if every check causes FAULT instead of a lower priority. */
+    private Readiness checkPreemption(Instance instance, String subject) {
+      if (!instance.preempts() && instance.hasWeightedChecks()) {
+        return Readiness.notReady(
+            subject
+                + " has nopreempt, so it would leave the VIP on a balancer whose priority has"
+                + " dropped");
+      }
+      if (settings.drawsAddress()
+          && instance.preemptDelaySeconds() > Readiness.MAX_DELAY.toSeconds()) {
+        return Readiness.notReady(
+            subject + " has a preempt_delay, so the VIP would follow the leader late");
+      }
+      return Readiness.READY;
+    }
+
+    private static String summarize(List<Instance> instances) {
+      String text =
+          instances.stream()
+              .map(
+                  each ->
+                      "router ID " + each.routerId() + " with " + describeAddresses(List.of(each)))
+              .sorted()
+              .collect(joining(" and "));
+      return text.length() <= MAX_SUMMARY_LENGTH
+          ? text
+          : text.substring(0, MAX_SUMMARY_LENGTH - 24)
+              + "... (checksum "
+              + Integer.toHexString(text.hashCode())
+              + ")";
+    }
+
+    /** Omits link-local addresses, which may differ between hosts. */
+    private static String describeAddresses(List<Instance> instances) {
+      String text =
+          instances.stream()
+              .flatMap(each -> each.addresses().stream())
+              .map(VirtualAddress::ip)
+              .filter(ip -> !ip.isLinkLocalAddress())
+              .map(InetAddress::getHostAddress)
+              .sorted()
+              .collect(joining(", "));
+      return text.isEmpty() ? "no address" : text;
+    }
+  }
+}

@@ -1,0 +1,104 @@
+package io.ssyncd.node.vip;
+
+import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.TestCluster;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import java.net.InetAddress;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Follows the findings about keepalived through the status messages and the leadership policy. */
+class KeepalivedCheckClusterTest {
+  private static final InetAddress VIP = RecordedKeepalived.ip("10.0.0.100");
+  private static final List<String> NAMES = List.of("a", "b", "c");
+
+  private final Map<String, RecordedKeepalived> hosts = new HashMap<>();
+  @TempDir Path directory;
+  private TestCluster cluster;
+
+  @BeforeEach
+  void configure() {
+    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster.vip = List.of(VIP);
+    cluster.network = hosts::get;
+    for (String name : NAMES) {
+      hosts.put(name, new RecordedKeepalived());
+      hosts.get(name).reload(dumpOf(name));
+    }
+  }
+
+  @AfterEach
+  void close() {
+    hosts.values().forEach(host -> host.heldAddresses.clear());
+    cluster.close();
+  }
+
+  private String dumpOf(String name) {
+    return RecordedKeepalived.text()
+        .replace(RecordedKeepalived.TRACK_FILE, cluster.trackFile(name).toString());
+  }
+
+  private void startWithMemberAServing() throws Exception {
+    hosts.get("a").heldAddresses.add(VIP);
+    cluster.startAll().electAndAwaitIngest("a");
+  }
+
+  private void awaitOnAllMembers(String text) {
+    for (String name : NAMES) {
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .untilAsserted(
+              () -> assertThat(warnings(name)).anyMatch(each -> each.text().contains(text)));
+    }
+  }
+
+  private List<Warning> warnings(String name) {
+    return cluster.node(name).status().warnings();
+  }
+
+  @Test
+  void outvotedLeaderIsNamedAndKeepsServing() throws Exception {
+    hosts.get("a").reload(dumpOf("a").replace("ID = 51", "ID = 15"));
+    startWithMemberAServing();
+    awaitOnAllMembers("keepalived on a has router ID 15 with 10.0.0.100, but b has router ID 51");
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> warnings("b").stream().noneMatch(each -> each.code().equals("not-ready")));
+    assertThat(cluster.log.transfers()).isEmpty();
+  }
+
+  @Test
+  void leaderWhoseKeepalivedLosesTheVipHandsOverToTheFaultlessStandby() throws Exception {
+    hosts.get("b").reload(dumpOf("b").replace("10.0.0.100/24 dev eth0", "10.0.0.100/24 dev eth1"));
+    startWithMemberAServing();
+    awaitOnAllMembers("puts the VIP 10.0.0.100 on eth1");
+    hosts.get("a").reload(dumpOf("a").replace("10.0.0.100/", "10.0.0.10/"));
+    hosts.get("a").heldAddresses.clear();
+    cluster.awaitState("c", NodeState.VERIFIED);
+    assertThat(cluster.log.transfers()).containsExactly("c");
+  }
+
+  @Test
+  void memberWithoutADumpStaysReadyAndAllMembersSaySo() throws Exception {
+    hosts.get("b").reload(null);
+    startWithMemberAServing();
+    awaitOnAllMembers("The configuration of keepalived on b is unchecked: no dump.");
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .untilAsserted(
+            () ->
+                assertThat(warnings("a"))
+                    .noneMatch(each -> WarningCatalogue.severityOf(each).makesMemberUnhealthy()));
+  }
+}

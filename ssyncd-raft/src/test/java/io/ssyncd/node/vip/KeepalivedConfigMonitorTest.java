@@ -1,0 +1,89 @@
+package io.ssyncd.node.vip;
+
+import static io.ssyncd.node.vip.RecordedKeepalived.TRACK_FILE;
+import static io.ssyncd.node.vip.RecordedKeepalived.settings;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class KeepalivedConfigMonitorTest {
+  private static final KeepalivedReport CHECKED =
+      new KeepalivedReport("router ID 51 with 10.0.0.100", null);
+
+  private final RecordedKeepalived keepalived = new RecordedKeepalived();
+  private KeepalivedConfigMonitor monitor = monitorFor(null);
+  private long seconds;
+
+  private KeepalivedConfigMonitor monitorFor(@Nullable String trackFile) {
+    return new KeepalivedConfigMonitor(settings(trackFile, "10.0.0.100"), keepalived, keepalived);
+  }
+
+  private void pollFor(int duration) {
+    for (int i = 0; i < duration; i++) {
+      monitor.poll(TimeUnit.SECONDS.toNanos(seconds++));
+    }
+  }
+
+  @Test
+  void requestsADumpAfterEachReloadAndOnceAnHour() {
+    pollFor(100);
+    assertThat(keepalived.requests).hasValue(1);
+    keepalived.reload(keepalived.dump);
+    pollFor(3600);
+    assertThat(keepalived.requests).hasValue(2);
+    pollFor(1);
+    assertThat(keepalived.requests).hasValue(3);
+  }
+
+  @Test
+  void dropsTheVerdictAndBacksOffIfAReloadedKeepalivedWritesNoDump() {
+    pollFor(1);
+    keepalived.reload(null);
+    pollFor(3600);
+    assertThat(monitor.verdict()).isNull();
+    assertThat(monitor.report()).isEqualTo(new KeepalivedReport(null, "no dump"));
+    assertThat(keepalived.requests).hasValue(1 + 7);
+
+    keepalived.reload(RecordedKeepalived.text());
+    pollFor(1);
+    assertThat(monitor.report()).isEqualTo(CHECKED);
+  }
+
+  @Test
+  void keepsTheVerdictIfOnlyTheHourlyDumpFails() {
+    pollFor(1);
+    keepalived.dump = null;
+    seconds += 3600;
+    pollFor(10);
+    assertThat(keepalived.requests).hasValue(2);
+    assertThat(monitor.report()).isEqualTo(CHECKED);
+  }
+
+  @Test
+  void signalsNothingWhileTheNamespaceHasNoVrrpSocket() {
+    keepalived.sockets = Set.of();
+    pollFor(10);
+    assertThat(keepalived.requests).hasValue(0);
+    assertThat(monitor.report().uncheckedReason()).contains("does not run");
+  }
+
+  @Test
+  void recognisesTheTrackFileThroughASymbolicLink(@TempDir Path directory) throws IOException {
+    Path file = Files.createDirectory(directory.resolve("run")).toRealPath().resolve("ready");
+    Path link = Files.createSymbolicLink(directory.resolve("var-run"), Path.of("run"));
+    keepalived.reload(RecordedKeepalived.text().replace(TRACK_FILE, file.toString()));
+    monitor = monitorFor(link.resolve("ready").toString());
+    pollFor(1);
+    assertThat(monitor.report()).isEqualTo(CHECKED);
+    Files.writeString(file, "0");
+    pollFor(1);
+    assertThat(monitor.report()).isEqualTo(CHECKED);
+  }
+}
