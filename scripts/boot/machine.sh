@@ -39,12 +39,14 @@ make_disk() {
   {
     sed 's/this-host/lb1/; /lb3 {/d' "$conf"
     echo 'ssyncd.cluster { election-timeout = 10 s, heartbeat = 1 s }'
+    echo 'ssyncd.promotion.probes.page { type = http, status = 503, timeout = 5 s }'
   } >"$conf.new"
   mkdir -p "$other"
   sed 's/node = lb1/node = lb2/' "$conf.new" >"$other/ssyncd.conf"
   cat >>"$other/ssyncd.conf" <<'X'
 ssyncd { data-dir = /srv/lb2/data, control.socket = /srv/lb2/ssyncd.sock, metrics.listen = off }
 ssyncd.http.socket-dir = /srv/lb2
+ssyncd.promotion { vip = ["10.0.0.100"], follow-vip = false }
 X
   cat "$conf.new" - >"$conf" <<'X'
 ssyncd.recent { enabled = true, tables = ["T*"], policies { "T*" { seconds = 120 } } }
@@ -61,7 +63,8 @@ X
   cp "$example" "$root/etc/keepalived/keepalived.conf"
   install -m 755 "$top/deploy/keepalived/ssyncd-alive" "$root/etc/keepalived/"
 
-  in_root "$root" systemctl -q enable hands tables systemd-networkd pound page.socket pound@lb2 member@lb2 ssyncd
+  in_root "$root" systemctl -q enable hands tables wire systemd-networkd pound page.socket page-lb2.socket \
+    pound@lb2 member@lb2 ssyncd
   umount "$root/proc"
   rm -f "$target/disk"
   mkfs.ext4 -q -d "$root" "$target/disk" 4G
