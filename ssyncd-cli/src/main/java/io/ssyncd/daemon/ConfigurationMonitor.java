@@ -141,7 +141,9 @@ final class ConfigurationMonitor implements StatusPart, AutoCloseable {
     return Stream.concat(
         lastValid.node().log().tls().stream()
             .flatMap(tls -> Stream.of(tls.certificate(), tls.key(), tls.ca())),
-        Stream.ofNullable(lastValid.values().get("cluster.key-file")).map(Path::of));
+        Stream.ofNullable(lastValid.values().get("cluster.key-file"))
+            .filter(name -> !name.isEmpty())
+            .map(Path::of));
   }
 
   /** The change time covers the content, the owner and the mode. */

@@ -9,6 +9,7 @@ import io.ssyncd.node.warning.ClientDataRedactor;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -117,6 +118,17 @@ class ConfigurationMonitorTest {
     assertThat(afterGracePeriod()).as("deleted").hasSize(1);
     Files.createDirectory(damaged);
     assertThat(afterGracePeriod()).as("unreadable, even for root").hasSize(1);
+  }
+
+  @Test
+  void reportsDeletedSharedKey() throws IOException {
+    Path key = Files.writeString(dir.resolve("shared.key"), "k".repeat(64));
+    Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-------"));
+    write("cluster { tls.enabled = false, key-file = \"DIR/shared.key\" }");
+    assertThat(afterGracePeriod()).isEmpty();
+
+    Files.delete(key);
+    assertThat(afterGracePeriod()).hasSize(1);
   }
 
   @Test
