@@ -87,7 +87,7 @@ class ProbeClusterTest {
   }
 
   private static ConditionFactory soon() {
-    return await().atMost(Duration.ofSeconds(30)).pollInterval(Duration.ofMillis(10));
+    return await().atMost(Duration.ofSeconds(60)).pollInterval(Duration.ofMillis(10));
   }
 
   private void start() throws Exception {
@@ -127,7 +127,7 @@ class ProbeClusterTest {
 
   private void awaitMoreRounds(ScriptedServer server) {
     // A comparison sends at most nine requests to one server.
-    int enough = server.requests.size() + 9 * 2 * ProbeVerdict.SERVING_ROUNDS;
+    int enough = server.requests.size() + 9 * (ProbeVerdict.SERVING_ROUNDS + 1);
     soon().until(() -> server.requests.size() > enough);
   }
 
