@@ -76,7 +76,7 @@ class SlowFlushesTest {
       leader.kill();
       TestClusterMember successor = cluster.awaitLeader();
       replicateNewSessions(cluster);
-      assertThat(successor.pound("f1").sessionCount()).isEqualTo(sessions);
+      assertThat(successor.pound("f1").sessions()).hasSize(sessions);
     }
   }
 
