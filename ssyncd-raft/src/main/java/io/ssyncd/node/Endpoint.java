@@ -3,6 +3,7 @@ package io.ssyncd.node;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.util.Collection;
@@ -25,6 +26,19 @@ public interface Endpoint extends HostRecords, AutoCloseable {
 
   /** Returns the sink that writes records to the local proxy or kernel. */
   SessionSink sink();
+
+  /**
+   * Corrects a local record just before it is proposed or forwarded to the leader. A {@linkplain
+   * io.ssyncd.table.Staleness#PROVISIONAL provisional} record must not replace the replicated
+   * backend. Called on any thread. Must neither block nor take a lock that the source holds while
+   * it offers a record.
+   *
+   * @param table the replicated state, with timestamps converted to this host's clock
+   * @return the record to replicate under the same key, or empty to replicate nothing
+   */
+  default Optional<SessionRecord> correctIfProvisional(SessionRecord local, TableView table) {
+    return Optional.of(local);
+  }
 
   /**
    * Returns a digest of the local configuration that determines which sessions can be written.

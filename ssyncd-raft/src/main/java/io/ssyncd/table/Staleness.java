@@ -1,10 +1,12 @@
 package io.ssyncd.table;
 
 import io.ssyncd.session.SessionKey;
+import java.time.Duration;
 
 /**
- * Says whether a record in the local proxy or kernel is new, or a leftover of a record that the
- * cluster deleted. {@link #judge} decides this for all record kinds.
+ * Says whether a record in the local proxy or kernel is new, a leftover of a record that the
+ * cluster deleted, or was created by a proxy that had not been restored yet. {@link #judge} decides
+ * this for all record kinds.
  */
 public enum Staleness {
   /** The cluster has the record. The record's kind decides which version wins. */
@@ -24,7 +26,19 @@ public enum Staleness {
   MAYBE_PURGED,
 
   /** The cluster deleted the record. Remove the local copy, and do not replicate it. */
-  DELETED;
+  DELETED,
+
+  /**
+   * A proxy that had just started created the record without knowing the replicated one. The
+   * replicated backend wins, although the local record was used later.
+   */
+  PROVISIONAL;
+
+  /**
+   * How long after its start a proxy's records can be {@link #PROVISIONAL}. It covers a boot in
+   * which the daemon waits for systemd's network timeout of two minutes.
+   */
+  public static final Duration START_WINDOW = Duration.ofMinutes(3);
 
   /** The time of an event that has not happened, or is not remembered. */
   public static final long NEVER = Long.MIN_VALUE;
@@ -57,6 +71,37 @@ public enum Staleness {
   }
 
   /**
+   * The start of the local proxy, or the creation of a kernel table.
+   *
+   * @param proxyMs when the proxy started with empty tables, or {@link #NEVER}
+   * @param daemonMs when the daemon started
+   * @param restoredMs when the proxy received the replicated record, or {@link Long#MAX_VALUE}
+   */
+  public record Start(long proxyMs, long daemonMs, long restoredMs) {
+    public static final Start UNKNOWN = new Start(NEVER, NEVER, NEVER);
+
+    /**
+     * Returns the latest use that leaves a record provisional. No proxy reports when it created a
+     * record, so the last use stands in for that time. If the daemon started within the window, its
+     * restore gets a second window. A record that was created in the first one thus stays
+     * provisional while its client keeps using it.
+     */
+    public long provisionalUntilMs() {
+      if (proxyMs == NEVER) {
+        return NEVER;
+      }
+      long endMs = proxyMs + START_WINDOW.toMillis();
+      return Math.min(restoredMs, daemonMs <= endMs ? endMs + START_WINDOW.toMillis() : endMs);
+    }
+  }
+
+  /** Applies the rule to a proxy whose start is unknown, so that no record is provisional. */
+  public static Staleness judge(
+      Use use, boolean replicated, long deletedAtMs, long clearedOrPurgedAtMs) {
+    return judge(use, replicated, deletedAtMs, clearedOrPurgedAtMs, Start.UNKNOWN);
+  }
+
+  /**
    * The rule, as a pure function. All times are in milliseconds on the same clock.
    *
    * @param replicated whether the cluster has a record with this key
@@ -64,11 +109,14 @@ public enum Staleness {
    * @param clearedOrPurgedAtMs the table's last clear or purge, or {@link #NEVER}
    */
   public static Staleness judge(
-      Use use, boolean replicated, long deletedAtMs, long clearedOrPurgedAtMs) {
+      Use use, boolean replicated, long deletedAtMs, long clearedOrPurgedAtMs, Start start) {
     boolean dated = use.origin() == Origin.USED;
     boolean deletedSinceUse = deletedAtMs != NEVER && (!dated || use.latestMs() <= deletedAtMs);
     if (replicated) {
-      return dated && deletedSinceUse ? REPLACED : REPLICATED;
+      if (dated && deletedSinceUse) {
+        return REPLACED;
+      }
+      return dated && use.latestMs() <= start.provisionalUntilMs() ? PROVISIONAL : REPLICATED;
     }
     if (deletedSinceUse || use.origin() == Origin.RESTORED) {
       return DELETED;

@@ -19,6 +19,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -30,6 +31,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests that sessions created on a member other than the ingesting leader are replicated to the
@@ -118,6 +121,23 @@ class RecordMergeTest {
     assertThat(cluster.farmEndpoint("a").count("start"))
         .as("the source was not interrupted")
         .isEqualTo(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"a", "b"})
+  void provisionalRecordsAreCorrectedOrDroppedOnTheirWayToTheLog(String member) throws Exception {
+    startLedByA();
+    ScriptedEndpoint proxy = cluster.farmEndpoint(member);
+    HttpSession dropped = onBackend("dropped", 1, 5);
+    HttpSession corrected = onBackend("corrected", 0, 5);
+    proxy.correction = local -> local.equals(dropped) ? Optional.empty() : Optional.of(corrected);
+
+    proxy.putRecord(dropped);
+    proxy.putRecord(onBackend("corrected", 1, 5));
+
+    until(() -> replicatedSession("c", "corrected") != null && forwardQueueDepth(member) == 0);
+    assertThat(replicatedSession("c", "corrected")).isEqualTo(corrected);
+    assertThat(replicatedSession("c", "dropped")).isNull();
   }
 
   @Test

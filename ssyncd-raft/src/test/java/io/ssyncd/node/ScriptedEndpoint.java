@@ -28,6 +28,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -59,6 +60,8 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
 
   /** Whether the source supports standby mode; set it before the feed is opened. */
   volatile boolean supportsStandby;
+
+  volatile Function<SessionRecord, Optional<SessionRecord>> correction = Optional::of;
 
   volatile @Nullable StandbyIntake standby;
   public volatile @Nullable CountDownLatch gate;
@@ -177,6 +180,11 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   @Override
   public Optional<SessionKey> kept(SessionKey local) {
     return Optional.ofNullable(replicatedKeys.get(local));
+  }
+
+  @Override
+  public Optional<SessionRecord> correctIfProvisional(SessionRecord local, TableView table) {
+    return correction.apply(local);
   }
 
   @Override

@@ -41,7 +41,9 @@ class StalenessTest {
 
   /**
    * Each row is the history of one key. The events created, used, undated and restored change the
-   * local copy, and the others change the cluster. A restart loads a snapshot.
+   * local copy, and the others change the cluster. A restart loads a snapshot. At boot, an empty
+   * proxy starts. The daemon starts at daemon, and fills the proxy at filled. Between two events
+   * passes a second, or with later a whole start window.
    *
    * <p>Pound differs, because the cluster remembers its clears per key, but not its deletions.
    */
@@ -93,6 +95,21 @@ class StalenessTest {
           cleared restart created                     | NEW          |
           replicated restored cleared                 | DELETED      |
           replicated cleared restart restored         | DELETED      |
+          replicated boot daemon created              | PROVISIONAL  |
+          replicated boot created daemon              | PROVISIONAL  |
+          replicated boot created used daemon filled  | PROVISIONAL  |
+          replicated boot created daemon later used   | PROVISIONAL  |
+          replicated boot created later daemon        | PROVISIONAL  |
+          replicated boot created later used daemon   | REPLICATED   |
+          replicated boot later created daemon        | REPLICATED   |
+          replicated boot daemon later later used     | REPLICATED   |
+          replicated boot daemon filled used          | REPLICATED   |
+          replicated boot daemon restored             | REPLICATED   |
+          replicated boot daemon filled boot created  | PROVISIONAL  |
+          replicated boot filled later used daemon    | REPLICATED   |
+          boot daemon created                         | NEW          |
+          replicated deleted boot daemon created      | NEW          |
+          replicated boot daemon created purged       | DELETED      |
           """)
   void judgesHistory(String history, Staleness verdict, Staleness forPound) throws IOException {
     for (SessionRecord record : ONE_OF_EACH_KIND) {
@@ -101,7 +118,7 @@ class StalenessTest {
         member.play(event);
       }
       Kind kind = record.key().kind();
-      assertThat(Staleness.of(member.table, record.key(), member.use))
+      assertThat(member.judge())
           .as(kind.word())
           .isEqualTo(kind == Kind.HTTP && forPound != null ? forPound : verdict);
     }
@@ -119,6 +136,9 @@ class StalenessTest {
     private SessionTable table = new SessionTable();
     private Use use = Use.UNDATED;
     private long nowMs = 1000;
+    private long proxyMs = Staleness.NEVER;
+    private long daemonMs;
+    private long filledMs = Long.MAX_VALUE;
 
     Member(SessionRecord record) {
       this.record = record;
@@ -135,6 +155,13 @@ class StalenessTest {
         case "created", "used" -> use = Use.at(nowMs);
         case "undated" -> use = Use.UNDATED;
         case "restored" -> use = Use.RESTORED;
+        case "boot" -> {
+          proxyMs = nowMs;
+          filledMs = Long.MAX_VALUE;
+        }
+        case "daemon" -> daemonMs = nowMs;
+        case "filled" -> filledMs = nowMs;
+        case "later" -> nowMs += Staleness.START_WINDOW.toMillis();
         case "replicated" -> commit(new Mutation.Put(record));
         case "deleted" -> commit(new Mutation.Delete(key));
         case "cleared" ->
@@ -152,6 +179,18 @@ class StalenessTest {
         }
         default -> throw new IllegalArgumentException(event);
       }
+    }
+
+    Staleness judge() {
+      SessionKey key = record.key();
+      return proxyMs == Staleness.NEVER
+          ? Staleness.of(table, key, use)
+          : Staleness.judge(
+              use,
+              table.get(key) != null,
+              table.droppedAtMs(key).orElse(Staleness.NEVER),
+              table.clearedOrPurgedAtMs(key.scope()).orElse(Staleness.NEVER),
+              new Staleness.Start(proxyMs, daemonMs, filledMs));
     }
 
     private void commit(Mutation mutation) {

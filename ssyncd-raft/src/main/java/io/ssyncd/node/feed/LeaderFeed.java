@@ -181,6 +181,7 @@ public final class LeaderFeed {
   void startRestoringRecords() {
     if (phase == PromotionPhase.WAITING) {
       writeStartNanos = System.nanoTime();
+      intake.setRecordFilter(record -> local.correctIfProvisional(record, intake.table()));
       local.setWriteRequestHandler(() -> loop.execute(this::onWriteRequested));
     }
     phase = PromotionPhase.WRITING;

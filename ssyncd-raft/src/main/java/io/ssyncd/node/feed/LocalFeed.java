@@ -14,6 +14,7 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.time.Duration;
@@ -148,6 +149,11 @@ public final class LocalFeed {
    */
   public void invokeEndpoint(Consumer<Endpoint> action) {
     endpoint.runIfOpen(action);
+  }
+
+  /** See {@link Endpoint#correctIfProvisional}. */
+  public Optional<SessionRecord> correctIfProvisional(SessionRecord record, TableView table) {
+    return queryEndpoint(end -> end.correctIfProvisional(record, table), Optional.of(record));
   }
 
   /** Returns the endpoint if it is open and cooperates with other members, or null. */

@@ -15,8 +15,10 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -59,7 +61,7 @@ public final class FeedIntake implements Intake {
   /** The changes from this queue that are in the batch awaiting its commit. */
   private final List<Mutation> inFlight = new ArrayList<>();
 
-  private Predicate<SessionRecord> admissionFilter = record -> true;
+  private Function<SessionRecord, Optional<SessionRecord>> recordFilter = Optional::of;
   private Consumer<SessionRecord> uncommitted = record -> {};
   private Runnable onFullBatch = () -> {};
   private long bytes;
@@ -93,12 +95,12 @@ public final class FeedIntake implements Intake {
   }
 
   /**
-   * Sets a filter that each queued record must pass when it is moved into a batch. Records that
-   * fail the filter are dropped.
+   * Sets a filter that each queued record passes when it is moved into a batch. The filter returns
+   * the version to propose, or empty to drop the record.
    */
-  void setRecordFilter(Predicate<SessionRecord> filter) {
+  public void setRecordFilter(Function<SessionRecord, Optional<SessionRecord>> filter) {
     synchronized (pending) {
-      admissionFilter = filter;
+      recordFilter = filter;
     }
   }
 
@@ -199,13 +201,17 @@ public final class FeedIntake implements Intake {
           // all changes in this queue have the same kind.
           break;
         }
-        if (!(mutation instanceof Mutation.Put put) || admissionFilter.test(put.session())) {
-          if (!limits.admitIfWithinRecordLimit(mutation)) {
+        Mutation filtered =
+            mutation instanceof Mutation.Put put
+                ? recordFilter.apply(put.session()).map(Mutation.Put::new).orElse(null)
+                : mutation;
+        if (filtered != null) {
+          if (!limits.admitIfWithinRecordLimit(filtered)) {
             refused = true;
             counters.countRefusedRecord();
-          } else if (addToBatchUnlessFull(batch, mutation)) {
+          } else if (addToBatchUnlessFull(batch, filtered)) {
             moved = true;
-            inFlight.add(mutation);
+            inFlight.add(filtered);
           } else {
             break;
           }

@@ -5,6 +5,7 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -45,7 +46,7 @@ public final class ForwardedRecordMerger {
             ingest::onChangesQueued,
             () -> {},
             ingest::clusterSupportsStablePoundServiceIds);
-    intake.setRecordFilter(this::shouldMerge);
+    intake.setRecordFilter(record -> Optional.of(record).filter(this::shouldMerge));
     ingest.addHighPriorityQueue(intake);
   }
 

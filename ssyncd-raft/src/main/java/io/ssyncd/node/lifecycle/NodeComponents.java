@@ -376,6 +376,7 @@ public final class NodeComponents {
             lastKnown::current,
             leaderClockOffset::leaderClockAheadOfLocalMs,
             () -> gate.mayProposeEntriesOfFormat(RollingUpgradeGate.LABELS),
+            clears::canDetectReplayedClearCommands,
             vipMonitor,
             promotion::leaderFeedsOfCurrentTerm,
             new RecordMergeCoordinator.ForwardingThreads(

@@ -159,8 +159,13 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
     long ahead = aheadMs.getAsLong();
     List<SessionRecord> taken = new ArrayList<>();
     for (SessionRecord record : pending.peek(EntryCodec.MAX_MUTATIONS)) {
+      SessionRecord corrected = local.correctIfProvisional(record, table).orElse(null);
+      if (corrected == null) {
+        pending.removeIfUnchanged(record);
+        continue;
+      }
       try {
-        if (!batch.add(new Mutation.Put(record.later(ahead)))) {
+        if (!batch.add(new Mutation.Put(corrected.later(ahead)))) {
           break;
         }
         taken.add(record);

@@ -66,6 +66,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
   private final TableView table;
   private final LongSupplier aheadMs;
   private final BooleanSupplier readsLabels;
+  private final BooleanSupplier caughtUp;
   private final LocalVipMonitor vipMonitor;
   private final Supplier<@Nullable LeaderFeeds> leading;
   private final ForwardingThreads threads;
@@ -89,6 +90,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
    * @param aheadMs how many milliseconds to add to this host's timestamps to convert them to those
    *     of the replicated state
    * @param readsLabels whether all members support stable Pound service IDs in session keys
+   * @param caughtUp whether this member has applied the committed log once since its start
    * @param leading supplies the leader's access to the proxies and the kernel, or null on a
    *     follower. It is called on the node thread.
    */
@@ -98,6 +100,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
       Supplier<TableView> table,
       LongSupplier aheadMs,
       BooleanSupplier readsLabels,
+      BooleanSupplier caughtUp,
       LocalVipMonitor vipMonitor,
       Supplier<@Nullable LeaderFeeds> leading,
       ForwardingThreads threads) {
@@ -106,6 +109,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
     this.table = ClockAdjustedTableView.ofLastKnown(table, aheadMs);
     this.aheadMs = aheadMs;
     this.readsLabels = readsLabels;
+    this.caughtUp = caughtUp;
     this.vipMonitor = vipMonitor;
     this.leading = leading;
     this.threads = threads;
@@ -161,7 +165,8 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
   private void forwardPendingRecordsToLeader() {
     sendScheduled.set(false);
     Duration vipGone = timeSinceThisHostHeldVip();
-    String leader = raft.status().leader();
+    // Until its replica has caught up, this member cannot tell which records are provisional.
+    String leader = caughtUp.getAsBoolean() ? raft.status().leader() : null;
     boolean waiting = false;
     for (RecordForwarder forwarder : forwarders.values()) {
       waiting |= forwarder.enqueueEligibleRecords(vipGone);

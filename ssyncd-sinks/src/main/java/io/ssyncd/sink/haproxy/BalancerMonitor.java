@@ -9,6 +9,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.haproxy.HaproxyLink;
 import io.ssyncd.source.haproxy.LocalTables;
+import io.ssyncd.source.haproxy.StickEntry;
 import io.ssyncd.source.haproxy.StickEntryCodec;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
@@ -74,6 +75,11 @@ final class BalancerMonitor {
       writtenWithoutId.add(new TableAndServer(table.name(), key));
     }
     return id;
+  }
+
+  /** Returns whether the entry's server is known to receive no clients. */
+  boolean hasDownServer(StickEntry entry) {
+    return lookup.isDown(entry.key().scopeName(), entry.server().latin1());
   }
 
   /** Like {@link AdminClient#inspectNewProcess}, but also updates the server IDs. */

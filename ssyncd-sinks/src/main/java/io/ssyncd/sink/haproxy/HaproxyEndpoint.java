@@ -12,6 +12,7 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.haproxy.HaproxyLink;
@@ -51,6 +52,11 @@ final class HaproxyEndpoint implements ClusterAwareEndpoint {
   @Override
   public SessionSink sink() {
     return sink;
+  }
+
+  @Override
+  public Optional<SessionRecord> correctIfProvisional(SessionRecord local, TableView table) {
+    return Optional.of(link.provisionalEntries().correct(local, table, monitor::hasDownServer));
   }
 
   @Override

@@ -20,6 +20,7 @@ import io.ssyncd.source.haproxy.LocalEntry;
 import io.ssyncd.source.haproxy.LocalTables;
 import io.ssyncd.source.haproxy.PeerWriter;
 import io.ssyncd.source.haproxy.TableLayout;
+import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -133,6 +134,7 @@ final class HaproxySink implements SessionSink {
       if (order.dryRun() || (byOperator && !order.scopes().isEmpty())) {
         return writeTables(createContext(haproxy, order), Set.of(), /* full= */ true);
       }
+      ProxyStart start = tables.provisionalEntries().start();
       Set<OpaqueKey> keys = changed.drain();
       boolean full =
           keys == null
@@ -157,6 +159,7 @@ final class HaproxySink implements SessionSink {
         if (full) {
           tables.onFullWriteCompleted();
         }
+        start.onRestored(order.table(), feed()::covers);
         return reports;
       } catch (IOException | InterruptedException | FencedException | RuntimeException e) {
         changed.restore(keys);

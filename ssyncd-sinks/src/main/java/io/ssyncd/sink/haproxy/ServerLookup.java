@@ -90,6 +90,12 @@ final class ServerLookup {
     return owners.stream().allMatch(server -> server.id() == id) ? id : 0;
   }
 
+  /** Returns whether this balancer has the server, but sends no clients to it. */
+  boolean isDown(String table, String key) {
+    List<Server> owners = findOwners(table, key);
+    return !owners.isEmpty() && owners.stream().noneMatch(Server::receivesClients);
+  }
+
   /** Returns the server that a request to the backend would reach, or null if it is balanced. */
   @Nullable Server route(String table, String key, String backendName) {
     Backend backend = backends.get(backendName);

@@ -12,6 +12,7 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.haproxy.LocalEntry;
 import io.ssyncd.source.haproxy.PeerWriter;
+import io.ssyncd.source.haproxy.ProvisionalEntries;
 import io.ssyncd.source.haproxy.StickEntry;
 import io.ssyncd.source.haproxy.StickEntryCodec;
 import io.ssyncd.source.haproxy.TableLayout;
@@ -194,7 +195,15 @@ final class StickTableWrite {
       return false;
     }
     LocalEntry local = haproxy.get(replicated.key());
-    StickEntry needed = convertIfNeeded(replicated, local, /* replacePlaceholder= */ true);
+    StickEntry merged = mergeIfProvisional(replicated, local);
+    StickEntry needed =
+        merged == null
+            ? convertIfNeeded(replicated, local, /* replacePlaceholder= */ true)
+            : merged;
+    if (local != null && local.entry().equals(merged)) {
+      merged = null;
+      needed = null;
+    }
     if (needed == null && local != null && fits && hasOutdatedServerId(local)) {
       needed = local.entry().withServerId(0);
     }
@@ -211,8 +220,22 @@ final class StickTableWrite {
       tally.planned("write", () -> describe(record.key()));
       return false;
     }
-    put(needed);
+    if (merged == null) {
+      put(needed);
+    } else {
+      haproxy.putMerged(withLocalServerId(merged), nowMs);
+    }
     return true;
+  }
+
+  private @Nullable StickEntry mergeIfProvisional(
+      StickEntry replicated, @Nullable LocalEntry local) {
+    ProvisionalEntries provisional = haproxy.tables().provisionalEntries();
+    return local == null
+            || !provisional.start().awaitsRestore()
+            || local.lastUse().equals(Staleness.Use.RESTORED)
+        ? null
+        : provisional.merge(local.entry(), replicated, context.monitor()::hasDownServer);
   }
 
   /** Checks the queue first, because a deletion leaves it only after it was applied. */
@@ -235,6 +258,10 @@ final class StickTableWrite {
   }
 
   private void put(StickEntry entry) throws IOException, InterruptedException {
+    haproxy.put(withLocalServerId(entry), nowMs);
+  }
+
+  private StickEntry withLocalServerId(StickEntry entry) {
     int id = entry.serverId();
     if (id == 0) {
       id = context.monitor().serverId(scope, entry.server());
@@ -243,7 +270,7 @@ final class StickTableWrite {
     if (local != null && local.entry().server().equals(entry.server())) {
       id = local.entry().serverId();
     }
-    haproxy.put(entry.withServerId(id), nowMs);
+    return entry.withServerId(id);
   }
 
   private boolean isExpiredAt(StickEntry replicated, long timeMs) {

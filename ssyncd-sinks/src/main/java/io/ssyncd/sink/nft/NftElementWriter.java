@@ -14,6 +14,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -60,6 +61,7 @@ final class NftElementWriter {
   private final Map<Bytes, Element> existing;
   private final List<Element> written = new ArrayList<>();
   private final Map<Element, String> failed = new IdentityHashMap<>();
+  private BiPredicate<Element, Element> provisional = (wanted, local) -> false;
   private int upToDateElements;
   private int expired;
   private int full;
@@ -79,6 +81,11 @@ final class NftElementWriter {
     this.map = map;
     this.fence = fence;
     this.existing = existing;
+  }
+
+  /** Sets the test for a provisional element, which is its second argument. */
+  void replaceEvenIfNewer(BiPredicate<Element, Element> isProvisional) {
+    provisional = isProvisional;
   }
 
   /** Returns the elements that were written. Packets may have changed them since. */
@@ -108,7 +115,7 @@ final class NftElementWriter {
 
   /**
    * Returns whether the kernel's element must be kept instead of being replaced with the replicated
-   * element. It is kept in two cases:
+   * element. Unless it is provisional, it is kept in two cases:
    *
    * <ul>
    *   <li>It expires no earlier than the replicated element. A later expiry means that the client
@@ -117,9 +124,10 @@ final class NftElementWriter {
    *   <li>It has no timeout, which makes it static configuration.
    * </ul>
    */
-  static boolean isUpToDate(Element wanted, Element existing) {
-    long slack = existing.data().equals(wanted.data()) ? EXPIRY_TOLERANCE_MS : 0;
-    return existing.endMs() == 0 || existing.endMs() + slack >= wanted.endMs();
+  boolean isUpToDate(Element wanted, Element local) {
+    long slack = local.data().equals(wanted.data()) ? EXPIRY_TOLERANCE_MS : 0;
+    return (local.endMs() == 0 || local.endMs() + slack >= wanted.endMs())
+        && !provisional.test(wanted, local);
   }
 
   /**

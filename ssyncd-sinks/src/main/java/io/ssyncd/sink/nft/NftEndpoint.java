@@ -8,6 +8,7 @@ import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.sink.nft.NftBackendSets.ValidBackends;
 import io.ssyncd.sink.readiness.IpForwardingSettings;
 import io.ssyncd.sink.readiness.ReadinessPoller;
@@ -18,6 +19,7 @@ import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftSource;
 import io.ssyncd.source.recent.ProcTables;
 import io.ssyncd.source.recent.RecentConfig;
+import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -28,6 +30,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
@@ -51,14 +54,27 @@ public final class NftEndpoint implements ClusterAwareEndpoint {
 
   /** Creates the reader and writer for the nftables maps of the running kernel. */
   public NftEndpoint(NftConfig config) {
-    this(config, HostMaps::open);
+    this(config, HostMaps::open, ProxyStart.Factory::atBoot);
   }
 
   NftEndpoint(NftConfig config, MapsOpener opener) {
+    this(config, opener, ProxyStart.Factory::none);
+  }
+
+  NftEndpoint(NftConfig config, MapsOpener opener, Function<ProxyStart.Factory, ProxyStart> boot) {
+    ProvisionalNftElements provisional = new ProvisionalNftElements(boot);
     this.maps = new SharedNftConnection(opener);
     RecreatedNftMapDetector written = new RecreatedNftMapDetector(maps);
-    this.source = new NftSource(config, opener, written::wasRecreated, written::lastWrittenRecord);
-    this.sink = new NftSink(config, maps, written, source::has);
+    this.source =
+        new NftSource(
+            config,
+            opener,
+            map -> {
+              provisional.onMapFound(map);
+              return written.wasRecreated(map);
+            },
+            written::lastWrittenRecord);
+    this.sink = new NftSink(config, maps, written, source::has, provisional);
     this.check =
         new NftReadiness(
             config,
@@ -133,6 +149,11 @@ public final class NftEndpoint implements ClusterAwareEndpoint {
   @Override
   public NftSink sink() {
     return sink;
+  }
+
+  @Override
+  public Optional<SessionRecord> correctIfProvisional(SessionRecord local, TableView table) {
+    return Optional.of(sink.correctIfProvisional(local, table));
   }
 
   @Override

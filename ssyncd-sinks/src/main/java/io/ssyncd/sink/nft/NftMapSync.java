@@ -12,6 +12,7 @@ import io.ssyncd.source.nft.Element;
 import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftEntry;
 import io.ssyncd.source.nft.NftMaps;
+import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.table.Staleness;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -87,13 +88,20 @@ final class NftMapSync {
    *
    * @return an upper bound on the number of elements in the map afterwards
    */
-  int syncMap(ValidBackends backends) throws IOException, InterruptedException, FencedException {
+  int syncMap(ValidBackends backends, ProxyStart start)
+      throws IOException, InterruptedException, FencedException {
     NftElementWriter writer = new NftElementWriter(maps, map, order.fence(), existing);
+    if (start.awaitsRestore()) {
+      writer.replaceEvenIfNewer(
+          (replicated, local) ->
+              backends.accepts(replicated.data())
+                  && ProvisionalNftElements.isProvisional(start, map, local, replicated));
+    }
     loadExistingElements(writer);
     if (backends.isFromNftlb()) {
       removeElementsWithUnknownBackend(backends, writer);
     }
-    planElementWritesAndRemovals(backends);
+    planElementWritesAndRemovals(backends, writer);
     if (deletedLocally > 0) {
       tally.note(
           deletedLocally
@@ -186,9 +194,9 @@ final class NftMapSync {
             .toList());
   }
 
-  private boolean isUpToDate(Element expectedElement) {
+  private boolean isUpToDate(Element expectedElement, NftElementWriter writer) {
     Element current = existing.get(expectedElement.key());
-    return current != null && NftElementWriter.isUpToDate(expectedElement, current);
+    return current != null && writer.isUpToDate(expectedElement, current);
   }
 
   private boolean isMissingFromKernelMap(Element expectedElement) {
@@ -230,13 +238,13 @@ final class NftMapSync {
         || wanted.expiresNoEarlierThan(current);
   }
 
-  private void planElementWritesAndRemovals(ValidBackends backends) {
+  private void planElementWritesAndRemovals(ValidBackends backends, NftElementWriter writer) {
     long now = System.currentTimeMillis();
     int known = 0;
     for (Element each : wanted.allElements()) {
       Element current = existing.get(each.key());
       known += current == null ? 0 : 1;
-      if (current != null && NftElementWriter.isUpToDate(each, current)) {
+      if (current != null && writer.isUpToDate(each, current)) {
         tally.unchanged(1);
       } else if (each.endMs() <= now) {
         tally.refused(Reason.EXPIRED, () -> "the element has expired");
@@ -253,6 +261,9 @@ final class NftMapSync {
       } else if (!backends.accepts(each.data())) {
         tally.refused(
             Reason.UNKNOWN_BACKEND, () -> map.data().text(map.data().swapMarks(each.data())));
+      } else if (current != null && current.endMs() > each.endMs()) {
+        // A provisional element gets the replicated backend, but its client's last packet counts.
+        writes.add(new Element(each.key(), each.data(), current.timeoutMs(), current.endMs()));
       } else {
         writes.add(each);
       }
@@ -316,7 +327,7 @@ final class NftMapSync {
         ? "the element is missing from the local map"
         : "the local element ("
             + NftElementFormatter.formatValue(map, localElement)
-            + ") is older than the replicated one";
+            + ") is older than the replicated one, or was created before the restore";
   }
 
   /**
@@ -337,12 +348,12 @@ final class NftMapSync {
     // host makes that time inaccurate.
     for (int rechecks = 0; rechecks < MAX_RECHECKS; rechecks++) {
       List<Bytes> off =
-          written.stream().filter(each -> !isUpToDate(each)).map(Element::key).toList();
+          written.stream().filter(each -> !isUpToDate(each, writer)).map(Element::key).toList();
       writer.refreshCachedElementsFromKernel(off);
     }
     for (Element each : written) {
       Element current = existing.get(each.key());
-      if (isUpToDate(each)) {
+      if (isUpToDate(each, writer)) {
         tally.applied(1);
       } else if (current != null) {
         tally.mismatched(

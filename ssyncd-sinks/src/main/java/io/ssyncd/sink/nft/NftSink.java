@@ -20,6 +20,7 @@ import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftMaps;
 import io.ssyncd.source.nft.NftSource;
+import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -50,6 +51,7 @@ public final class NftSink implements SessionSink {
   private final BiPredicate<MapShape, Bytes> seenByPoller;
   private final NftWarningRechecker warningChecker;
   private final RecreatedNftMapDetector written;
+  private final ProvisionalNftElements provisional;
 
   /** The keys, by map, that were written from a replica that may have missed a clear or purge. */
   private final Map<String, Set<SessionKey>> restoredWithoutQuorum = new ConcurrentHashMap<>();
@@ -69,7 +71,9 @@ public final class NftSink implements SessionSink {
       NftConfig config,
       SharedNftConnection maps,
       RecreatedNftMapDetector written,
-      BiPredicate<MapShape, Bytes> seenByPoller) {
+      BiPredicate<MapShape, Bytes> seenByPoller,
+      ProvisionalNftElements provisional) {
+    this.provisional = provisional;
     this.maps = maps;
     this.scopes = new NftDestinationMapResolver(config);
     this.backends = new NftBackendSets(config.backends());
@@ -193,7 +197,8 @@ public final class NftSink implements SessionSink {
         new NftDesiredElements(map, order.table(), only, Optional.empty(), tally);
     return new NftMapSync(
             kernelMaps, map, order, wanted, key -> seenByPoller.test(map, key), Set.of(), tally)
-        .syncMap(backends.load(map, kernelMaps, tally::note));
+        .syncMap(
+            backends.load(map, kernelMaps, tally::note), provisional.startOf(map, order.table()));
   }
 
   /**
@@ -304,9 +309,12 @@ public final class NftSink implements SessionSink {
             key -> seenByPoller.test(map, key),
             restoredWithoutQuorum.getOrDefault(mapName, Set.of()),
             tally);
-    long elements = write.syncMap(valid);
+    provisional.onMapFound(map);
+    ProxyStart start = provisional.startOf(map, order.table());
+    long elements = write.syncMap(valid, start);
     ScopeReport report = tally.unchanged(changed.unchangedCount()).report();
     if (!order.dryRun()) {
+      start.onRestored(order.table(), report.scope()::equals);
       written.recordWrite(map, report.complete() ? recordsByKey : Map.of());
       write.updateSampleOfWrittenElements(written.sampleOfElementsWrittenTo(map));
       if (wanted.keysToLookUpInKernel().isEmpty()) {
@@ -383,6 +391,7 @@ public final class NftSink implements SessionSink {
     int count = scopes.countRecords(name, order.table());
     if (count > 0 && scopes.isMapSelectedInConfig(name)) {
       written.recordMissing(name);
+      provisional.onMapMissing(name);
     }
     String why =
         scopes.isMapSelectedInConfig(name)
@@ -416,6 +425,10 @@ public final class NftSink implements SessionSink {
           ClientDataRedactor.markAsPrivateText(report.examples().stream().findFirst().orElse("")));
     }
     return report;
+  }
+
+  SessionRecord correctIfProvisional(SessionRecord local, TableView table) {
+    return provisional.correct(local, table, backendsAtLastWrite.get(local.key().scopeName()));
   }
 
   boolean convertsXtRecentTableToNftMap(Scope sourceScope) {

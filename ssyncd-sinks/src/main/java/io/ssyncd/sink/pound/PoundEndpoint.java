@@ -207,6 +207,11 @@ public final class PoundEndpoint implements Endpoint {
     return sink;
   }
 
+  @Override
+  public Optional<SessionRecord> correctIfProvisional(SessionRecord local, TableView table) {
+    return Optional.of(sink.correctIfProvisional((HttpSession) local, table));
+  }
+
   /**
    * Handles an operator's {@code clear} command. The session socket cannot delete sessions, so this
    * method deletes nothing and returns an empty map. It re-reads Pound's sessions, so that a

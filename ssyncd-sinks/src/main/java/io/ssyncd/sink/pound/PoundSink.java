@@ -21,6 +21,7 @@ import io.ssyncd.source.pound.PoundControl;
 import io.ssyncd.source.pound.PoundFarm;
 import io.ssyncd.source.pound.PoundLink;
 import io.ssyncd.source.pound.PoundctlTool;
+import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,6 +30,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -86,6 +88,7 @@ public final class PoundSink implements SessionSink {
   private final LostPoundSessionTracker lost;
   private final PoundSessionCache poundSessions;
   private final PoundSessionSender writer;
+  private final ProvisionalPoundSessions provisional;
   private final RestoredSessionVerifier promotionReadBack;
   private volatile Consumer<List<Mutation>> changeListener = mutations -> {};
   private final ReentrantLock writeLock = new ReentrantLock();
@@ -132,6 +135,7 @@ public final class PoundSink implements SessionSink {
             link.mirror(), link.sessionsSentSinceLastDump(), link.timestampConverter());
     this.promotionReadBack = new RestoredSessionVerifier(link, feed, this::applySessionDump);
     this.writer = new PoundSessionSender(feed, poundSessions, link.timestampConverter(), control);
+    this.provisional = new ProvisionalPoundSessions(link, tool);
     this.catchUp = new PoundSessionDumpScheduler(link, writeLock);
     link.whenGone(lost::queueLostSessionForRewrite);
   }
@@ -202,6 +206,7 @@ public final class PoundSink implements SessionSink {
                   link.farm().readBy(pound.peer()),
                   description,
                   link.config().clock().clusterTimeMillis(),
+                  (local, replicated) -> false,
                   0,
                   changed::add,
                   new ScopeReport.Tally(scope))
@@ -243,8 +248,10 @@ public final class PoundSink implements SessionSink {
     applySessionDump(before);
     PoundFarm farm = link.farm().readBy(pound.peer());
     ScopeReport.Tally tally = new ScopeReport.Tally(scope);
+    BiPredicate<HttpSession, HttpSession> yields =
+        farm == null ? (local, replicated) -> false : provisional.forWrite(pound, farm);
     if (order.dryRun()) {
-      planWrite(order, null, farm, description, tally, before);
+      planWrite(order, null, farm, description, yields, tally, before);
     } else {
       // After a forward clock jump, all sessions must be written to Pound again. Read the clock's
       // offset before writing, and mark only that offset as handled afterwards. A second jump
@@ -257,9 +264,12 @@ public final class PoundSink implements SessionSink {
       boolean done = false;
       try {
         PoundWritePlan plan =
-            planWrite(order, incremental ? taken : null, farm, description, tally, before);
+            planWrite(order, incremental ? taken : null, farm, description, yields, tally, before);
         executePlan(plan, pound, description.config(), order, tally);
         done = true;
+        if (farm != null) {
+          provisional.startOf(pound).onRestored(order.table(), scope::equals);
+        }
         if (afterClockStep) {
           link.timestampConverter().resetClockStepDetection(clockErrorMs);
         }
@@ -291,6 +301,7 @@ public final class PoundSink implements SessionSink {
       @Nullable Set<HttpKey> keysToCompare,
       @Nullable PoundFarm farm,
       FarmFile.Description description,
+      BiPredicate<HttpSession, HttpSession> isProvisional,
       ScopeReport.Tally tally,
       Dump dumpBeforeWrite) {
     long now = link.config().clock().clusterTimeMillis();
@@ -309,6 +320,7 @@ public final class PoundSink implements SessionSink {
             farm,
             description,
             now,
+            isProvisional,
             refreshes,
             order.dryRun() ? key -> {} : changed::add,
             tally);
@@ -547,5 +559,9 @@ public final class PoundSink implements SessionSink {
   /** See {@link PoundControl#onPurged}. */
   void onSessionPurged(@Nullable HttpKey localKey) {
     control.ifPresent(socket -> socket.onPurged(localKey));
+  }
+
+  SessionRecord correctIfProvisional(HttpSession session, TableView table) {
+    return provisional.correct(session, table);
   }
 }

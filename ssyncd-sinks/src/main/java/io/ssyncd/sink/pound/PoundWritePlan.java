@@ -15,6 +15,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -39,6 +40,8 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
    * @param farm the configuration that Pound loaded, or null if it is unknown
    * @param description explains why Pound's configuration is unknown; reported if {@code farm} is
    *     null
+   * @param provisional tests whether Pound's session must yield to the replicated one, although it
+   *     is newer
    * @param refreshes the maximum number of sessions to rewrite only because Pound's copy has a
    *     slightly older timestamp
    * @param refused receives the keys of sessions that cannot be written yet
@@ -50,6 +53,7 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
       @Nullable PoundFarm farm,
       FarmFile.Description description,
       long nowMs,
+      BiPredicate<HttpSession, HttpSession> provisional,
       int refreshes,
       Consumer<HttpKey> refused,
       ScopeReport.Tally tally) {
@@ -66,12 +70,18 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
       if (inPound != null) {
         presentCount++;
       }
-      if (inPound != null
-          && isUpToDate(inPound, session, farm == null ? session : place.session())) {
+      HttpSession local = place.session();
+      if (inPound != null && local != null && provisional.test(inPound, local)) {
+        toWrite.merge(
+            local.key(),
+            ProvisionalPoundSessions.withLaterAccess(local, inPound),
+            PoundWritePlan::moreRecentlyUsedOf);
+        continue;
+      }
+      if (inPound != null && isUpToDate(inPound, session, farm == null ? session : local)) {
         upToDateCount++;
         continue;
       }
-      HttpSession local = place.session();
       Reason reason = farm == null ? null : farm.refusal(session, nowMs);
       if (farm == null || reason != null && reason != Reason.EXPIRED) {
         refused.accept(session.key());

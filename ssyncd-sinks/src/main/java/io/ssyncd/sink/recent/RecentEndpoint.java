@@ -4,14 +4,17 @@ import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Readiness;
+import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.sink.readiness.IpForwardingSettings;
 import io.ssyncd.sink.readiness.ReadinessPoller;
 import io.ssyncd.source.recent.JiffiesWatch;
 import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.source.recent.RecentSource;
+import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -21,6 +24,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.function.Function;
 import java.util.function.Predicate;
 
 /**
@@ -31,6 +35,7 @@ import java.util.function.Predicate;
 public final class RecentEndpoint implements Endpoint {
   private final RecentSource source;
   private final RecentSink sink;
+  private final ProvisionalRecentRows provisional;
   private final JiffiesWatch watch;
   private final KernelTables tables;
   private final RecentTableReadinessCheck check;
@@ -43,12 +48,17 @@ public final class RecentEndpoint implements Endpoint {
 
   /** Creates the reader and writer for the given xt_recent tables. */
   public RecentEndpoint(KernelTables tables) {
+    this(tables, ProxyStart.Factory::atBoot);
+  }
+
+  RecentEndpoint(KernelTables tables, Function<ProxyStart.Factory, ProxyStart> boot) {
+    this.provisional = new ProvisionalRecentRows(tables, boot);
     this.tables = tables;
     this.source = new RecentSource(tables);
     this.check =
         new RecentTableReadinessCheck(
             tables, new IpForwardingSettings(Path.of("/proc/sys/net")), System::nanoTime);
-    this.sink = new RecentSink(tables, check::forgetRemovedTables);
+    this.sink = new RecentSink(tables, check::forgetRemovedTables, provisional);
     this.readiness = new ReadinessPoller("the xt_recent tables", ReadinessPoller.INTERVAL, check);
     this.watch = new JiffiesWatch(tables.clock());
   }
@@ -61,6 +71,11 @@ public final class RecentEndpoint implements Endpoint {
   @Override
   public RecentSink sink() {
     return sink;
+  }
+
+  @Override
+  public Optional<SessionRecord> correctIfProvisional(SessionRecord local, TableView table) {
+    return provisional.correct((RecentEntry) local, table);
   }
 
   @Override

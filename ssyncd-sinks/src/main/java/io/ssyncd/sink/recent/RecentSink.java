@@ -15,6 +15,7 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.sink.ScopeFailures;
 import io.ssyncd.sink.ScopeWarnings;
 import io.ssyncd.source.recent.KernelTables;
+import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
@@ -56,16 +57,18 @@ public final class RecentSink implements SessionSink, AutoCloseable {
 
   private final RecentTableEraser eraser;
   private final Runnable onClear;
+  private final ProvisionalRecentRows provisional;
 
   /** Creates a sink that writes to the given tables. */
   public RecentSink(KernelTables tables) {
-    this(tables, () -> {});
+    this(tables, () -> {}, new ProvisionalRecentRows(tables, ProxyStart.Factory::none));
   }
 
   /**
    * Creates a sink that runs {@code onClear} each time the replicated state is cleared or restored.
    */
-  RecentSink(KernelTables tables, Runnable onClear) {
+  RecentSink(KernelTables tables, Runnable onClear, ProvisionalRecentRows provisional) {
+    this.provisional = provisional;
     this.onClear = onClear;
     this.tables = tables;
     this.formatDetector = new XtRecentCommandFormatDetector(tables);
@@ -124,8 +127,10 @@ public final class RecentSink implements SessionSink, AutoCloseable {
       throws IOException, InterruptedException, FencedException {
     SortedSet<String> present = listTables();
     SortedSet<String> names = tablesToWrite(order, present);
+    provisional.beforeWrite(names, present, order.table());
     RecentWriteExecutor executor =
-        new RecentWriteExecutor(tables, order, formatDetector, removals, warnings, emptied);
+        new RecentWriteExecutor(
+            tables, order, formatDetector, removals, warnings, emptied, provisional);
     List<ScopeReport> reports = new ArrayList<>();
     ScopeFailures failures = new ScopeFailures("table", "written");
     for (String name : names) {
@@ -148,6 +153,17 @@ public final class RecentSink implements SessionSink, AutoCloseable {
       }
     }
     failures.throwIfAny();
+    // Only these writes include all tables of a farm.
+    if (!order.dryRun() && (order.scopes().isEmpty() || order.isStandbySync())) {
+      names.retainAll(present);
+      if (executor.hasFoundRowOnWrongBackend()) {
+        // A client whose row was removed before its own table was written may have a new wrong row.
+        for (String name : names) {
+          ScopeReport unused = executor.write(name);
+        }
+      }
+      provisional.onRestored(names, order.table());
+    }
     return reports;
   }
 

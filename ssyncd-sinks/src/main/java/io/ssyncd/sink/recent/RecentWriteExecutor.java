@@ -17,6 +17,7 @@ import io.ssyncd.source.recent.KernelTable;
 import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentAddress;
 import io.ssyncd.source.recent.RecentRow;
+import io.ssyncd.source.recent.TablePolicy;
 import io.ssyncd.source.recent.XtRecentModule;
 import io.ssyncd.table.Staleness;
 import io.ssyncd.table.Staleness.Use;
@@ -24,8 +25,11 @@ import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -48,6 +52,8 @@ final class RecentWriteExecutor {
   private final EmptiedRecentTableDetector emptied;
 
   private final XtRecentModule module;
+  private final ProvisionalRecentRows provisional;
+  private boolean foundRowOnWrongBackend;
 
   /**
    * @param removals schedules the later removal of written rows
@@ -59,14 +65,16 @@ final class RecentWriteExecutor {
       XtRecentCommandFormatDetector formatDetector,
       RecentRowExpiryScheduler removals,
       ScopeWarnings warnings,
-      EmptiedRecentTableDetector emptied) {
+      EmptiedRecentTableDetector emptied,
+      ProvisionalRecentRows provisional) {
+    this.provisional = provisional;
     this.tables = tables;
     this.order = order;
     this.formatDetector = formatDetector;
     this.removals = removals;
     this.warnings = warnings;
     this.farmClients = NewestEntryByClient.of(order.table());
-    this.localClients = new UnreplicatedFarmClients(tables, order.table());
+    this.localClients = new UnreplicatedFarmClients(tables, order.table(), provisional);
     this.emptied = emptied;
 
     this.module = tables.module();
@@ -167,6 +175,8 @@ final class RecentWriteExecutor {
             farmClients::hasNewerEntryInOtherTable,
             findLocallySupersededEntries(entries, rows, moment),
             findLeftoversToRemove(table, authoritative, moment),
+            findRowsOnWrongBackend(table.name(), moment),
+            findEntriesWithMissingHits(table.name(), rows, moment, command),
             table,
             tables.clock().width(),
             authoritative,
@@ -194,6 +204,44 @@ final class RecentWriteExecutor {
     return order.isStandbySync() || order.dryRun()
         ? tally.report()
         : logWriteReport(tally.report(), command);
+  }
+
+  private Predicate<RecentRow> findRowsOnWrongBackend(
+      String table, @Nullable JiffiesMoment moment) {
+    Predicate<RecentRow> onWrongBackend =
+        provisional.rowsOnWrongBackend(table, moment, order.table());
+    return row -> {
+      boolean found = onWrongBackend.test(row);
+      foundRowOnWrongBackend |= found;
+      return found;
+    };
+  }
+
+  boolean hasFoundRowOnWrongBackend() {
+    return foundRowOnWrongBackend;
+  }
+
+  /** Returns what to write for the provisional rows that lack replicated hits. */
+  private Map<RecentAddress, RecentEntry> findEntriesWithMissingHits(
+      String table,
+      Map<RecentAddress, RecentRow> rows,
+      @Nullable JiffiesMoment moment,
+      XtRecentCommandFormat format) {
+    Map<RecentAddress, RecentEntry> merged = new HashMap<>();
+    if (format == XtRecentCommandFormat.RESTORE
+        || (format == XtRecentCommandFormat.STOCK
+            && tables.policy(table).hits() == TablePolicy.Hits.REPLAY)) {
+      Function<RecentRow, Optional<RecentEntry>> candidates =
+          provisional.candidatesIn(table, moment, order.table());
+      for (RecentRow row : rows.values()) {
+        candidates
+            .apply(row)
+            .map(local -> provisional.withReplicatedHits(local, order.table()))
+            .filter(entry -> entry.stamps() > row.stamps())
+            .ifPresent(entry -> merged.put(row.address(), entry));
+      }
+    }
+    return merged;
   }
 
   /**

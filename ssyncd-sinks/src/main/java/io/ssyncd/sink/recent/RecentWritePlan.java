@@ -144,6 +144,8 @@ final class RecentWritePlan {
    * @param supersededLocally tests whether the client has since used another of the farm's tables
    *     on this host
    * @param leftover tests whether a row without a replicated entry must be removed
+   * @param onWrongBackend tests whether a row is provisional and belongs in another table
+   * @param withMissingHits the entries to write for the provisional rows that lack replicated hits
    * @param table knows which rows ssyncd has read or written
    * @param authoritative whether a cached row that is missing from the kernel counts as deleted on
    *     purpose; true on the leader
@@ -159,6 +161,8 @@ final class RecentWritePlan {
       Predicate<RecentEntry> newerInOtherTable,
       Predicate<RecentEntry> supersededLocally,
       Predicate<RecentRow> leftover,
+      Predicate<RecentRow> onWrongBackend,
+      Map<RecentAddress, RecentEntry> withMissingHits,
       KernelTable table,
       JiffiesWidth width,
       boolean authoritative,
@@ -201,7 +205,9 @@ final class RecentWritePlan {
       plan.addSlotCandidateIfEligible(entry, address, row, context, candidates);
     }
     for (RecentRow row : unknown.values()) {
-      if (context.leftover().test(row) || context.hasClientMovedToAnotherBackend(row)) {
+      if (context.leftover().test(row)
+          || context.onWrongBackend().test(row)
+          || context.hasClientMovedToAnotherBackend(row)) {
         plan.stale.add(row.address());
         plan.deletedRowCount++;
         continue;
@@ -244,6 +250,18 @@ final class RecentWritePlan {
       @Nullable RecentRow row,
       PlanContext context,
       List<TableSlotCandidate> candidates) {
+    if (row != null && context.onWrongBackend().test(row)) {
+      movedClientCount++;
+      stale.add(address);
+      return;
+    }
+    RecentEntry merged = context.withMissingHits().get(address);
+    if (merged != null) {
+      candidates.add(
+          new TableSlotCandidate(
+              merged.lastSeenMs(), address, row, merged, RowComparisonResult.TIMESTAMP_DIFFERS));
+      return;
+    }
     RowComparisonResult status = compareEntryWithKernelRow(entry, row, context);
     if (status == RowComparisonResult.SKIPPED
         && row != null

@@ -15,6 +15,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /**
  * Finds clients that changed their backend on this host while the change could not be replicated.
@@ -24,9 +25,11 @@ import java.util.Optional;
 final class UnreplicatedFarmClients {
   private final KernelTables tables;
   private final TableView state;
+  private final ProvisionalRecentRows provisional;
   private final Map<String, Map<Bytes, Long>> lastSeenMsByFarm = new HashMap<>();
 
-  UnreplicatedFarmClients(KernelTables tables, TableView state) {
+  UnreplicatedFarmClients(KernelTables tables, TableView state, ProvisionalRecentRows provisional) {
+    this.provisional = provisional;
     this.tables = tables;
     this.state = state;
   }
@@ -52,6 +55,7 @@ final class UnreplicatedFarmClients {
 
   private void collect(String table, JiffiesMoment moment, Map<Bytes, Long> clients)
       throws IOException {
+    Predicate<RecentRow> onWrongBackend = provisional.rowsOnWrongBackend(table, moment, state);
     for (RecentRow row : readIfPresent(table)) {
       RecentKey key = new RecentKey(table, row.address().toBytes());
       long seenMs = moment.toWallMs(row.lastSeen()) - moment.tickMs() - 1;
@@ -60,7 +64,8 @@ final class UnreplicatedFarmClients {
       if (row.ttl() != 0
           && !use.equals(Staleness.Use.RESTORED)
           && (replicated == null || seenMs > replicated.usedMs())
-          && !Staleness.of(state, key, use).wasDeletedSinceUse()) {
+          && !Staleness.of(state, key, use).wasDeletedSinceUse()
+          && !onWrongBackend.test(row)) {
         clients.merge(key.address(), seenMs, Math::max);
       }
     }

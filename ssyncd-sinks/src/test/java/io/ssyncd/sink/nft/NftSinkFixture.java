@@ -16,6 +16,7 @@ import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftConfig.RecentTables;
 import io.ssyncd.source.nft.NftEntry;
+import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
@@ -25,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.BeforeEach;
 
@@ -43,6 +45,7 @@ abstract class NftSinkFixture {
   Predicate<Bytes> isSeen = seen::contains;
   final long now = System.currentTimeMillis();
   MapShape clients = shape(CLIENTS, "1", FieldType.IPV4_ADDR, 0);
+  Function<ProxyStart.Factory, ProxyStart> boot = ProxyStart.Factory::none;
   NftSink sink;
 
   @BeforeEach
@@ -62,7 +65,11 @@ abstract class NftSinkFixture {
             fromRecent);
     SharedNftConnection shared = new SharedNftConnection(() -> kernel);
     return new NftSink(
-        config, shared, new RecreatedNftMapDetector(shared), (map, key) -> isSeen.test(key));
+        config,
+        shared,
+        new RecreatedNftMapDetector(shared),
+        (map, key) -> isSeen.test(key),
+        new ProvisionalNftElements(boot));
   }
 
   static MapShape shape(String name, String identity, FieldType key, int size) {

@@ -18,6 +18,7 @@ import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftEntry;
 import io.ssyncd.source.nft.NftMaps;
+import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
@@ -70,7 +71,13 @@ class RealMapsTest {
             Map.of("inet shop served", "inet shop backends"),
             Map.of());
     SharedNftConnection shared = new SharedNftConnection(this::open);
-    sink = new NftSink(config, shared, new RecreatedNftMapDetector(shared), (map, key) -> false);
+    sink =
+        new NftSink(
+            config,
+            shared,
+            new RecreatedNftMapDetector(shared),
+            (map, key) -> false,
+            new ProvisionalNftElements(ProxyStart.Factory::none));
   }
 
   @AfterEach

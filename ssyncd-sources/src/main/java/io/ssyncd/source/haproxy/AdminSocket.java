@@ -37,6 +37,8 @@ public final class AdminSocket implements Closeable {
   private static final Pattern SECTION =
       Pattern.compile("^\\S+: \\[.*] id=(\\S+) .*\\bflags=0x(\\p{XDigit}{1,8})\\b");
 
+  private static final Pattern UPTIME = Pattern.compile("(?m)^Uptime_sec: (\\d{1,12})$");
+
   private final PeerSocket socket;
   private final ByteBuffer input = ByteBuffer.allocate(PeerProtocol.MAX_MESSAGE_BYTES);
 
@@ -80,6 +82,19 @@ public final class AdminSocket implements Closeable {
       }
     }
     throw new IOException("it belongs to another HAProxy process than haproxy.peer");
+  }
+
+  Duration uptime() throws IOException, InterruptedException {
+    Matcher seconds = UPTIME.matcher(run("show info"));
+    if (!seconds.find()) {
+      throw new IOException("the output of \"show info\" lacks Uptime_sec");
+    }
+    return Duration.ofSeconds(Long.parseLong(seconds.group(1)));
+  }
+
+  /** Returns whether ssyncd has filled this process's tables and ended its hold. */
+  boolean isFilled() throws IOException, InterruptedException {
+    return run("get var proc.ssyncd_filled").contains("value=<1>");
   }
 
   public String run(String command) throws IOException, InterruptedException {

@@ -46,6 +46,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
 
   private final HaproxyConfig config;
   private final ChangePublisher publisher;
+  private final ProvisionalEntries provisional;
   private final AtomicLong connections = new AtomicLong();
   private final AtomicLong malformed = new AtomicLong();
   private volatile @Nullable Thread thread;
@@ -63,6 +64,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   public HaproxyLink(HaproxyConfig config) {
     this.config = config;
     this.publisher = new ChangePublisher(config);
+    this.provisional = new ProvisionalEntries(config);
   }
 
   /**
@@ -91,15 +93,12 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   private Duration connectAndServe(Consumer<LocalTables> whileIdle) throws InterruptedException {
     try (PeerSocket socket = new PeerSocket(config.peer())) {
       socket.connect(config);
-      LocalTables tables = new LocalTables(config, publisher, previousTables);
+      LocalTables tables = new LocalTables(config, publisher, provisional, previousTables);
+      boolean onlyPeer = inspectProcess(/* firstConnection= */ previousTables == null);
       previousTables = tables;
       PeerConnection opened =
           new PeerConnection(
-              config,
-              socket,
-              publisher,
-              new PeerSession(tables, recovery, isOnlyPeer()),
-              dictionary);
+              config, socket, publisher, new PeerSession(tables, recovery, onlyPeer), dictionary);
       connections.incrementAndGet();
       log.debug("Connected to HAProxy at {}.", config.peerText());
       update(opened, problem);
@@ -128,13 +127,18 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     return REDIAL_DELAY_AFTER_ERROR;
   }
 
-  private boolean isOnlyPeer() throws InterruptedException {
+  /** Returns whether ssyncd is HAProxy's only remote peer. */
+  private boolean inspectProcess(boolean firstConnection) throws InterruptedException {
     SocketAddress address = config.adminSocket();
     if (address == null) {
       return false;
     }
     try (AdminSocket admin = AdminSocket.open(address)) {
-      return admin.findConnectedSection().remotePeers() == 1;
+      AdminSocket.PeersSection section = admin.findConnectedSection();
+      if (firstConnection) {
+        provisional.onFirstConnection(admin.isFilled(), section.transferComplete(), admin.uptime());
+      }
+      return section.remotePeers() == 1;
     } catch (IOException e) {
       // The readiness check reports a lasting failure.
       log.debug("HAProxy's peers could not be listed: {}", e.toString());
@@ -248,6 +252,10 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   /** Returns the replicated state on the leader, and null on other members. */
   public @Nullable TableView stateIfIngesting() {
     return isIngesting() ? publisher.state() : null;
+  }
+
+  public ProvisionalEntries provisionalEntries() {
+    return provisional;
   }
 
   public long fullReadCount() {

@@ -36,6 +36,7 @@ public final class LocalTables {
 
   private final HaproxyConfig config;
   private final ChangePublisher publisher;
+  private final ProvisionalEntries provisional;
   private final ByteBuffer scratch = ByteBuffer.allocate(PeerProtocol.MAX_MESSAGE_BYTES);
   private final Map<Scope, TableMirror> mirrors = new ConcurrentHashMap<>();
   private final Set<String> sharedNames = ConcurrentHashMap.newKeySet();
@@ -80,11 +81,27 @@ public final class LocalTables {
   /** Whether ssyncd itself closed the previous connection. Set before the first read. */
   boolean sameProcess;
 
-  LocalTables(HaproxyConfig config, ChangePublisher publisher, @Nullable LocalTables predecessor) {
+  LocalTables(
+      HaproxyConfig config,
+      ChangePublisher publisher,
+      ProvisionalEntries provisional,
+      @Nullable LocalTables predecessor) {
+    this.provisional = provisional;
     this.config = config;
     this.publisher = publisher;
     this.predecessor = predecessor;
     this.connectedMs = config.nowMs();
+  }
+
+  void onStartedEmpty() {
+    if (!startedEmpty && !sameProcess && !written) {
+      provisional.onStartedEmpty();
+    }
+    startedEmpty = true;
+  }
+
+  public ProvisionalEntries provisionalEntries() {
+    return provisional;
   }
 
   /** Returns whether the connection has ended, so that the tables describe a previous process. */

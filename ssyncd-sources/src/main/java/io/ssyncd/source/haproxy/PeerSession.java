@@ -141,7 +141,7 @@ final class PeerSession implements PeerDecoder.Listener {
       // HAProxy reports nothing until it has a response. "Partial" lets it ask its other peers too,
       // but a reload in the next five seconds then transfers no entries.
       mayBeReloading = false;
-      tables.startedEmpty = true;
+      tables.onStartedEmpty();
       sendBarrier(onlyPeer ? PeerProtocol.RESYNC_FINISHED : PeerProtocol.RESYNC_PARTIAL);
     } else if (code == PeerProtocol.RESYNC_CONFIRM) {
       barriersPassed = Math.min(barriersPassed + 1, barriersSent);

@@ -87,6 +87,16 @@ public final class PeerWriter implements AutoCloseable {
    * @param nowMs the current time, from which the entry's remaining lifetime is calculated
    */
   public void put(StickEntry entry, long nowMs) throws IOException, InterruptedException {
+    put(entry, nowMs, LocalEntry.Origin.SENT);
+  }
+
+  /** Like {@link #put}, for an entry with data of local clients that must still be replicated. */
+  public void putMerged(StickEntry entry, long nowMs) throws IOException, InterruptedException {
+    put(entry, nowMs, LocalEntry.Origin.LIVE);
+  }
+
+  private void put(StickEntry entry, long nowMs, LocalEntry.Origin origin)
+      throws IOException, InterruptedException {
     TableMirror mirror = tables().mirror(entry.key().scope());
     if (entry.layout().storesServer && entry.server().length() == 0) {
       LocalEntry before = mirror.get(entry.key());
@@ -98,7 +108,7 @@ public final class PeerWriter implements AutoCloseable {
     int expireMs = entry.layout().expireMs();
     long lifetimeMs = Math.min(expireMs, Math.max(1, entry.usedMs() + expireMs - nowMs));
     session.encoder.update(mirror.definition, entry, (int) lifetimeMs, nowMs);
-    tables().put(mirror, new LocalEntry(entry, LocalEntry.Origin.SENT));
+    tables().put(mirror, new LocalEntry(entry, origin));
     afterChange(entry.key());
   }
 

@@ -110,6 +110,36 @@ public final class StickEntry {
     return new StickEntry(key, target, usedMs, server, converted);
   }
 
+  /**
+   * Combines this provisional entry with the replicated one, which must have the same layout. The
+   * replicated server and tags win where they are set. Each counter and rate keeps the higher
+   * value, so that no ban is lost and a repeated merge changes nothing.
+   *
+   * @param keepServer whether this entry's server stays, because the replicated one is down
+   */
+  StickEntry mergeWith(StickEntry replicated, boolean keepServer, long mergedUseMs) {
+    long[] merged = values.clone();
+    for (TableLayout.Field field : layout.fields) {
+      DataType type = field.type();
+      for (int i = field.offset();
+          i < field.end() && isReplicated(type, layout);
+          i += type.width()) {
+        boolean replicatedWins =
+            type.isRate()
+                ? replicated.rateAt(mergedUseMs, field, i) > rateAt(mergedUseMs, field, i)
+                : Long.compareUnsigned(replicated.values[i], type.isTag() ? 0 : values[i]) > 0;
+        if (replicatedWins) {
+          System.arraycopy(replicated.values, i, merged, i, type.width());
+        }
+      }
+    }
+    return replicated.hasServer()
+            && !server.equals(replicated.server)
+            && !(keepServer && hasServer())
+        ? new StickEntry(key, layout, mergedUseMs, replicated.server, merged)
+        : new StickEntry(key, layout, mergedUseMs, server, serverId, merged);
+  }
+
   /** How much two versions of an entry differ, in ascending order. */
   enum Difference {
     NONE,
@@ -159,7 +189,7 @@ public final class StickEntry {
       if (type != DataType.SERVER_KEY && isReplicated(type, layout)) {
         StringJoiner numbers = new StringJoiner(",");
         for (int i = field.offset(); i < field.end(); i += type.width()) {
-          numbers.add(Long.toUnsignedString(type.isRate() ? rateAtLastUse(field, i) : values[i]));
+          numbers.add(Long.toUnsignedString(type.isRate() ? rateAt(usedMs, field, i) : values[i]));
         }
         text.add(type.word() + (type.isRate() ? "(" + field.periodMs() + ")=" : "=") + numbers);
       }
@@ -168,8 +198,8 @@ public final class StickEntry {
   }
 
   /** Weights each period's count by the part of that period that is inside the sliding window. */
-  private long rateAtLastUse(TableLayout.Field field, int index) {
-    double periods = Math.max(0, usedMs - values[index]) / (double) Math.max(1, field.periodMs());
+  private long rateAt(long timeMs, TableLayout.Field field, int index) {
+    double periods = Math.max(0, timeMs - values[index]) / (double) Math.max(1, field.periodMs());
     return Math.round(
         periods < 1
             ? values[index + 1] + values[index + 2] * (1 - periods)

@@ -153,9 +153,11 @@ final class NftMapRegistry {
       return;
     }
     trackers.put(map.name(), new NftMapTracker(map, reporter, clock, config.refreshPercent()));
+    // Tested for every new map, because the endpoint learns of the map through this call.
+    boolean recreatedSinceWrite = wasRecreated.test(map);
     int replicatedCount =
         reporter.table().counts().getOrDefault(new Scope(Kind.NFT, map.name()), 0);
-    if ((!beforeFirstDiscovery || wasRecreated.test(map)) && replicatedCount > 0) {
+    if ((!beforeFirstDiscovery || recreatedSinceWrite) && replicatedCount > 0) {
       String text =
           "The nftables map "
               + map.name()

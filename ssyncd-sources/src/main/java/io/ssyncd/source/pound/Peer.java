@@ -25,6 +25,13 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
    */
   private static final AtomicLong UNKNOWN_PROCESS_COUNTER = new AtomicLong();
 
+  /** Returns when the worker started with an empty session table, in wall-clock milliseconds. */
+  public long startedAtMs() {
+    return process.pid() == 0
+        ? configuredAtMs
+        : process.estimateStartTimeMs().orElse(configuredAtMs);
+  }
+
   /**
    * Identifies the Pound process at the other end of a Unix socket, from the socket's peer
    * credentials.

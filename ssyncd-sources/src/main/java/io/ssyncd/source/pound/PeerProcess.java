@@ -77,6 +77,11 @@ public record PeerProcess(long pid, long startTicks) {
     return estimateBootTimeMs().map(boot -> boot + ticks * (1000 / TICKS_PER_SECOND));
   }
 
+  /** Returns when this process started, in wall-clock milliseconds, or empty if that is unknown. */
+  Optional<Long> estimateStartTimeMs() {
+    return estimateBootTimeMs().map(boot -> boot + startTicks * (1000 / TICKS_PER_SECOND));
+  }
+
   /**
    * Estimates when Pound read pound.cfg, in clock ticks since boot. Pound runs as a monitor
    * (parent) process that forks a worker.

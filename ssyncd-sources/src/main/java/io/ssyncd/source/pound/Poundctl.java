@@ -4,6 +4,7 @@ import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.log.process.ProcessLauncher;
 import io.ssyncd.session.Bytes;
+import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.program.ProgramFile;
 import java.io.IOException;
 import java.io.InputStream;
@@ -12,10 +13,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Predicate;
 
 /**
  * Lists Pound's sessions by running {@code poundctl -X} against its control socket. The list has
@@ -94,6 +97,23 @@ public final class Poundctl {
       throws IOException, InterruptedException {
     return run(
         List.of("-X", "-C"), from -> PoundctlStatusParser.parseDisabledFlags(from, maxOutputBytes));
+  }
+
+  /**
+   * Returns a test for the sessions whose backend Pound now considers dead. The sessions must use
+   * pound.cfg positions. Throws in the same cases as {@link #list}.
+   */
+  public Predicate<HttpSession> readDeadBackends() throws IOException, InterruptedException {
+    Set<PoundctlStatusParser.PoundComponentIndexes> dead =
+        run(
+            List.of("-X", "-C"),
+            from -> PoundctlStatusParser.parseDeadBackends(from, maxOutputBytes));
+    return session ->
+        dead.contains(
+            new PoundctlStatusParser.PoundComponentIndexes(
+                (int) session.key().listener(),
+                (int) session.key().service(),
+                (int) session.backend()));
   }
 
   /** Runs a poundctl command and discards its output. Throws in the same cases as {@link #list}. */

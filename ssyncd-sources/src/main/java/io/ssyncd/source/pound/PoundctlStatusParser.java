@@ -5,8 +5,11 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +55,20 @@ final class PoundctlStatusParser {
    */
   static Map<PoundComponentIndexes, Boolean> parseDisabledFlags(InputStream from, long maxBytes)
       throws IOException {
+    return parse(from, maxBytes, backend -> {});
+  }
+
+  /** Returns the backends to which Pound could not connect. */
+  static Set<PoundComponentIndexes> parseDeadBackends(InputStream from, long maxBytes)
+      throws IOException {
+    Set<PoundComponentIndexes> dead = new HashSet<>();
+    var unused = parse(from, maxBytes, dead::add);
+    return dead;
+  }
+
+  private static Map<PoundComponentIndexes, Boolean> parse(
+      InputStream from, long maxBytes, Consumer<PoundComponentIndexes> onDeadBackend)
+      throws IOException {
     Map<PoundComponentIndexes, Boolean> parts = new LinkedHashMap<>();
     InputStream in = new BufferedInputStream(from);
     long bytesRead = 0;
@@ -77,6 +94,9 @@ final class PoundctlStatusParser {
         int backend = Integer.parseInt(at.group(1));
         parts.put(
             new PoundComponentIndexes(listener, service, backend), at.group(2).equals("DISABLED"));
+        if (line.contains(" alive=\"DEAD\" ")) {
+          onDeadBackend.accept(new PoundComponentIndexes(listener, service, backend));
+        }
       }
       complete = line.equals("</pound>");
     }

@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -43,7 +44,7 @@ public final class KernelTable {
    */
   private WriteOrder.@Nullable Fence leaderFence;
 
-  private long recreations;
+  private final AtomicLong recreations = new AtomicLong();
 
   private final RestoredRows restored;
 
@@ -81,7 +82,7 @@ public final class KernelTable {
     }
     handle = files.sight(name);
     if (last != null) {
-      recreations++;
+      recreations.incrementAndGet();
       last.close();
     }
     return last != null;
@@ -89,7 +90,12 @@ public final class KernelTable {
 
   /** Returns a number that changes when the kernel destroys the table. */
   public long generation() {
-    return recreations + (wasRemovedFromKernelSinceOpened() ? 1 : 0);
+    return recreations.get() + (wasRemovedFromKernelSinceOpened() ? 1 : 0);
+  }
+
+  /** Returns the {@link #generation} of the cached rows. Needs no lock. */
+  public long cachedGeneration() {
+    return recreations.get();
   }
 
   boolean wasRemovedFromKernelSinceOpened() {
@@ -116,7 +122,7 @@ public final class KernelTable {
 
   /** Closes the handle that is used to detect re-creation of the kernel table. */
   public void letGo() throws IOException {
-    recreations = generation();
+    recreations.set(generation());
     TableFiles.Sight last = handle;
     handle = null;
     if (last != null) {
