@@ -195,15 +195,8 @@ final class StickTableWrite {
       return false;
     }
     LocalEntry local = haproxy.get(replicated.key());
-    StickEntry merged = mergeIfProvisional(replicated, local);
-    StickEntry needed =
-        merged == null
-            ? convertIfNeeded(replicated, local, /* replacePlaceholder= */ true)
-            : merged;
-    if (local != null && local.entry().equals(merged)) {
-      merged = null;
-      needed = null;
-    }
+    StickEntry needed = convertIfNeeded(replicated, local, /* replacePlaceholder= */ true);
+    boolean merged = needed != null && mergeIfProvisional(replicated, local) != null;
     if (needed == null && local != null && fits && hasOutdatedServerId(local)) {
       needed = local.entry().withServerId(0);
     }
@@ -220,10 +213,10 @@ final class StickTableWrite {
       tally.planned("write", () -> describe(record.key()));
       return false;
     }
-    if (merged == null) {
-      put(needed);
+    if (merged) {
+      haproxy.putMerged(withLocalServerId(needed), nowMs);
     } else {
-      haproxy.putMerged(withLocalServerId(merged), nowMs);
+      put(needed);
     }
     return true;
   }
@@ -280,6 +273,10 @@ final class StickTableWrite {
   /** Returns the entry in the local layout, or null if HAProxy has it or a newer version. */
   private @Nullable StickEntry convertIfNeeded(
       StickEntry replicated, @Nullable LocalEntry local, boolean replacePlaceholder) {
+    StickEntry merged = mergeIfProvisional(replicated, local);
+    if (local != null && merged != null) {
+      return merged.equals(local.entry()) ? null : merged;
+    }
     StickEntry converted = replicated.convertTo(layout, local == null ? null : local.entry());
     if (local == null
         || (replacePlaceholder && haproxy.tables().isPlaceholder(local.entry(), converted))) {
