@@ -47,6 +47,7 @@ class VerifiedHandoverTest {
   private final Set<String> ignoringTrackFile = ConcurrentHashMap.newKeySet();
   private final Set<String> failingOnVip = ConcurrentHashMap.newKeySet();
   private volatile String holder = "";
+  private boolean probesStandbys = true;
 
   /** Starts the members with a serving. The probe "down" fails everywhere. */
   private void start(boolean withProbes, String... names) throws Exception {
@@ -91,7 +92,8 @@ class VerifiedHandoverTest {
         "",
         "/" + name,
         List.of(),
-        Probe.TIMEOUT);
+        Probe.TIMEOUT,
+        probesStandbys);
   }
 
   private void moveVip(InetAddress vip) {
@@ -264,6 +266,16 @@ class VerifiedHandoverTest {
         .untilAsserted(cluster.node("a").verifiedHandovers()::requireIdle);
     assertThat(cluster.log.transfers()).containsExactly("b", "a");
     assertServing("a");
+  }
+
+  @Test
+  void aServiceThatStartsOnPromotionGetsMoreTime() throws Exception {
+    probesStandbys = false;
+    start(true, "a", "b", "c");
+    failingOnVip.add("b");
+    var unused = keepalived.schedule(Duration.ofMillis(2_500), failingOnVip::clear);
+    assertThat(switchTo("b").outcome()).isEqualTo(Outcome.PASSED);
+    assertServing("b");
   }
 
   @Test

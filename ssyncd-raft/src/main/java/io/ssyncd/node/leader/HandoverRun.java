@@ -458,6 +458,12 @@ final class HandoverRun {
       boolean datasets =
           readinessOf(self()).subjects().keySet().stream()
               .anyMatch(name -> name.startsWith("dataset "));
+      // A service that standbys do not run needs time to start.
+      boolean startsOnPromotion = !baseline.probes().stream().allMatch(Probe::standbys);
+      long startupTime =
+          Math.max(
+              datasets ? DATASET_INTERRUPTION : 0,
+              startsOnPromotion ? handovers.settings().deadline() : 0);
       boolean outdated = !trials.isSupportedBy(from) || !trials.isSupportedBy(to);
       HandoverVerification verification =
           new HandoverVerification(
@@ -465,9 +471,7 @@ final class HandoverRun {
               from,
               to,
               baseline.probes().stream().map(Probe::name).collect(Collectors.toSet()),
-              (datasets ? DATASET_INTERRUPTION : limit)
-                  + baseline.latency()
-                  + (outdated ? STATUS_DELAY : 0),
+              Math.max(limit, startupTime) + baseline.latency() + (outdated ? STATUS_DELAY : 0),
               now());
       prober = Objects.requireNonNullElse(baseline.bystander(), from);
       long nextRoundAt = now();

@@ -502,18 +502,21 @@ public final class LeadershipPolicy {
      * A member that had a claim to the VIP keeps it until the next leader takes it. Otherwise the
      * VIP would pass through a third host or, behind the strict gate, be on no host. A member that
      * serves fewer clients than another keeps it for only a second. After a failed handover to this
-     * member, clients are probably not served, so it does not wait to be preempted.
+     * member, clients are probably not served, so it releases the VIP through FAULT as soon as the
+     * next leader is promoted. Preemption can take seconds.
      */
     private void keepVip() {
       if (!settings.vipFollowsLeader() || state.claimedVipAt == NEVER) {
         return;
       }
       long limit = othersServeMore() ? SECOND : settings.deadline() + PREEMPTION_TIME;
-      boolean serves = vip.here() && !own.readinessFor(MemberReadiness.HANDOVER).isProblem();
       if (vip.absent()
           || now - state.claimedVipAt >= limit
-          || now - state.otherLeaderPromotedSince >= (serves ? PREEMPTION_TIME : 0)) {
+          || now - state.otherLeaderPromotedSince >= (vip.here() ? PREEMPTION_TIME : 0)) {
         state.claimedVipAt = NEVER;
+      } else if (state.otherLeaderPromotedSince != NEVER
+          && own.readinessFor(MemberReadiness.HANDOVER).isProblem()) {
+        track(FORCE_FAULT, "the handover to this member failed, so it releases the VIP");
       } else {
         track(DEGRADED, "this member is keeping the VIP until the next leader takes it");
       }
