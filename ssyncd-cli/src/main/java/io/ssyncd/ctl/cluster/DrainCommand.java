@@ -22,9 +22,9 @@ import picocli.CommandLine.Option;
     },
     footer = {
       "",
-      "The daemon keeps running if no member takes over in time, if the new leader does",
-      "not take the VIP or fails a probe, or if the remaining members would have no",
-      "quorum. If leadership follows the VIP, move the VIP to another host first.",
+      "The daemon keeps running if no member takes over in time, if the new leader",
+      "does not take the VIP or fails a probe, or if the remaining members would have",
+      "no quorum. If leadership follows the VIP, move the VIP to another host first.",
       "",
       "Examples:",
       "  ssyncdctl drain                run before you shut down this host",
