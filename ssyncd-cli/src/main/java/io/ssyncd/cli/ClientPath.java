@@ -26,7 +26,7 @@ public record ClientPath(String state, String text) {
       return new ClientPath(
           "unchecked",
           "The path to clients is unchecked, because "
-              + (all.isEmpty() ? "no probes are configured." : "no probe has a result."));
+              + (all.isEmpty() ? "no probes are configured." : "no probe is passing."));
     }
     List<String> unchecked = names(all, probe -> !probe.isPassing(), ProbeView::member);
     return unchecked.isEmpty()
@@ -35,7 +35,7 @@ public record ClientPath(String state, String text) {
             "partly-checked",
             "The path to clients is not fully checked on "
                 + StatusSummary.joinNames(unchecked)
-                + ". The probes that ran have passed.");
+                + ".");
   }
 
   public boolean isFailing() {

@@ -185,7 +185,7 @@ class LayoutsTest {
     assertThat(headline(probed("passing", "passing", "unchecked"), ExitCode.OK))
         .contains("not fully checked on lb3.");
     assertThat(headline(probed("unchecked", "unchecked", "unchecked"), ExitCode.OK))
-        .endsWith("The path to clients is unchecked, because no probe has a result.");
+        .endsWith("The path to clients is unchecked, because no probe is passing.");
     assertThat(headline(probed("failing", "failing", "failing"), ExitCode.DEGRADED))
         .startsWith("DEGRADED: The probe web fails on all balancers")
         .doesNotContain("Ready to take over");

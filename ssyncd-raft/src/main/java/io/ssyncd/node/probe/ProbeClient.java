@@ -197,7 +197,7 @@ final class ProbeClient {
       if (cookieJars.size() >= MAX_COOKIE_JARS) {
         cookieJars.clear(); // Only reloads and changed addresses leave this many behind.
       }
-      if (status < 500) {
+      if (probe.expects(status)) {
         cookieJars.put(target, cookies);
       } else {
         // The session must not tie the probe to a broken backend.

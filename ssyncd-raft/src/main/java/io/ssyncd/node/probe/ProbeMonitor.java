@@ -74,6 +74,7 @@ public final class ProbeMonitor implements AutoCloseable {
   private final NodeLoop thread;
   private final Map<Probe, Watch> watches = new LinkedHashMap<>();
   private volatile List<ProbeReport> reports = List.of();
+  private volatile Map<String, Readiness> subjects = Map.of();
   private volatile @Nullable Bytes encodedReports;
 
   public ProbeMonitor(ProbeRunner runner, Context context) {
@@ -101,13 +102,6 @@ public final class ProbeMonitor implements AutoCloseable {
 
   /** Returns a readiness subject for each probe that makes this member unready. */
   public Map<String, Readiness> readiness() {
-    Map<String, Readiness> subjects = new TreeMap<>();
-    for (ProbeReport report : reports) {
-      if (report.state() == State.NOT_READY) {
-        subjects.put(
-            ProbeOverview.subjectOf(report.probe()), Readiness.unavailable(report.detail()));
-      }
-    }
     return subjects;
   }
 
@@ -137,12 +131,38 @@ public final class ProbeMonitor implements AutoCloseable {
 
   private void publish() {
     reports = watches.values().stream().map(Watch::report).toList();
+    subjects = findSubjects();
     encodedReports = runner.probes().isEmpty() ? null : ProbeCodec.encodeReports(reports);
     context
         .onBeingProbed()
         .accept(
             watches.values().stream().noneMatch(watch -> watch.serving)
                 && watches.values().stream().anyMatch(watch -> watch.running || watch.compared));
+  }
+
+  /**
+   * A member that has an outage also counts the probes that it fails and that make all other
+   * balancers unready. Each member would otherwise have a fault that the other lacks, and a leader
+   * whose proxy is down would not hand over.
+   */
+  private Map<String, Readiness> findSubjects() {
+    boolean hasOutage =
+        reports.stream().anyMatch(report -> report.state() == State.NOT_READY)
+            || context.readiness().get().subjects().entrySet().stream()
+                .anyMatch(
+                    each ->
+                        each.getValue().isProblem()
+                            && each.getValue().impact() == Readiness.Impact.OUTAGE
+                            && !each.getKey().equals(MemberReadiness.CLUSTER)
+                            && !each.getKey().startsWith(ProbeOverview.subjectOf("")));
+    Map<String, Readiness> found = new TreeMap<>();
+    for (Watch watch : watches.values()) {
+      ProbeReport report = watch.report();
+      if (report.state() == State.NOT_READY || (hasOutage && watch.failsLikeUnreadyPeers())) {
+        found.put(ProbeOverview.subjectOf(report.probe()), Readiness.unavailable(report.detail()));
+      }
+    }
+    return found;
   }
 
   /** Runs the rounds of one probe, one at a time. */
@@ -169,6 +189,9 @@ public final class ProbeMonitor implements AutoCloseable {
     /** Whether another balancer is failing, and therefore has this one probed for comparison. */
     private boolean compared;
 
+    /** Whether this probe makes each other balancer unready that it is checked on. */
+    private boolean allPeersUnready;
+
     Watch(Probe probe) {
       this.probe = probe;
       this.checksum = ProbeCodec.checksum(probe);
@@ -186,6 +209,10 @@ public final class ProbeMonitor implements AutoCloseable {
           listener.coversVip(),
           verdict.vipPassedBefore(),
           certificate);
+    }
+
+    boolean failsLikeUnreadyPeers() {
+      return verdict.failedLastRound() && allPeersUnready;
     }
 
     void startRound() {
@@ -323,6 +350,13 @@ public final class ProbeMonitor implements AutoCloseable {
       List<ProbeReport> theirs =
           others.stream().flatMap(each -> findReport(each).stream()).toList();
       compared = probe.vip().isPresent() && theirs.stream().anyMatch(ProbeMonitor::isFailing);
+      List<State> states =
+          others.stream()
+              .filter(member -> !member.readiness().isInMaintenance())
+              .flatMap(member -> findReport(member).stream())
+              .map(ProbeReport::state)
+              .toList();
+      allPeersUnready = !states.isEmpty() && states.stream().allMatch(State.NOT_READY::equals);
       if (theirs.stream().anyMatch(ProbeReport::vipPassedBefore)) {
         verdict.onVipPassed();
       }

@@ -47,6 +47,10 @@ final class ProbeVerdict {
     return state == State.NOT_READY && passes > 0;
   }
 
+  boolean failedLastRound() {
+    return failures > 0;
+  }
+
   boolean vipPassedBefore() {
     return vipPassedBefore;
   }

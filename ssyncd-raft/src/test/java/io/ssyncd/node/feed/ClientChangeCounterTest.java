@@ -19,4 +19,13 @@ class ClientChangeCounterTest {
     all.set(1);
     assertThat(counter.count()).as("after the endpoint was reopened").isEqualTo(1);
   }
+
+  @Test
+  void countsClientsWhileProbesKeepTimingOut() {
+    AtomicLong all = new AtomicLong();
+    ClientChangeCounter counter = new ClientChangeCounter(all::get);
+    counter.setBeingProbed(true);
+    all.addAndGet(500);
+    assertThat(counter.count()).isEqualTo(500 - ClientChangeCounter.MAX_CHANGES_BY_PROBES);
+  }
 }

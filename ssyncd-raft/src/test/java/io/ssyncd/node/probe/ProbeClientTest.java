@@ -104,7 +104,7 @@ class ProbeClientTest {
       assertThat(get().passed()).isTrue();
     }
     assertThat(sessions).hasValue(1);
-    server.response = status(500);
+    server.response = status(404);
     assertThat(get().failed()).isTrue();
     server.response = application;
     assertThat(get().passed()).isTrue();

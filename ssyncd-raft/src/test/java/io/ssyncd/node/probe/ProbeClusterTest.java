@@ -13,6 +13,7 @@ import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.NodeConfig.Probes;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus.ProbeStatus;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.Warning;
 import java.net.InetAddress;
@@ -210,6 +211,19 @@ class ProbeClusterTest {
     awaitStates(NOT_READY, NOT_READY, PASSING);
     awaitMoreRounds(proxies.get("a"));
     assertThat(cluster.log.transfers()).containsExactly("c");
+  }
+
+  @Test
+  void leaderWithADeadProxyHandsOverToTheOnlyStandbyAlthoughItFailsAProbe() throws Exception {
+    create("a", "b", "w");
+    start();
+    awaitStates(PASSING, PASSING);
+    proxies.get("b").response = status(503);
+    awaitStates(PASSING, NOT_READY);
+    proxies.get("a").response = status(503);
+    onVip.response = status(503);
+    cluster.farmEndpoint("a").readiness = Readiness.unavailable("the proxy is down");
+    soon().until(() -> cluster.log.transfers().contains("b"));
   }
 
   @Test
