@@ -83,7 +83,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   volatile @Nullable Warning unprepared;
 
   /** The readiness to report, or null to simulate an endpoint that does not report readiness. */
-  volatile @Nullable Readiness readiness;
+  public volatile @Nullable Readiness readiness;
 
   volatile Map<String, Boolean> optionalParts = Map.of();
 

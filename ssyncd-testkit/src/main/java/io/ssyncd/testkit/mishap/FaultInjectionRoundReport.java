@@ -52,6 +52,10 @@ final class FaultInjectionRoundReport {
     needsRebuild = true;
   }
 
+  void requestNewCluster() {
+    needsRebuild = true;
+  }
+
   boolean failed() {
     return !failures.isEmpty();
   }

@@ -65,6 +65,11 @@ final class MistakeCheck {
     }
 
     testbed.traffic().stopCreatingTemporaryClients();
+    if (outcome.harm().isPresent()) {
+      // The standby has served with the mistake, so the cluster may hold sessions that fit only it.
+      round.requestNewCluster();
+      return;
+    }
     mistake.undo().run(round::addNote);
     leader.setUpNetworkAndStartServices();
     if (!ConditionPoller.until(
