@@ -165,7 +165,7 @@ public final class ServingRecord {
     } catch (IOException e) {
       log.warn("Cannot read {}: {}", file, e.toString());
       return "a handover to this member failed, and the cause cannot be read from the data"
-                 + " directory";
+          + " directory";
     }
   }
 }
