@@ -40,6 +40,9 @@ public enum Staleness {
    */
   public static final Duration START_WINDOW = Duration.ofMinutes(3);
 
+  /** How late the daemon may notice a start. An older use precedes the start. */
+  private static final Duration START_TOLERANCE = Duration.ofSeconds(30);
+
   /** The time of an event that has not happened, or is not remembered. */
   public static final long NEVER = Long.MIN_VALUE;
 
@@ -93,6 +96,12 @@ public enum Staleness {
       long endMs = proxyMs + START_WINDOW.toMillis();
       return Math.min(restoredMs, daemonMs <= endMs ? endMs + START_WINDOW.toMillis() : endMs);
     }
+
+    private boolean coversUseAt(long useMs) {
+      return proxyMs != NEVER
+          && useMs >= proxyMs - START_TOLERANCE.toMillis()
+          && useMs <= provisionalUntilMs();
+    }
   }
 
   /** Applies the rule to a proxy whose start is unknown, so that no record is provisional. */
@@ -116,7 +125,7 @@ public enum Staleness {
       if (dated && deletedSinceUse) {
         return REPLACED;
       }
-      return dated && use.latestMs() <= start.provisionalUntilMs() ? PROVISIONAL : REPLICATED;
+      return dated && start.coversUseAt(use.latestMs()) ? PROVISIONAL : REPLICATED;
     }
     if (deletedSinceUse || use.origin() == Origin.RESTORED) {
       return DELETED;

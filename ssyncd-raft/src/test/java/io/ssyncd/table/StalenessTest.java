@@ -107,6 +107,8 @@ class StalenessTest {
           replicated boot daemon restored             | REPLICATED   |
           replicated boot daemon filled boot created  | PROVISIONAL  |
           replicated boot filled later used daemon    | REPLICATED   |
+          replicated daemon created boot              | PROVISIONAL  |
+          replicated daemon created later boot        | REPLICATED   |
           boot daemon created                         | NEW          |
           replicated deleted boot daemon created      | NEW          |
           replicated boot daemon created purged       | DELETED      |

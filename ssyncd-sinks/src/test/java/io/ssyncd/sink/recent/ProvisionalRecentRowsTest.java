@@ -113,4 +113,19 @@ class ProvisionalRecentRowsTest extends RecentSinkFixture {
     assertThat(kernel.rows(OLD)).containsOnlyKeys(v4(1));
     assertThat(kernel.rows(NEW)).containsOnlyKeys(v4(2));
   }
+
+  @Test
+  void farmStartsAgainOnlyWhenAllItsTablesAreRecreated() throws Exception {
+    bootAndServe(XtRecentCommandFormat.STOCK, 2 * Staleness.START_WINDOW.toMillis(), 60_000);
+    replicateEntry(NEW, v4(3), 60_000);
+    assertThat(write()).isNotEmpty();
+
+    kernel.createTable(OLD);
+    assertThat(write()).isNotEmpty();
+    assertThat(kernel.rows(NEW)).containsKey(v4(1));
+
+    createTablesAndServe();
+    assertThat(write()).isNotEmpty();
+    assertThat(kernel.rows(NEW)).containsOnlyKeys(v4(2), v4(3));
+  }
 }

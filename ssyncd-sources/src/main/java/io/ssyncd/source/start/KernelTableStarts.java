@@ -2,7 +2,9 @@ package io.ssyncd.source.start;
 
 import io.ssyncd.node.HostClock;
 import io.ssyncd.session.Scope;
+import io.ssyncd.table.Staleness;
 import io.ssyncd.table.TableView;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
@@ -20,6 +22,9 @@ public final class KernelTableStarts {
   private final UnaryOperator<Scope> farmOf;
   private final Map<Scope, Object> identities = new ConcurrentHashMap<>();
   private final Map<Scope, ProxyStart> startsByFarm = new ConcurrentHashMap<>();
+
+  /** When tables were re-created since their farm's start, on the steady clock. Guarded by this. */
+  private final Map<Scope, Long> recreatedAtMs = new HashMap<>();
 
   /**
    * @param boot supplies the start of a table that exists before the daemon
@@ -50,7 +55,12 @@ public final class KernelTableStarts {
     Scope farm = farmOf.apply(table);
     // No restore follows the creation of a table without replicated records, so none is awaited.
     if (before != null && !before.equals(identity) && state.counts().containsKey(table)) {
-      startsByFarm.put(farm, factory.ago(0));
+      long nowMs = HostClock.system().steadyMillis();
+      recreatedAtMs.put(table, nowMs);
+      if (hasLostAllTables(farm, state, nowMs)) {
+        recreatedAtMs.keySet().removeIf(each -> farm.equals(farmOf.apply(each)));
+        startsByFarm.put(farm, factory.ago(0));
+      }
     }
     return startsByFarm.computeIfAbsent(
         farm,
@@ -59,5 +69,14 @@ public final class KernelTableStarts {
                     || state.counts().keySet().stream().map(farmOf).anyMatch(farm::equals)
                 ? boot.apply(factory)
                 : factory.none());
+  }
+
+  /** A table that survives still knows its clients, so their moves are not provisional. */
+  private boolean hasLostAllTables(Scope farm, TableView state, long nowMs) {
+    long sinceMs = nowMs - Staleness.START_WINDOW.toMillis();
+    return state.counts().keySet().stream()
+        .filter(table -> farm.equals(farmOf.apply(table)))
+        .filter(table -> identities.containsKey(table) && !isMissing(table))
+        .allMatch(table -> recreatedAtMs.getOrDefault(table, Staleness.NEVER) >= sinceMs);
   }
 }
