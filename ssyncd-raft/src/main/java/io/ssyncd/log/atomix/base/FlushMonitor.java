@@ -41,6 +41,7 @@ public final class FlushMonitor {
     int slowFlushes;
     long slowNanos;
     long longestNanos;
+    long secondLongestNanos;
 
     Bucket(long startNanos) {
       this.startNanos = startNanos;
@@ -81,6 +82,8 @@ public final class FlushMonitor {
     Bucket bucket = buckets.getLast();
     long nanos = flush.nanosPerFlush(now);
     bucket.flushes++;
+    bucket.secondLongestNanos =
+        Math.max(bucket.secondLongestNanos, Math.min(bucket.longestNanos, nanos));
     bucket.longestNanos = Math.max(bucket.longestNanos, nanos);
     if (nanos >= SLOW_NANOS) {
       bucket.slowFlushes++;
@@ -147,11 +150,24 @@ public final class FlushMonitor {
   }
 
   public synchronized SlowDiskTimers timers() {
-    Duration own = longestFlush();
+    long running = longestRunningNanos(forgetOldMeasurements());
+    Duration own = Duration.ofNanos(Math.max(running, secondLongestFinishedNanos()));
     long peer = 0;
     for (PeerReport report : peers.values()) {
       peer = Math.max(peer, report.flushNanos());
     }
     return new SlowDiskTimers(isHung() ? Duration.ZERO : own, Duration.ofNanos(peer));
+  }
+
+  /** One slow flush that has ended predicts no other, so it must not delay an election. */
+  private long secondLongestFinishedNanos() {
+    long longest = 0;
+    long second = 0;
+    for (Bucket bucket : buckets) {
+      second = Math.max(second, bucket.secondLongestNanos);
+      second = Math.max(second, Math.min(longest, bucket.longestNanos));
+      longest = Math.max(longest, bucket.longestNanos);
+    }
+    return second;
   }
 }

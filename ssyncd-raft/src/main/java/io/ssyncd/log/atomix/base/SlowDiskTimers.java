@@ -6,8 +6,9 @@ import java.time.Duration;
  * Decides how much longer Raft's timeouts must be, given the measured disk flushes. With healthy
  * disks, no timeout changes. The time after which a follower replaces a silent leader never does.
  *
- * @param ownFlush this member's longest recent flush
- * @param peerFlush the longest recent flush that another reachable member reports
+ * @param ownFlush this member's longest running flush, or its second-longest recent one if that is
+ *     longer
+ * @param peerFlush the longest such flush that another reachable member reports
  */
 public record SlowDiskTimers(Duration ownFlush, Duration peerFlush) {
   /**

@@ -108,4 +108,16 @@ class FlushMonitorTest {
 
     assertThat(monitor.timers().peerFlush()).hasMillis(300);
   }
+
+  @ParameterizedTest
+  @CsvSource({"2500, 300, 300", "300, 2500, 300", "100, 200, 100", "1000, 1000, 1000"})
+  void finishedFlushesExtendTimeoutsFromTheSecondSlowOne(long first, long second, long counted) {
+    flush(1);
+    flush(first);
+    assertThat(monitor.timers().allowance()).isZero();
+    assertThat(monitor.longestFlush()).hasMillis(first);
+
+    flush(second);
+    assertThat(monitor.timers().ownFlush()).hasMillis(counted);
+  }
 }
