@@ -4,6 +4,7 @@ import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.pound.Dump;
 import io.ssyncd.source.pound.Mirror;
+import io.ssyncd.source.pound.PoundLink;
 import io.ssyncd.source.pound.PoundTimestampConverter;
 import io.ssyncd.source.pound.SessionsWrittenSinceDump;
 import java.util.ArrayList;
@@ -17,15 +18,17 @@ import org.jspecify.annotations.Nullable;
  * writing thread uses this class, except for {@link #applyDumpAndFindLostWrites}.
  */
 final class PoundSessionCache {
+  private final PoundLink link;
   private final Mirror mirror;
   private final PoundTimestampConverter time;
   private final SessionsWrittenSinceDump written;
   private volatile @Nullable Dump dump;
 
-  PoundSessionCache(Mirror mirror, SessionsWrittenSinceDump written, PoundTimestampConverter time) {
-    this.written = written;
-    this.mirror = mirror;
-    this.time = time;
+  PoundSessionCache(PoundLink link) {
+    this.link = link;
+    this.written = link.sessionsSentSinceLastDump();
+    this.mirror = link.mirror();
+    this.time = link.timestampConverter();
   }
 
   /**
@@ -73,6 +76,17 @@ final class PoundSessionCache {
             ? reported
             : sent;
     return held == null ? null : time.adjustForClockJump(held);
+  }
+
+  /**
+   * Returns Pound's last report of a session that {@link #get} lacks, if the last dump may have
+   * omitted it. Pound may or may not still hold that session.
+   */
+  @Nullable HttpSession getIfPossiblyOmitted(HttpKey key) {
+    Dump last = dump;
+    HttpSession reported =
+        last == null || link.maxSessionsOmittedFrom(last) == 0 ? null : mirror.get(key);
+    return reported == null ? null : time.adjustForClockJump(reported);
   }
 
   /** Returns the number of sessions in Pound, or 0 before the first dump. */

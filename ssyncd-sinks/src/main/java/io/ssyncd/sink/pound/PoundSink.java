@@ -130,9 +130,7 @@ public final class PoundSink implements SessionSink {
     this.scope = Scope.farm(link.config().farm());
     this.changed = new DirtySessionKeys(link.config().farm());
     this.lost = new LostPoundSessionTracker(link, changed);
-    this.poundSessions =
-        new PoundSessionCache(
-            link.mirror(), link.sessionsSentSinceLastDump(), link.timestampConverter());
+    this.poundSessions = new PoundSessionCache(link);
     this.promotionReadBack = new RestoredSessionVerifier(link, feed, this::applySessionDump);
     this.writer = new PoundSessionSender(feed, poundSessions, link.timestampConverter(), control);
     this.provisional = new ProvisionalPoundSessions(link, tool);

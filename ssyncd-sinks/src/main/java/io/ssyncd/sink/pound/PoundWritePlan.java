@@ -82,6 +82,18 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
         upToDateCount++;
         continue;
       }
+      if (inPound == null && local != null) {
+        HttpSession omitted = poundSessions.getIfPossiblyOmitted(local.key());
+        if (omitted != null
+            && omitted.backend() != local.backend()
+            && isUpToDate(omitted, local)
+            && !provisional.test(omitted, local)) {
+          // A later dump may show that Pound has lost the newer session, so compare it again.
+          refused.accept(session.key());
+          upToDateCount++;
+          continue;
+        }
+      }
       Reason reason = farm == null ? null : farm.refusal(session, nowMs);
       if (farm == null || reason != null && reason != Reason.EXPIRED) {
         refused.accept(session.key());

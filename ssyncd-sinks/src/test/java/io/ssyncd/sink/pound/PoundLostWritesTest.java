@@ -8,6 +8,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.session.HttpSession;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -123,5 +124,29 @@ class PoundLostWritesTest extends PoundFixture {
     assertThat(report.unchanged()).isEqualTo(1);
     assertThat(report.mismatched()).isEqualTo(2);
     assertThat(report.complete()).isFalse();
+  }
+
+  @Test
+  void olderSessionDoesNotOverwriteOneThatADumpUnderTrafficOmits() throws Exception {
+    ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
+    PoundEndpoint endpoint = endpoint();
+    awaitLive(endpoint);
+    // The first write ends the time in which Pound's sessions can be provisional.
+    assertThat(write(endpoint).applied()).isZero();
+    nowS.addAndGet(2);
+    HttpSession moved = session(0, 0, 1, "moved", 0);
+    pound.put(moved);
+    endpoint.link().connection().dump(/* prove= */ true);
+    commit(endpoint, session(0, 0, 0, "moved", 1));
+    pound.omittedFromDumps = Set.of(moved.key());
+    pound.createdDuringNextDump = session(0, 0, 1, "new", 0);
+    endpoint.link().connection().dump(/* prove= */ true);
+
+    WriteOrder promotion = WriteOrder.ofPromotion(table, WriteOrder.Fence.NONE);
+    assertThat(endpoint.sink().write(promotion).get(0).applied()).isZero();
+
+    pound.removeSilently(moved.key());
+    endpoint.link().connection().dump(/* prove= */ true);
+    assertThat(endpoint.sink().write(promotion).get(0).applied()).isOne();
   }
 }
