@@ -14,6 +14,7 @@ import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -52,33 +53,45 @@ final class ProvisionalPoundSessions {
 
   /**
    * Returns a test of whether a write must replace Pound's session (the first argument) with the
-   * replicated one. Both use pound.cfg positions. May run poundctl.
+   * replicated one. Both use pound.cfg positions. The test runs poundctl once, at the first session
+   * that may be provisional.
    */
-  BiPredicate<HttpSession, HttpSession> forWrite(PoundConnection pound, PoundFarm farm)
-      throws InterruptedException {
+  BiPredicate<HttpSession, HttpSession> forWrite(PoundConnection pound, PoundFarm farm) {
     ProxyStart current = startOf(pound);
     if (!current.awaitsRestore()) {
       return (local, replicated) -> false;
     }
-    if (poundctl.isPresent() && link.mirror().size() > 0) {
-      try {
-        hasDeadBackend = poundctl.get().readDeadBackends();
-      } catch (IOException e) {
-        log.info(
-            "Farm {}: cannot read which backends are dead, so all count as alive: {}",
-            link.config().farm(),
-            e.getMessage());
+    AtomicBoolean backendsRead = new AtomicBoolean();
+    return (local, replicated) -> {
+      if (!conflictsSinceStart(current, farm, local, replicated)) {
+        return false;
       }
-    }
-    return (local, replicated) -> isProvisional(current, farm, local, replicated);
+      if (!backendsRead.getAndSet(true)) {
+        poundctl.ifPresent(this::readDeadBackends);
+      }
+      return !hasDeadBackend.test(replicated);
+    };
   }
 
-  private boolean isProvisional(
+  private void readDeadBackends(Poundctl tool) {
+    try {
+      hasDeadBackend = tool.readDeadBackends();
+    } catch (IOException e) {
+      log.info(
+          "Farm {}: cannot read which backends are dead, so all count as alive: {}",
+          link.config().farm(),
+          e.getMessage());
+    } catch (InterruptedException e) {
+      // The write ends at its next blocking call.
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private boolean conflictsSinceStart(
       ProxyStart current, PoundFarm farm, HttpSession local, HttpSession replicated) {
     return local.backend() != replicated.backend()
         && current.isProvisional(local.lastAccessMs(), replicated.lastAccessMs())
-        && farm.refusal(replicated, clock.clusterTimeMillis()) == null
-        && !hasDeadBackend.test(replicated);
+        && farm.refusal(replicated, clock.clusterTimeMillis()) == null;
   }
 
   /** See {@link io.ssyncd.node.Endpoint#correctIfProvisional}. */
@@ -96,7 +109,8 @@ final class ProvisionalPoundSessions {
         farm.labelled(local.key()).map(table::get).orElseGet(() -> table.get(local.key()));
     HttpSession replicated = record == null ? null : farm.place((HttpSession) record).session();
     if (replicated == null
-        || !isProvisional(current, farm, local, replicated)
+        || !conflictsSinceStart(current, farm, local, replicated)
+        || hasDeadBackend.test(replicated)
         || (!current.awaitsRestore() && isStillInPound(local))) {
       return session;
     }

@@ -165,4 +165,25 @@ class ProvisionalPoundSessionsTest extends PoundFixture {
     assertThat(inPound("known").backend()).as("moved after its restore").isOne();
     assertThat(inPound("missed").backend()).isZero();
   }
+
+  @Test
+  void promotionRunsNoPoundctlIfNoSessionMayBeProvisional() throws Exception {
+    nowS.addAndGet(WINDOW_S);
+    assertThat(pound.refreshSession(0, 0, key("known"))).isTrue();
+    Path program =
+        Files.writeString(
+            directory.resolve("poundctl"), "#!/bin/sh\necho \"$@\" >> \"$0.calls\"\n");
+    Path calls = Files.createFile(directory.resolve("poundctl.calls"));
+    Files.setPosixFilePermissions(program, PosixFilePermissions.fromString("rwx------"));
+    PoundctlTool tool =
+        new PoundctlTool(program, directory.resolve("f1.ctl"), Duration.ofSeconds(20));
+    PoundEndpoint endpoint =
+        closeAfterTest(new PoundEndpoint(config(), Optional.of(cfg), Optional.of(tool)));
+    awaitLive(endpoint);
+
+    WriteOrder promotion = WriteOrder.ofPromotion(table, WriteOrder.Fence.NONE);
+    assertThat(endpoint.sink().write(promotion).get(0).applied()).isZero();
+
+    assertThat(calls).isEmptyFile();
+  }
 }
