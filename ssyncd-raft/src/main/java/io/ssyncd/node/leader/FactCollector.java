@@ -7,6 +7,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.base.LastKnownReplica;
 import io.ssyncd.node.base.MaintenanceModeFlag;
 import io.ssyncd.node.base.ReplicaFreshness;
@@ -173,7 +174,26 @@ public final class FactCollector {
   }
 
   Facts collect(Facts.Transfer transfer, boolean stalled) {
-    return collect(transfer, stalled, MemberInfo::readiness);
+    return collect(transfer, stalled, this::readinessAsSuccessor);
+  }
+
+  /**
+   * A member whose keepalived is unchecked probably has this leader's configuration. It is assumed
+   * to share a finding with which this leader still serves, because a handover would gain nothing.
+   */
+  private MemberReadiness readinessAsSuccessor(MemberInfo peer) {
+    Readiness finding = sources.vipMonitor().readinessOfKeepalivedConfig();
+    MemberStatusMessage message = peer.statusMessage();
+    MemberReadiness reported = peer.readiness();
+    if (finding.impact() != Readiness.Impact.STATE_LOST
+        || sources.raft().status().role() != Role.LEADER
+        || message == null
+        || message.keepalived().summary() != null
+        || peer.holdsVip()) {
+      return reported;
+    }
+    return reported.with(
+        MemberReadiness.VIP, reported.readinessFor(MemberReadiness.VIP).worseOf(finding));
   }
 
   /** Returns facts in which a member that applies the log late counts as catching up. */

@@ -14,8 +14,9 @@ import java.util.Optional;
  * Compares the members' router IDs and addresses, without I/O.
  *
  * <p>The configuration of the most members is taken as right. In a tie, that of the VIP holder is,
- * and then that of the leader. A leader that holds the VIP stays ready even if it is outvoted. A
- * disagreement can thus prevent a handover, but never takes the VIP from the serving balancer.
+ * and then that of the leader. A VIP holder stays ready even if it is outvoted, provided that it
+ * leads or is the only holder. A disagreement can thus prevent a handover, but never takes the VIP
+ * from the serving balancer.
  *
  * @param members includes unreachable members with their last reports, so that the leader's crash
  *     does not turn a majority into a tie
@@ -26,11 +27,17 @@ public record KeepalivedAgreement(List<Member> members) {
 
   public Readiness readinessOf(String name) {
     return members.stream()
-        .filter(member -> member.name().equals(name) && !(member.leads() && member.holdsVip()))
+        .filter(member -> member.name().equals(name) && !isServing(member))
         .flatMap(member -> describeDifference(member).stream())
         .map(difference -> Readiness.notReady("keepalived has " + difference))
         .findFirst()
         .orElse(Readiness.READY);
+  }
+
+  private boolean isServing(Member member) {
+    List<Member> holders =
+        members.stream().filter(each -> each.reachable() && each.holdsVip()).toList();
+    return (member.leads() && member.holdsVip()) || holders.equals(List.of(member));
   }
 
   public List<Warning> warnings() {

@@ -5,6 +5,7 @@ import java.net.InetAddress;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -80,8 +81,15 @@ final class KeepalivedHealthProbe {
     List<HostInterface> all =
         verdict == null && addresses.isEmpty() ? List.of() : host.interfaces();
     if (verdict != null) {
-      return all.stream()
-          .filter(each -> !each.up() && verdict.devices().contains(each.name()))
+      List<HostInterface> down = all.stream().filter(each -> !each.up()).toList();
+      Set<Set<String>> groups = verdict.deviceGroups();
+      boolean allGroupsFail =
+          groups.stream()
+              .allMatch(group -> down.stream().map(HostInterface::name).anyMatch(group::contains));
+      return down.stream()
+          .filter(
+              each ->
+                  allGroupsFail && groups.stream().anyMatch(group -> group.contains(each.name())))
           .findFirst();
     }
     return addresses.stream()

@@ -24,12 +24,16 @@ import org.jspecify.annotations.Nullable;
  * died.
  *
  * @param instances the names of the VRRP instances that move the VIPs
- * @param devices the interfaces to which keepalived adds the VIPs
+ * @param deviceGroups the interfaces to which keepalived adds the VIPs. A group fails with any of
+ *     its interfaces, and the host can take no VIP if all groups fail.
  * @param summary the router IDs and addresses of those instances, on which the members must agree;
  *     null if there is a finding, because a faulty member must not outvote the others
  */
 record KeepalivedVerdict(
-    Readiness readiness, Set<String> instances, Set<String> devices, @Nullable String summary) {
+    Readiness readiness,
+    Set<String> instances,
+    Set<Set<String>> deviceGroups,
+    @Nullable String summary) {
 
   /** A subnet with a shorter prefix is so wide that a routed VIP can lie in it by chance. */
   private static final int MIN_TELLING_PREFIX = 16;
@@ -80,11 +84,22 @@ record KeepalivedVerdict(
       return new KeepalivedVerdict(
           worst.isProblem() && servesSome ? Readiness.notReady(worst.reason()) : worst,
           relevant.stream().map(Instance::name).collect(toSet()),
-          relevant.stream()
-              .flatMap(instance -> vipsOf(instance).stream())
-              .map(VirtualAddress::baseDevice)
-              .collect(toSet()),
+          relevant.stream().map(instance -> devicesNeededBy(instance, relevant)).collect(toSet()),
           worst.isProblem() ? null : summarize(relevant));
+    }
+
+    /** Without {@code promotion.vip}, an instance outside the sync group may be unrelated. */
+    private Set<String> devicesNeededBy(Instance instance, List<Instance> relevant) {
+      return relevant.stream()
+          .filter(each -> !settings.vip().isEmpty() || moveTogether(instance, each))
+          .flatMap(each -> vipsOf(each).stream())
+          .map(VirtualAddress::baseDevice)
+          .collect(toSet());
+    }
+
+    private static boolean moveTogether(Instance one, Instance other) {
+      String group = one.syncGroup();
+      return group.isEmpty() ? other.equals(one) : other.syncGroup().equals(group);
     }
 
     /** Returns the instances that move ssyncd's VIPs. Other instances are not judged. */
@@ -130,6 +145,7 @@ record KeepalivedVerdict(
               .map(HostInterface::name)
               .toList();
       if (onSubnet.isEmpty()
+          || hasOwnSubnet(vip)
           || onSubnet.contains(vip.device())
           || onSubnet.contains(vip.baseDevice())
           || vip.device().equals("lo")
@@ -143,6 +159,15 @@ record KeepalivedVerdict(
               + vip.baseDevice()
               + ", but its subnet is on "
               + onSubnet.get(0));
+    }
+
+    /** A narrower prefix brings a route that wins over those of the host's wider subnets. */
+    private boolean hasOwnSubnet(VirtualAddress vip) {
+      return vip.prefixLength() < vip.ip().getAddress().length * Byte.SIZE
+          && host.stream()
+              .flatMap(each -> each.addresses().stream())
+              .filter(own -> placesVip(own, vip))
+              .allMatch(own -> own.prefixLength() < vip.prefixLength());
     }
 
     /** Addresses that keepalived added prove nothing, because they may be misplaced themselves. */
@@ -193,9 +218,8 @@ record KeepalivedVerdict(
 
     /** The instances of a sync group move together, so one of them can track the file for all. */
     private List<TrackedFile> ownFiles(Instance instance) {
-      String group = instance.syncGroup();
       return all.stream()
-          .filter(each -> group.isEmpty() ? each.equals(instance) : each.syncGroup().equals(group))
+          .filter(each -> moveTogether(instance, each))
           .flatMap(each -> each.trackedFiles().stream())
           .filter(file -> isTrackFile.test(file.path()))
           .toList();

@@ -103,6 +103,12 @@ public final class LocalVipMonitor implements AutoCloseable {
     return keepalivedConfig == null ? null : keepalivedConfig.verdict();
   }
 
+  /** Returns the finding from keepalived's dump, or ready if there is no dump. Thread-safe. */
+  public Readiness readinessOfKeepalivedConfig() {
+    KeepalivedVerdict verdict = keepalivedVerdict();
+    return verdict == null ? Readiness.READY : verdict.readiness();
+  }
+
   public VipWatch vipWatch() {
     return vip;
   }
@@ -117,8 +123,7 @@ public final class LocalVipMonitor implements AutoCloseable {
     String obstacle = keepalivedProbe == null ? null : keepalivedProbe.lastVipIneligibilityReason();
     String reason = refusal.findVipIneligibilityReason(trackFileValue, obstacle, System.nanoTime());
     refusalReason = reason;
-    KeepalivedVerdict verdict = keepalivedVerdict();
-    Readiness loaded = verdict == null ? Readiness.READY : verdict.readiness();
+    Readiness loaded = readinessOfKeepalivedConfig();
     if (reason == null) {
       return loaded;
     }

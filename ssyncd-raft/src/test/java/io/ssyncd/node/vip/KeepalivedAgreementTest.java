@@ -22,6 +22,7 @@ class KeepalivedAgreementTest {
     "1LV 1 2V, c, c",
     "2LV 1 1, '', a",
     "2L 1 1, a, a",
+    "2V 1L 1, '', a",
     "1LV 2 3, bc, bc",
     "2 1LV ?, a, a",
     "2L 1V ?, a, a",

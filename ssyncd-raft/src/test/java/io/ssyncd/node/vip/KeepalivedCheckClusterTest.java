@@ -10,6 +10,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import java.net.InetAddress;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -100,5 +101,27 @@ class KeepalivedCheckClusterTest {
             () ->
                 assertThat(warnings("a"))
                     .noneMatch(each -> WarningCatalogue.severityOf(each).makesMemberUnhealthy()));
+  }
+
+  @Test
+  void leaderThatStillServesHandsOverOnlyToACheckedStandby() throws Exception {
+    hosts.get("b").reload(null);
+    hosts.get("c").reload(null);
+    startWithMemberAServing();
+    awaitOnAllMembers("keepalived on c is unchecked");
+    hosts
+        .get("a")
+        .reload(
+            dumpOf("a")
+                .replace("Preempt = enabled", "Preempt = enabled\n   Preempt delay = 30 secs"));
+    awaitOnAllMembers("has a preempt_delay");
+    await()
+        .during(Duration.ofSeconds(2))
+        .atMost(AWAIT_TIMEOUT)
+        .until(() -> cluster.log.transfers().isEmpty());
+
+    hosts.get("c").reload(dumpOf("c"));
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.log.transfers().isEmpty());
+    assertThat(cluster.log.transfers()).startsWith("c");
   }
 }

@@ -53,7 +53,8 @@ class KeepalivedHealthProbeTest {
     var probe = new KeepalivedHealthProbe(host, List.of(RecordedKeepalived.ip("10.0.0.100")), true);
     probe.poll(null);
     assertThat(probe.lastVipIneligibilityReason()).isNull();
-    probe.poll(new KeepalivedVerdict(Readiness.READY, Set.of("VI_1"), Set.of("eth1"), null));
+    probe.poll(
+        new KeepalivedVerdict(Readiness.READY, Set.of("VI_1"), Set.of(Set.of("eth1")), null));
     assertThat(probe.lastVipIneligibilityReason()).isEqualTo("the VIP's interface eth1 is down");
 
     host.interfaces = List.of(RecordedKeepalived.hostInterface("eth0", false, "10.0.0.1/24"));
@@ -70,5 +71,26 @@ class KeepalivedHealthProbeTest {
   @Test
   void reportsKeepalivedAsHungIfVrrpQueueIsFullAtStartup() {
     assertThat(problemAfterPolls(212_992)).contains("keepalived is hung");
+  }
+
+  @Test
+  void withoutPromotionVipADownInterfaceCountsOnlyIfEveryInstanceHasOne() {
+    RecordedKeepalived host = new RecordedKeepalived();
+    KeepalivedVerdict verdict =
+        KeepalivedVerdict.of(
+            KeepalivedDump.parse(RecordedKeepalived.text()).orElseThrow(),
+            RecordedKeepalived.settings(null, "", "plain", "grouped_b"),
+            host.interfaces,
+            path -> false);
+    var probe = new KeepalivedHealthProbe(host, List.of(), true);
+    HostInterface eth1 = RecordedKeepalived.hostInterface("eth1", false);
+
+    host.interfaces = List.of(RecordedKeepalived.hostInterface("eth0", true), eth1);
+    probe.poll(verdict);
+    assertThat(probe.lastVipIneligibilityReason()).isNull();
+
+    host.interfaces = List.of(RecordedKeepalived.hostInterface("eth0", false), eth1);
+    probe.poll(verdict);
+    assertThat(probe.lastVipIneligibilityReason()).isEqualTo("the VIP's interface eth0 is down");
   }
 }

@@ -9,6 +9,7 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Readiness.Impact;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -55,7 +56,7 @@ class KeepalivedVerdictTest {
     KeepalivedVerdict verdict = judge(settings(TRACK_FILE, vips));
     assertThat(verdict.readiness()).isEqualTo(Readiness.READY);
     assertThat(verdict.instances()).containsExactlyInAnyOrder(instances.split(" ", -1));
-    assertThat(verdict.devices()).containsExactlyInAnyOrder(devices.split(" ", -1));
+    assertThat(verdict.deviceGroups()).containsExactly(Set.of(devices.split(" ", -1)));
   }
 
   @ParameterizedTest
@@ -157,5 +158,17 @@ class KeepalivedVerdictTest {
     KeepalivedVerdict verdict =
         judgeEdited("/run/zero", "/run/\033[2J", settings(TRACK_FILE, "10.0.0.113"));
     assertThat(verdict.readiness().reason()).contains("/run/?[2J");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"16, OUTAGE", "24, NONE", "32, OUTAGE"})
+  void vipMayOpenANarrowerSubnetOnAnotherInterface(int prefix, Impact impact) {
+    host = List.of(hostInterface("eth0", true, "10.0.5.5/16"), hostInterface("eth1", true));
+    KeepalivedVerdict verdict =
+        judgeEdited(
+            "10.0.0.100/24 dev eth0",
+            "10.0.0.100/" + prefix + " dev eth1",
+            settings(TRACK_FILE, "10.0.0.100"));
+    assertThat(verdict.readiness().impact()).isEqualTo(impact);
   }
 }
