@@ -112,8 +112,9 @@ public final class StickEntry {
 
   /**
    * Combines this provisional entry with the replicated one, which must have the same layout. The
-   * replicated server and tags win where they are set. Each counter and rate keeps the higher
-   * value, so that no ban is lost and a repeated merge changes nothing.
+   * replicated server and tags win where they are set. A replicated tag thus overwrites a different
+   * local one, even if that was a ban. Each counter and rate keeps the higher value, so that a
+   * repeated merge changes nothing.
    *
    * @param keepServer whether this entry's server stays, because the replicated one is down
    */
