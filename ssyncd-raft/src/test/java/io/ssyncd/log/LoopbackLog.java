@@ -9,6 +9,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +33,9 @@ public final class LoopbackLog implements ReplicatedLog {
 
   /** Test hook that receives each status just before {@code status()} returns it. */
   public volatile Consumer<LogStatus> onStatus = status -> {};
+
+  /** Changes each published notice, for example into that of an older release. */
+  public volatile UnaryOperator<byte[]> rewriteNotice = notice -> notice;
 
   private volatile @Nullable Questions questions;
   private boolean hasSeenLeaderChange;
@@ -240,7 +244,7 @@ public final class LoopbackLog implements ReplicatedLog {
   @Override
   public void publish(byte[] notice) {
     if (!stopped) {
-      cluster.publish(name, notice);
+      cluster.publish(name, rewriteNotice.apply(notice));
     }
   }
 

@@ -113,9 +113,21 @@ public final class TestCluster implements AutoCloseable {
     return tuning(Duration.ofMillis(100), Duration.ofMillis(60), Duration.ofSeconds(10), bytes);
   }
 
+  /** Returns test timing settings in which only a handover sends probes. */
+  static NodeTuning tuningWithoutPeriodicProbes() {
+    return tuning(
+        Duration.ofMillis(20),
+        Duration.ofDays(1),
+        Duration.ofMillis(100),
+        Duration.ofMillis(60),
+        Duration.ofSeconds(10),
+        NodeTuning.MAX_RECORD_BYTES);
+  }
+
   static NodeTuning tuningWithVipPollInterval(Duration interval) {
     return tuning(
         interval,
+        Duration.ofMillis(60),
         Duration.ofMillis(100),
         Duration.ofMillis(60),
         Duration.ofSeconds(10),
@@ -125,11 +137,17 @@ public final class TestCluster implements AutoCloseable {
   private static NodeTuning tuning(
       Duration transferPause, Duration statusMaxAge, Duration commandTimeout, long maxRecordBytes) {
     return tuning(
-        Duration.ofMillis(20), transferPause, statusMaxAge, commandTimeout, maxRecordBytes);
+        Duration.ofMillis(20),
+        Duration.ofMillis(60),
+        transferPause,
+        statusMaxAge,
+        commandTimeout,
+        maxRecordBytes);
   }
 
   private static NodeTuning tuning(
       Duration vipPollInterval,
+      Duration probeInterval,
       Duration transferPause,
       Duration statusMaxAge,
       Duration commandTimeout,
@@ -149,7 +167,7 @@ public final class TestCluster implements AutoCloseable {
         Duration.ofSeconds(3),
         commandTimeout,
         Duration.ofMillis(50),
-        Duration.ofMillis(60),
+        probeInterval,
         maxRecordBytes);
   }
 

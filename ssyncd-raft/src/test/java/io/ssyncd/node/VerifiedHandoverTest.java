@@ -12,10 +12,15 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.LeadershipTransferDecision.Verdict;
 import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.handover.HandoverReport;
 import io.ssyncd.node.handover.HandoverReport.Outcome;
 import io.ssyncd.node.handover.HandoverReport.Standby;
+import io.ssyncd.node.members.MemberStatusCodec;
+import io.ssyncd.node.members.MemberStatusMessage;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -26,9 +31,13 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -48,6 +57,10 @@ class VerifiedHandoverTest {
   private final Set<String> failingOnVip = ConcurrentHashMap.newKeySet();
   private volatile String holder = "";
   private boolean probesStandbys = true;
+  private NodeTuning tuning = TestCluster.tuning();
+  private List<String> probeNames = List.of("web", "down");
+  private List<ClusterService> servicesOfA = List.of();
+  private final AtomicInteger failingResponses = new AtomicInteger();
 
   /** Starts the members with a serving. The probe "down" fails everywhere. */
   private void start(boolean withProbes, String... names) throws Exception {
@@ -56,20 +69,26 @@ class VerifiedHandoverTest {
     server.createContext(
         "/",
         exchange -> {
-          boolean up = exchange.getRequestURI().getPath().equals("/web");
+          boolean up =
+              exchange.getRequestURI().getPath().equals("/web")
+                  && failingResponses.getAndDecrement() <= 0;
           exchange.sendResponseHeaders(
               up && !holder.isEmpty() && !failingOnVip.contains(holder) ? 200 : 503, -1);
           exchange.close();
         });
     server.start();
     cluster = new TestCluster(directory, names);
+    cluster.tuning = tuning;
     cluster.vip = List.of(vip);
     cluster.gate = NodeConfig.Gate.STRICT;
     cluster.holdDown = Duration.ofSeconds(30);
     if (withProbes) {
       cluster.probes =
-          name -> new NodeConfig.Probes(List.of(probe("web", vip), probe("down", vip)), Map.of());
+          name ->
+              new NodeConfig.Probes(
+                  probeNames.stream().map(each -> probe(each, vip)).toList(), Map.of());
     }
+    cluster.services = name -> name.equals("a") ? servicesOfA : List.of();
     cluster.startAll();
     keepalived.scheduleRepeating(Duration.ofMillis(10), () -> moveVip(vip));
     cluster.electAndAwaitIngest("a");
@@ -315,6 +334,209 @@ class VerifiedHandoverTest {
         () -> cluster.node("a").verifiedHandovers().checkRetry("b").verdict() == Verdict.REFUSE);
     assertThat(drillFrom("a").text()).contains("did not take place", "the proxy is down");
     assertThat(cluster.log.transfers()).isEmpty();
+  }
+
+  @Test
+  void aProbeThatFailsOnceBeforeTheHandoverStillCounts() throws Exception {
+    tuning = TestCluster.tuningWithoutPeriodicProbes();
+    start(true, "a", "b", "c");
+    failingOnVip.add("b");
+    failingResponses.set(2);
+    HandoverReport report = switchTo("b");
+    assertThat(report.text()).contains("probe web failed on the VIP");
+    assertServing("a");
+  }
+
+  @Test
+  void aProbeCountsForTheRestOfADrill() throws Exception {
+    tuning = TestCluster.tuningWithoutPeriodicProbes();
+    start(true, "a", "b", "c");
+    failingOnVip.add("c");
+    // This makes the drill pause before it probes for c, so that a's probes can break just then.
+    cluster.farmEndpoint("c").readiness = Readiness.unavailable("the proxy is down");
+    awaitThat(
+        () -> cluster.node("a").verifiedHandovers().checkRetry("c").verdict() == Verdict.REFUSE);
+    HandoverReport report =
+        cluster
+            .node("a")
+            .verifiedHandovers()
+            .drill(
+                AWAIT_TIMEOUT,
+                step -> {
+                  if (step.contains("c is less ready")) {
+                    failingOnVip.add("a");
+                    cluster.farmEndpoint("c").readiness = Readiness.READY;
+                  } else if (holder.equals("c")) {
+                    failingOnVip.remove("a");
+                  }
+                });
+    assertThat(report.standbys())
+        .extracting(Standby::outcome, Standby::probes)
+        .containsExactly(tuple(Outcome.PASSED, 1), tuple(Outcome.FAILED, 1));
+  }
+
+  @Test
+  void aMarkIsRemovedOnlyByProbesThatPass() throws Exception {
+    probeNames = List.of("web");
+    start(true, "a", "b", "w");
+    failingOnVip.add("b");
+    assertThat(switchTo("b").outcome()).isEqualTo(Outcome.FAILED);
+    awaitThat(() -> isMarked("b", "a"));
+
+    failingOnVip.add("a");
+    HandoverReport drill = drillFrom("a");
+    assertThat(drill.outcome()).isEqualTo(Outcome.FAILED);
+    assertThat(drill.text()).contains("did not take place", "no probe passed", "status 503");
+    HandoverReport report = switchTo("b");
+    assertThat(report.outcome()).as(report.text()).isEqualTo(Outcome.UNCHECKED);
+    assertThat(report.text()).contains("unchecked", "stays not ready");
+    awaitThat(() -> isMarked("b", "b"));
+    assertThat(statusOf("b", "b").lastServed()).isNull();
+
+    ignoringTrackFile.add("a");
+    cluster.stop("a");
+    cluster.log.elect("b");
+    awaitThat(() -> holder.equals("b") && "b".equals(cluster.node("b").status().leader()));
+    assertThat(switchTo("b").text()).contains("b stays not ready", "status 503");
+    assertThat(isMarked("b", "b")).isTrue();
+    failingOnVip.clear();
+    assertThat(switchTo("b").outcome()).isEqualTo(Outcome.PASSED);
+    awaitThat(() -> !isMarked("b", "w"));
+    assertServing("b");
+  }
+
+  @Test
+  void anOriginThatFailsItsProbesOnTheWayBackIsMarkedAndHandsOver() throws Exception {
+    start(true, "a", "b", "w");
+    HandoverReport report =
+        cluster
+            .node("a")
+            .verifiedHandovers()
+            .drill(
+                AWAIT_TIMEOUT,
+                step -> {
+                  if (!step.contains("before the handover") && holder.equals("b")) {
+                    failingOnVip.add("a");
+                  }
+                });
+    assertThat(report.text()).contains("the handover back to a failed", "probe web failed");
+    awaitThat(() -> isMarked("a", "b") && holder.equals("b"));
+  }
+
+  @Test
+  void anOlderSuccessorThatDoesNotWatchTheVipPassesByItsProbes() throws Exception {
+    start(true, "a", "b", "c");
+    cluster.stop("b");
+    cluster.vip = List.of();
+    cluster.probes = name -> NodeConfig.Probes.NONE;
+    cluster.start("b");
+    cluster.logs.get("b").rewriteNotice = VerifiedHandoverTest::asOlderRelease;
+    cluster.farmEndpoint("a").putRecord(session("k2", 2));
+    cluster.awaitSessionCountOnAll(2);
+    awaitThat(
+        () ->
+            statusOf("b", "a").reachable()
+                && !statusOf("b", "a").readiness().reported()
+                && cluster.node("a").checkLeadershipTransfer("b").verdict() == Verdict.PROCEED);
+    failingOnVip.add("b");
+    assertThat(cluster.node("a").verifiedHandovers().handOver("b", step -> {}).text())
+        .contains("probe web failed on the VIP", "a is serving again");
+    failingOnVip.clear();
+    HandoverReport report = cluster.node("a").verifiedHandovers().handOver("b", step -> {});
+    assertThat(report.outcome()).as(report.text()).isEqualTo(Outcome.PASSED);
+    assertServing("b");
+  }
+
+  private static byte[] asOlderRelease(byte[] notice) {
+    MemberStatusMessage its = MemberStatusCodec.decode(notice);
+    return MemberStatusCodec.encode(
+        new MemberStatusMessage(
+            its.appliedIndex(),
+            its.state(),
+            its.holdsVip(),
+            its.servedWithoutQuorum(),
+            its.startedMs(),
+            its.health(),
+            its.configurations(),
+            its.purgedIndex(),
+            its.stateDigest(),
+            its.supportedFormats(),
+            its.maintenance(),
+            its.services()));
+  }
+
+  @Test
+  void anAbortedDrillNeitherUndoesAForcedTransferNorMarksAMember() throws Exception {
+    start(true, "a", "b", "c");
+    assertThat(cluster.node("c").verifiedHandovers().abort()).isFalse();
+    cluster.farmEndpoint("b").gate = new CountDownLatch(1);
+    FutureTask<HandoverReport> drill = new FutureTask<>(() -> drillFrom("a"));
+    new Thread(drill).start();
+    cluster.awaitState("b", NodeState.WRITING);
+    assertThat(cluster.node("c").verifiedHandovers().abort()).isTrue();
+    cluster.node("c").transfer("c").get();
+    assertThat(drill.get().text()).contains("--force");
+    awaitThat(() -> holder.equals("c"));
+    assertThat(cluster.log.transfers()).containsExactly("b", "c");
+    assertThat(isMarked("b", "b")).isFalse();
+  }
+
+  @Test
+  void aRollbackPreparesTheDatasetsButDoesNotDependOnThem() throws Exception {
+    StuckOnTheWayBack service = new StuckOnTheWayBack();
+    servicesOfA = List.of(service);
+    start(true, "a", "b", "c");
+    failingOnVip.add("b");
+    assertThat(switchTo("b").text()).contains("a is serving again");
+    assertThat(service.prepared).containsSubsequence("b", "a");
+    assertServing("a");
+  }
+
+  /** A service whose replica on member a never catches up. */
+  private static final class StuckOnTheWayBack implements ClusterService {
+    final List<String> prepared = new CopyOnWriteArrayList<>();
+
+    @Override
+    public CompletionStage<Void> beforeTransfer(String successor) {
+      prepared.add(successor);
+      return successor.equals("a")
+          ? new CompletableFuture<>()
+          : CompletableFuture.completedFuture(null);
+    }
+
+    @Override
+    public int code() {
+      return 201;
+    }
+
+    @Override
+    public void start(ClusterLink link) {}
+
+    @Override
+    public CompletionStage<Void> promoted(long epoch, WriteOrder.Fence fence) {
+      return CompletableFuture.completedFuture(null);
+    }
+
+    @Override
+    public CompletableFuture<byte[]> answer(String from, byte[] question) {
+      throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public io.ssyncd.log.Outcome apply(long index, byte[] entry) {
+      throw new UnsupportedOperationException();
+    }
+
+    @Override
+    public long stateDigest() {
+      return 0;
+    }
+
+    @Override
+    public void writeSnapshot(OutputStream to) {}
+
+    @Override
+    public void readSnapshot(InputStream from) {}
   }
 
   @Test

@@ -1,6 +1,7 @@
 package io.ssyncd.cli.response;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.util.Optional;
 
 /**
  * The daemon's response to a command that may transfer leadership: {@code ssyncdctl switch}, {@code
@@ -29,6 +30,11 @@ public final class HandoverResponse extends JsonView {
   /** Returns why the daemon would have refused the command without {@code --force}. */
   public String overriddenRefusalReason() {
     return stringField(FORCED);
+  }
+
+  /** Returns the notice that the successor took the VIP, but that no probe counted. */
+  public Optional<String> uncheckedNotice() {
+    return Optional.of(field("unchecked")).filter(JsonNode::isTextual).map(JsonNode::asText);
   }
 
   /**

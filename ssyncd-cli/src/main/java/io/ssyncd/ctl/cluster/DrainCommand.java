@@ -72,6 +72,7 @@ public final class DrainCommand extends BaseCommand {
           "The daemon on this host is shutting down because of --force.\n"
               + "No other member has confirmed that it took over.\n");
     }
+    handover.uncheckedNotice().map(TerminalEscaper::escape).ifPresent(context.err()::println);
     if (handover.wasForced()) {
       context.err().println(TerminalEscaper.escape(handover.overriddenRefusalReason()));
     }

@@ -29,8 +29,9 @@ import picocli.CommandLine.Option;
       "  ssyncdctl drill                 run after you change a balancer",
       "  ssyncdctl drill --yes -o json   run from a script",
       "",
-      "Exit codes: 0 all standbys passed; 1 a standby failed; 75 the drill cannot run",
-      "now, or was declined; 78 the VIP does not follow the leader or is not watched."
+      "Exit codes: 0 all standbys passed; 1 a standby failed, or no probe passed; 75",
+      "the drill cannot run now, or was declined; 78 the VIP does not follow the",
+      "leader or is not watched."
     })
 public final class DrillCommand extends BaseCommand {
 

@@ -88,6 +88,7 @@ public final class MaintenanceCommand extends BaseCommand {
           (successor.isEmpty() ? "" : TerminalEscaper.escape(successor) + " is serving. ")
               + "This member is in maintenance mode until you run ssyncdctl maintenance off.\n");
     }
+    handover.uncheckedNotice().map(TerminalEscaper::escape).ifPresent(context.err()::println);
     if (handover.wasForced()) {
       context.err().println(TerminalEscaper.escape(handover.overriddenRefusalReason()));
     }

@@ -27,7 +27,8 @@ import picocli.CommandLine.Parameters;
       "If the next leader is still catching up, the command waits. It refuses a member",
       "that is less ready to serve clients than the current leader. If the VIP follows",
       "the leader, the next leader must take the VIP and pass the probes. Otherwise",
-      "leadership returns, and the command fails.",
+      "leadership returns, and the command fails. On a leader that is not ready after",
+      "such a failure, `switch master` repeats the check in place.",
       "",
       "Examples:",
       "  ssyncdctl switch master   make this member the leader",
@@ -66,8 +67,8 @@ public final class SwitchCommand extends BaseCommand {
   @Option(
       names = "--force",
       description =
-          "Transfer leadership at once, even to a member that is not ready to serve clients, and do"
-              + " not verify the result.")
+          "Transfer leadership at once, even to a member that is not ready to serve clients or"
+              + " during a drill, and do not verify the result.")
   private boolean force;
 
   @Option(
@@ -100,6 +101,7 @@ public final class SwitchCommand extends BaseCommand {
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     }
+    handover.uncheckedNotice().map(TerminalEscaper::escape).ifPresent(context.err()::println);
     if (handover.wasForced()) {
       context
           .err()

@@ -40,9 +40,8 @@ public final class DrillText {
           WordWrapper.wrap(
               "",
               "",
-              "With 0 probes, the drill saw the VIP move but did not check the path to clients. A"
-                  + " probe in promotion.probes counts if it passes on the VIP before the"
-                  + " handover."));
+              "With 0 probes, the drill saw the VIP move but did not check the path to clients. Set"
+                  + " promotion.probes to check it."));
     }
     return (drill.standbys().isEmpty() ? "" : grid + "\n") + notes;
   }

@@ -27,6 +27,8 @@ public record HandoverReport(
   public enum Outcome {
     RUNNING,
     PASSED,
+    /** The successor holds the VIP, but none of the configured probes counted. */
+    UNCHECKED,
     FAILED,
     /** Nothing was moved, because of a temporary condition. */
     REFUSED,

@@ -30,7 +30,14 @@ public interface VerifiedHandovers {
   void requireIdle() throws LogUnavailableException;
 
   /**
-   * Hands over to a member whose readiness the caller has checked.
+   * Ends a running verified handover or drill where it stands, so that it neither undoes a forced
+   * transfer nor marks a member because of it. Returns whether one was running.
+   */
+  boolean abort();
+
+  /**
+   * Hands over to a member whose readiness the caller has checked. If that member already leads and
+   * is marked by a failed handover, it is verified in place.
    *
    * @throws LogUnavailableException if the leader does not respond, so that the outcome is unknown
    */

@@ -47,7 +47,8 @@ public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseab
     START,
     POLL,
     CANCEL,
-    CHECK_IDLE
+    CHECK_IDLE,
+    ABORT
   }
 
   private final String self;
@@ -82,17 +83,32 @@ public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseab
 
   @Override
   public void requireIdle() throws LogUnavailableException {
+    String refusal = sendToAll(Request.CHECK_IDLE);
+    if (refusal != null) {
+      throw new LogUnavailableException(refusal);
+    }
+  }
+
+  @Override
+  public boolean abort() {
+    return sendToAll(Request.ABORT) != null;
+  }
+
+  /** Returns the response of a member that takes part in a run, or null if none does. */
+  private @Nullable String sendToAll(Request request) {
     List<CompletableFuture<HandoverReport>> reports =
         raft.members().stream()
             .filter(member -> member.reachable() && trials.isSupportedBy(member.name()))
-            .map(member -> send(member.name(), Request.CHECK_IDLE, "", null, Duration.ZERO))
+            .map(member -> send(member.name(), request, "", null, Duration.ZERO))
             .toList();
     // A member that does not respond must not block the handover away from it.
-    for (CompletableFuture<HandoverReport> report : reports) {
-      if (report.join().outcome() == Outcome.REFUSED) {
-        throw new LogUnavailableException(report.join().text());
-      }
-    }
+    reports.forEach(CompletableFuture::join);
+    return reports.stream()
+        .map(CompletableFuture::join)
+        .filter(report -> report.outcome() == Outcome.REFUSED)
+        .map(HandoverReport::text)
+        .findFirst()
+        .orElse(null);
   }
 
   @Override
@@ -198,8 +214,13 @@ public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseab
               + " restarted during the handover. Run ssyncdctl status to see which member is"
               + " serving.");
     }
-    if (trials.servingRecord().isOnTrial()
-        || runs.values().stream().anyMatch(HandoverRun::isRunning)) {
+    HandoverRun running =
+        runs.values().stream().filter(HandoverRun::isRunning).findAny().orElse(null);
+    if (request == Request.ABORT && running != null && thread != null) {
+      running.markAsAborted();
+      thread.interrupt();
+    }
+    if (running != null || trials.servingRecord().isOnTrial()) {
       return HandoverReport.of(
           Outcome.REFUSED,
           "Another drill or planned handover is running. Try again when it has ended.");

@@ -39,6 +39,9 @@ public record PlannedHandovers(
    */
   private static final Duration MAX_DELAY = Duration.ofSeconds(6);
 
+  /** How long a rollback waits for datasets, while clients may be without service. */
+  private static final Duration MAX_ROLLBACK_DELAY = Duration.ofSeconds(5);
+
   private static final Duration POLL = Duration.ofMillis(50);
 
   private static final Logger log = LoggerFactory.getLogger(PlannedHandovers.class);
@@ -68,6 +71,11 @@ public record PlannedHandovers(
             wouldLast.completeOnTimeout(null, MAX_DELAY.toMillis(), TimeUnit.MILLISECONDS),
             preparation.prepareLeader());
     return delay.isDone() ? transferNow(member) : delay.thenCompose(over -> transferNow(member));
+  }
+
+  /** Takes leadership away from a successor that does not serve. No service can refuse that. */
+  CompletableFuture<Void> rollBackTo(String member) {
+    return services.transferLeadershipWithin(MAX_ROLLBACK_DELAY, raft, member);
   }
 
   private void completeWhenTransferWouldLast(

@@ -25,6 +25,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -128,9 +129,37 @@ public final class ClusterServiceRegistry {
   /** Transfers leadership, running each service's hooks before and after the transfer. */
   public CompletableFuture<Void> transferLeadershipAndNotifyServices(
       ReplicatedLog raft, String successor) {
+    return transferAfter(
+        invokeOnAllServices(service -> service.beforeTransfer(successor)), raft, successor);
+  }
+
+  /**
+   * Like {@link #transferLeadershipAndNotifyServices}, but goes ahead if a service's preparation
+   * fails or exceeds the limit.
+   */
+  public CompletableFuture<Void> transferLeadershipWithin(
+      Duration limit, ReplicatedLog raft, String successor) {
+    return transferAfter(
+        invokeOnAllServices(service -> service.beforeTransfer(successor))
+            .orTimeout(limit.toMillis(), TimeUnit.MILLISECONDS)
+            .exceptionally(
+                error -> {
+                  log.warn(
+                      "Leadership moves to {}, although its datasets may be behind ({}). Check"
+                          + " ssyncdctl data for preserved copies.",
+                      successor,
+                      error.toString());
+                  return null;
+                }),
+        raft,
+        successor);
+  }
+
+  private CompletableFuture<Void> transferAfter(
+      CompletableFuture<Void> preparation, ReplicatedLog raft, String successor) {
     return services.isEmpty()
         ? raft.transfer(successor)
-        : invokeOnAllServices(service -> service.beforeTransfer(successor))
+        : preparation
             .thenCompose(ready -> raft.transfer(successor))
             .thenCompose(led -> invokeOnAllServices(service -> service.afterTransfer(successor)));
   }

@@ -72,7 +72,8 @@ public final class DrainHandler implements ControlHandler {
               .put("version", 1)
               .put("successor", successor)
               .put("forced", obstacle.orElse(null))
-              .put("verified", handOver.wasVerified()));
+              .put("verified", handOver.wasVerified())
+              .put("unchecked", handOver.uncheckedNotice()));
     } finally {
       quit.run(); // Stop the daemon even if the client disconnected before the response.
     }

@@ -37,12 +37,14 @@ public final class MaintenanceHandler implements ControlHandler {
     String successor = null;
     String forced = null;
     boolean verified = false;
+    String unchecked = null;
     if (maintenanceOn && !node.isOutOfService()) {
       PlannedHandover handOver = new PlannedHandover(node, extraHandoverTime, request);
       try {
         successor = handOver.handOverAndAwaitSuccessor(reply);
         forced = handOver.reasonSuccessorWasNotReady();
         verified = handOver.wasVerified();
+        unchecked = handOver.uncheckedNotice();
       } catch (LogUnavailableException e) {
         if (!request.path("force").asBoolean()) {
           throw e;
@@ -52,7 +54,10 @@ public final class MaintenanceHandler implements ControlHandler {
     }
     saveMaintenanceMode(maintenanceOn);
     reply.sendResult(
-        ExitCode.OK, buildResponseJson(maintenanceOn, successor, forced).put("verified", verified));
+        ExitCode.OK,
+        buildResponseJson(maintenanceOn, successor, forced)
+            .put("verified", verified)
+            .put("unchecked", unchecked));
   }
 
   private void saveMaintenanceMode(boolean maintenanceOn) throws LogUnavailableException {

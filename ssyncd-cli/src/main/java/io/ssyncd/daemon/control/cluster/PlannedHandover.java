@@ -5,6 +5,7 @@ import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.LeadershipTransferDecision;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.MemberStatus;
@@ -35,6 +36,7 @@ final class PlannedHandover {
   private final boolean force;
   private @Nullable String overriddenReason;
   private boolean verified;
+  private @Nullable String unchecked;
   private String lastStep = "";
   private long lastStepNanos;
 
@@ -63,10 +65,37 @@ final class PlannedHandover {
     return verified;
   }
 
+  /** Returns the notice that the successor took the VIP but no probe counted, or null. */
+  @Nullable String uncheckedNotice() {
+    return unchecked;
+  }
+
   /**
-   * Returns why the next leader was not ready, if {@code --force} made the transfer proceed anyway.
-   * Returns null if the next leader was ready.
+   * @throws LogUnavailableException if a verified handover or a drill is running, unless forced
    */
+  void requireIdleUnlessForced() throws LogUnavailableException {
+    if (!force) {
+      node.verifiedHandovers().requireIdle();
+    }
+  }
+
+  /**
+   * Handles a switch to this member while it leads. If a failed handover has marked it, it is
+   * verified in place. A forced switch instead keeps a running drill from taking leadership away.
+   */
+  void keepLeadership(NodeStatus status, ControlResponse reply)
+      throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
+    if (force) {
+      node.verifiedHandovers().abort();
+    } else if (status.members().stream()
+        .filter(member -> member.name().equals(status.node()))
+        .map(MemberStatus::readiness)
+        .anyMatch(own -> own != null && own.readinessFor(MemberReadiness.HANDOVER).isProblem())) {
+      transferLeadership(status.node(), /* retry= */ true, reply);
+    }
+  }
+
+  /** Returns why the transfer would have been refused without {@code --force}, or null. */
   @Nullable String reasonSuccessorWasNotReady() {
     return overriddenReason;
   }
@@ -105,12 +134,16 @@ final class PlannedHandover {
     }
     overriddenReason =
         check.verdict() == LeadershipTransferDecision.Verdict.PROCEED ? null : check.reason();
+    if (force && node.verifiedHandovers().abort() && overriddenReason == null) {
+      overriddenReason = "a drill or planned handover was running";
+    }
     reply.sendProgress("transferring leadership");
     if (!force && check.target() != null) {
       HandoverReport report =
           node.verifiedHandovers().handOver(check.target(), reply::sendProgress);
       verified = report.outcome() == HandoverReport.Outcome.PASSED;
-      if (verified) {
+      unchecked = report.outcome() == HandoverReport.Outcome.UNCHECKED ? report.text() : null;
+      if (verified || unchecked != null) {
         return;
       }
       if (report.outcome() != HandoverReport.Outcome.UNVERIFIABLE) {
@@ -150,7 +183,7 @@ final class PlannedHandover {
    */
   String handOverAndAwaitSuccessor(ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
-    node.verifiedHandovers().requireIdle();
+    requireIdleUnlessForced();
     NodeStatus status = node.status();
     if (Objects.equals(status.leader(), status.node())) {
       transferLeadership(null, /* retry= */ false, reply);

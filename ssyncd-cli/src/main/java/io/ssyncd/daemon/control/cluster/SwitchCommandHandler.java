@@ -25,14 +25,16 @@ public final class SwitchCommandHandler implements ControlHandler {
   @Override
   public void handle(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
-    node.verifiedHandovers().requireIdle();
+    PlannedHandover handOver = new PlannedHandover(node, extraHandoverTime, request);
+    handOver.requireIdleUnlessForced();
     NodeStatus status = node.status();
     boolean isLeader = status.role().equals("leader");
     String to = request.path("to").asText();
-    PlannedHandover handOver = new PlannedHandover(node, extraHandoverTime, request);
     switch (to) {
       case "master" -> {
-        if (!isLeader) {
+        if (isLeader) {
+          handOver.keepLeadership(status, reply);
+        } else {
           handOver.transferLeadership(status.node(), /* retry= */ true, reply);
         }
       }
@@ -50,6 +52,9 @@ public final class SwitchCommandHandler implements ControlHandler {
     }
     if (handOver.wasVerified()) {
       result.put("verified", true);
+    }
+    if (handOver.uncheckedNotice() != null) {
+      result.put("unchecked", handOver.uncheckedNotice());
     }
     reply.sendResult(ExitCode.OK, result);
   }
