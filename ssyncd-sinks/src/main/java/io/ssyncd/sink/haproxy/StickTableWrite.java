@@ -227,8 +227,19 @@ final class StickTableWrite {
     return local == null
             || !provisional.start().awaitsRestore()
             || local.lastUse().equals(Staleness.Use.RESTORED)
+            || isRevertedByOperator(local)
         ? null
         : provisional.merge(local.entry(), replicated, context.monitor()::hasDownServer);
+  }
+
+  /** An operator's write of the current state replaces an undated entry whole, tags included. */
+  private boolean isRevertedByOperator(LocalEntry local) {
+    WriteOrder order = context.order();
+    return !order.promotion()
+        && !order.isStandbySync()
+        && !state.isLastKnown()
+        && !context.preferLocal()
+        && local.wasUsedAtUnknownTime();
   }
 
   /** Checks the queue first, because a deletion leaves it only after it was applied. */
