@@ -22,6 +22,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that every member knows each member's readiness for a failover, and that handovers take
  * readiness into account.
  */
+@Tag("long")
 class ClusterReadinessTest {
   private static final List<String> ALL = List.of("a", "b", "c");
   private static final String FARM = "http f1";

@@ -20,10 +20,12 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that one member's fault shows on all members, and moves neither leadership nor the VIP. */
+@Tag("long")
 class SharedFaultsTest {
   private static final List<String> ALL = List.of("a", "b", "c");
   private static final InetAddress VIP = InetAddress.getLoopbackAddress();

@@ -1,16 +1,16 @@
 package io.ssyncd.system.conventions;
 
 import com.tngtech.archunit.junit.AnalyzeClasses;
+import com.tngtech.archunit.junit.ArchTag;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.junit.ArchTests;
-import org.junit.jupiter.api.Tag;
 
 /**
  * Runs all ArchUnit rules from one test class, because importing the product's classes takes longer
  * than checking the rules.
  */
 @AnalyzeClasses(packages = "io.ssyncd", importOptions = ProductClasses.class)
-@Tag("long")
+@ArchTag("long")
 class ArchitectureRulesTest {
   @ArchTest static final ArchTests DEPENDENCIES = ArchTests.in(DependencyRules.class);
   @ArchTest static final ArchTests CODING = ArchTests.in(CodingRules.class);
