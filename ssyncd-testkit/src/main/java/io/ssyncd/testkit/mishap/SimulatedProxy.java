@@ -151,11 +151,15 @@ final class SimulatedProxy implements Proxy {
     private static Optional<String> routeRequestToBackend(
         PoundSimulator pound, String path, @Nullable String cookie) {
       int service = MishapFarms.SERVICE_PATHS.indexOf(path);
-      if (cookie == null || service < 0) {
+      if (service < 0) {
         return Optional.empty();
       }
+      // A request without a cookie, such as a probe, creates no session.
       int backend =
-          pound.routeClientRequestToBackend(0, service, cookie.getBytes(StandardCharsets.US_ASCII));
+          cookie == null
+              ? 0
+              : pound.routeClientRequestToBackend(
+                  0, service, cookie.getBytes(StandardCharsets.US_ASCII));
       return Optional.of(
           pound
               .farm()
