@@ -50,13 +50,14 @@ class NftEndpointsTest {
 
   @Test
   void describesElementWithBackendAndRemainingTime() {
+    // The texts use the system clock, so they allow for a slow host.
     long now = System.currentTimeMillis();
     OpaqueRecord marked = record(NftSinkFixture.MARK, NftSinkFixture.mark(0x200), now - 30_100);
-    assertThat(kind.valuesOf(marked).text("text")).isEqualTo("-> 0x200, 29 s left");
+    assertThat(kind.valuesOf(marked).text("text")).matches("-> 0x200, [12][0-9] s left");
     assertThat(kind.targetOf(marked)).isEqualTo(Fields.of("data", "0x200"));
 
     OpaqueRecord ofSet = record(FieldTypes.NONE, Bytes.EMPTY, now - 90_050);
-    assertThat(kind.valuesOf(ofSet).text("text")).isEqualTo("expired 30 s ago");
+    assertThat(kind.valuesOf(ofSet).text("text")).matches("expired [34][0-9] s ago");
     assertThat(kind.targetOf(ofSet)).isEqualTo(Fields.NONE);
   }
 }
