@@ -43,8 +43,8 @@ public record HandoverReport(
    *
    * @param cause why it failed or was skipped; empty if it passed
    * @param probes how many probes passed before the handover, and therefore counted
-   * @param interruption the longest time for which they failed, including the way back; null if
-   *     none counted
+   * @param interruption the longest time for which they failed, including the return; null if none
+   *     counted
    * @param sessionsComplete whether the standby had restored all records; null if unknown
    */
   public record Standby(

@@ -26,7 +26,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The verified handover to one standby, and the way back to the member that was serving (the
+ * The verified handover to one standby, and the rollback to the member that was serving (the
  * origin). It feeds {@link HandoverVerification} with what it observes. It runs on the thread of
  * its {@link HandoverRun}. Times are in milliseconds.
  */
@@ -36,7 +36,7 @@ final class HandoverAttempt {
   /** A response that takes this much longer than before the handover counts as a failure. */
   private static final long PROBE_PATIENCE = 900;
 
-  /** Leaves the other half of 3 s for the way back. */
+  /** Half of the allowed interruption of 3 s. The rollback gets the other half. */
   private static final long MAX_INTERRUPTION = 1_500;
 
   /**
@@ -206,7 +206,7 @@ final class HandoverAttempt {
         trials.isSupportedBy(standby) && last.promoted()
             ? Boolean.valueOf(last.missing().isEmpty())
             : null;
-    // Clients may be waiting, so the way back does not wait for the response.
+    // Clients may be waiting, so the rollback does not wait for the response.
     CompletableFuture<Observation> marking = trials.send(standby, Step.FAIL, cause);
     String back = giveBack(/* urgent= */ true);
     Duration interruption = record(Outcome.FAILED, cause, complete).interruption();
