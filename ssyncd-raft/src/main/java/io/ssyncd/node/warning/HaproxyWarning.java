@@ -88,6 +88,23 @@ public enum HaproxyWarning implements WarningType {
       "Finish the rollout of `haproxy.cfg`, or find out why the server is down here. With"
           + " `server-template`, add `srvkey addr` to the `stick-table` line. List backends whose"
           + " addresses differ on purpose in `haproxy.per-host-addresses`."),
+  HAPROXY_RULES_DIFFER(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A standby lacks one of the leader's stick rules",
+      "Use the same stick rules on all balancers, and reload HAProxy.",
+      "A backend of this standby lacks a `stick` rule that the leader has for a replicated table,"
+          + " or the rule has another key or table. The standby is not ready.",
+      "Finish the rollout of `haproxy.cfg`, or correct the rule that the message names."),
+  HAPROXY_RULES_UNCHECKED(
+      Severity.NOTICE,
+      WarningPrivacy.PRIVATE,
+      "HAProxy's stick rules are not compared",
+      "Run status on the member that the message names, and follow its message.",
+      "ssyncd reads the stick rules from the files that HAProxy has loaded. On one balancer, such a"
+          + " file is unreadable, or changed before the daemon connected to that HAProxy process.",
+      "Reload HAProxy if the file has changed. Start HAProxy with absolute paths that the daemon"
+          + " can read. In a container, mount the files at the same paths as on the host."),
   HAPROXY_BACKEND_DOWN(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,

@@ -5,6 +5,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.source.haproxy.AdminSocket;
 import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.haproxy.LocalTables;
+import io.ssyncd.source.nft.MapGlobs;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.time.Duration;
@@ -20,9 +21,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reads servers and table sizes through {@code haproxy.admin-socket}, and ends the hold. Does
- * nothing if that setting is absent. A failure is reported by {@link #problem}, and never stops
- * replication. Thread-safe; the synchronized methods block.
+ * Reads servers, stick rules and table sizes through {@code haproxy.admin-socket}, and ends the
+ * hold. Does nothing if that setting is absent. A failure is reported by {@link #problem}, and
+ * never stops replication. Thread-safe; the synchronized methods block.
  */
 final class AdminClient {
   /** The variable for which the hold rule of the guide waits. */
@@ -41,8 +42,11 @@ final class AdminClient {
   }
 
   private final @Nullable SocketAddress address;
+  private final MapGlobs replicatedTables;
   private volatile @Nullable List<Server> servers;
   private volatile List<String> unsharedTables = List.of();
+  private volatile @Nullable StickRules rules;
+  private volatile @Nullable String whyRulesAreUnknown;
   private volatile @Nullable String problem;
   private @Nullable Long failingSinceNanos;
   private boolean transferComplete;
@@ -51,6 +55,7 @@ final class AdminClient {
 
   AdminClient(HaproxyConfig config) {
     this.address = config.adminSocket();
+    this.replicatedTables = config.tables();
   }
 
   /** Returns the servers as last read, or null if they are unknown. */
@@ -61,6 +66,16 @@ final class AdminClient {
   /** Returns the stick tables that do not use ssyncd's {@code peers} section. */
   List<String> unsharedTables() {
     return unsharedTables;
+  }
+
+  /** Returns the current process's stick rules, or null if they are unknown. */
+  @Nullable StickRules rules() {
+    return rules;
+  }
+
+  /** Returns null if the rules are known, or if the socket itself is the problem. */
+  @Nullable String whyRulesAreUnknown() {
+    return whyRulesAreUnknown;
   }
 
   /** Returns why the socket is unusable, or null. */
@@ -77,6 +92,7 @@ final class AdminClient {
     if (!succeeded) {
       // The previous process may have had other IDs.
       servers = null;
+      rules = null;
       unsharedTables = List.of();
     }
     return succeeded && transferComplete;
@@ -121,6 +137,14 @@ final class AdminClient {
     unsharedTables = List.copyOf(unshared);
     servers = Server.parseAll(socket.run("show servers state"));
     tables.setSizeLimits(sizes);
+    try {
+      rules =
+          StickRules.load(socket, name -> shared.contains(name) && replicatedTables.match(name));
+      whyRulesAreUnknown = null;
+    } catch (StickRules.UnknownException e) {
+      rules = null;
+      whyRulesAreUnknown = e.getMessage();
+    }
     transferComplete = section.transferComplete();
     inspected = tables;
     // Do not keep the previous process's mirrors in memory.

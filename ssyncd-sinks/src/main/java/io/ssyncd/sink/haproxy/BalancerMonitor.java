@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
@@ -110,7 +111,13 @@ final class BalancerMonitor {
       LocalTables tables, OtherBalancers others, Map<String, Set<String>> keys) {
     SortedMap<String, Integer> sizes = new TreeMap<>();
     tables.scopes().forEach(scope -> sizes.put(scope.name(), tables.sizeLimit(scope)));
-    exchange.publish(new Inventory(sizes, admin.servers(), updateLookup(others, keys)));
+    StickRules rules = admin.rules();
+    exchange.publish(
+        new Inventory(
+            sizes,
+            admin.servers(),
+            updateLookup(others, keys),
+            rules == null ? null : rules.withoutEmptyBackends()));
   }
 
   /** Returns whether this member lacks a table that it should have. */
@@ -161,8 +168,36 @@ final class BalancerMonitor {
     if (servers != null) {
       rewriteIfIdsAreKnownNow(tables, keys);
     }
+    compareRules(others, found);
     reportWhatIsNotChecked(others, found);
     return found;
+  }
+
+  /** The leader's rules are the reference, so a rollout never moves leadership. */
+  private void compareRules(OtherBalancers others, Findings to) {
+    StickRules own = admin.rules();
+    Inventory leader = others.leaderInventory();
+    StickRules reference = leader == null ? null : leader.rules();
+    List<String> missing =
+        own == null || reference == null ? List.of() : own.findMissing(reference);
+    if (!missing.isEmpty()) {
+      to.add(
+          HaproxyWarning.HAPROXY_RULES_DIFFER,
+          "After a failover from %s to this host, clients would reach other servers, because this HAProxy lacks %s."
+              .formatted(others.leader(), Findings.list(missing)),
+          Readiness.notReady("HAProxy lacks the leader's rule " + missing.get(0)));
+    }
+    SortedSet<String> unknown = others.withServersButWithoutRules();
+    String reason = admin.whyRulesAreUnknown();
+    if (reason != null || !unknown.isEmpty()) {
+      to.add(
+          HaproxyWarning.HAPROXY_RULES_UNCHECKED,
+          reason != null
+              ? "This HAProxy's stick rules are not compared, because " + reason + "."
+              : "The stick rules of %s are unknown, so they are not compared."
+                  .formatted(Findings.list(unknown)),
+          Readiness.READY);
+    }
   }
 
   private boolean rewriteIfIdsAreKnownNow(LocalTables tables, Map<String, Set<String>> keys) {

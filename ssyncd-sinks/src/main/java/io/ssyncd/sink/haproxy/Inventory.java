@@ -12,7 +12,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
+import java.util.SortedSet;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.zip.DeflaterOutputStream;
 import java.util.zip.InflaterInputStream;
 import org.jspecify.annotations.Nullable;
@@ -24,16 +26,18 @@ import org.jspecify.annotations.Nullable;
  * @param tableSizes the replicated tables, each with its {@code size} or {@link Integer#MAX_VALUE}
  * @param servers null without a working admin socket
  * @param formerServers servers that this balancer lacks, but that replicated entries still name
+ * @param rules null if they are unknown
  */
 record Inventory(
     SortedMap<String, Integer> tableSizes,
     @Nullable List<Server> servers,
-    List<Server> formerServers) {
+    List<Server> formerServers,
+    @Nullable StickRules rules) {
   private static final int MAX_DECODED_BYTES = 16 << 20;
   private static final List<Server.Health> HEALTHS = List.of(Server.Health.values());
 
   Inventory withoutServers() {
-    return new Inventory(tableSizes, null, List.of());
+    return new Inventory(tableSizes, null, List.of(), null);
   }
 
   byte[] encode() {
@@ -48,6 +52,8 @@ record Inventory(
       to.writeBoolean(servers != null);
       writeServers(servers == null ? List.of() : servers, to);
       writeServers(formerServers, to);
+      to.writeBoolean(rules != null);
+      writeRules(rules == null ? StickRules.NONE : rules, to);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -65,6 +71,17 @@ record Inventory(
     }
   }
 
+  private static void writeRules(StickRules rules, DataOutputStream to) throws IOException {
+    to.writeInt(rules.byBackend().size());
+    for (Map.Entry<String, SortedSet<String>> backend : rules.byBackend().entrySet()) {
+      to.writeUTF(backend.getKey());
+      to.writeInt(backend.getValue().size());
+      for (String rule : backend.getValue()) {
+        to.writeUTF(rule);
+      }
+    }
+  }
+
   static Inventory decode(byte[] encoded) throws IOException {
     DataInputStream from;
     try (InputStream inflated = new InflaterInputStream(new ByteArrayInputStream(encoded))) {
@@ -76,7 +93,23 @@ record Inventory(
     }
     boolean hasServers = from.readBoolean();
     List<Server> servers = readServers(from);
-    return new Inventory(tableSizes, hasServers ? servers : null, readServers(from));
+    List<Server> formerServers = readServers(from);
+    boolean hasRules = from.readBoolean();
+    StickRules rules = readRules(from);
+    return new Inventory(
+        tableSizes, hasServers ? servers : null, formerServers, hasRules ? rules : null);
+  }
+
+  private static StickRules readRules(DataInputStream from) throws IOException {
+    SortedMap<String, SortedSet<String>> byBackend = new TreeMap<>();
+    for (int backends = from.readInt(); backends > 0; backends--) {
+      SortedSet<String> rules = new TreeSet<>();
+      byBackend.put(from.readUTF(), rules);
+      for (int left = from.readInt(); left > 0; left--) {
+        rules.add(from.readUTF());
+      }
+    }
+    return new StickRules(byBackend);
   }
 
   private static List<Server> readServers(DataInputStream from) throws IOException {

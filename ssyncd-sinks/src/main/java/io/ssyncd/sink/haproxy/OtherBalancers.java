@@ -69,4 +69,16 @@ record OtherBalancers(
     members.remove("");
     return members;
   }
+
+  /** Returns the balancers that have a working admin socket, but cannot read their stick rules. */
+  SortedSet<String> withServersButWithoutRules() {
+    SortedSet<String> members = new TreeSet<>();
+    inventories.forEach(
+        (member, inventory) -> {
+          if (inventory.servers() != null && inventory.rules() == null) {
+            members.add(member);
+          }
+        });
+    return members;
+  }
 }

@@ -237,4 +237,19 @@ class HaproxyServerTest extends HaproxyFixture {
     standby.awaitWarning("haproxy-servers-unchecked", "end the hold", Readiness.State.READY);
     standby.awaitWarning("haproxy-table-excluded", "/rates", Readiness.State.READY);
   }
+
+  @Test
+  void doesNotTakeAnEditedFileForTheLoadedRules() throws Exception {
+    useAdminSocket = true;
+    HaproxyProcess haproxy = configure(STICKY).start();
+    // HAProxy reports its uptime in whole seconds.
+    await(() -> !haproxy.command("show info").matches("(?s).*\nUptime_sec: [01]\n.*"));
+    edit(haproxy, "req.cook(SID)", "src");
+
+    new Balancer(haproxy)
+        .awaitWarning(
+            "haproxy-rules-unchecked",
+            "has changed since HAProxy loaded it",
+            Readiness.State.READY);
+  }
 }

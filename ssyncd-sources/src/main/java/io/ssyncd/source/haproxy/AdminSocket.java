@@ -84,7 +84,7 @@ public final class AdminSocket implements Closeable {
     throw new IOException("it belongs to another HAProxy process than haproxy.peer");
   }
 
-  Duration uptime() throws IOException, InterruptedException {
+  public Duration uptime() throws IOException, InterruptedException {
     Matcher seconds = UPTIME.matcher(run("show info"));
     if (!seconds.find()) {
       throw new IOException("the output of \"show info\" lacks Uptime_sec");

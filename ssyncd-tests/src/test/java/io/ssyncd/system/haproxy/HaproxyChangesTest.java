@@ -101,6 +101,17 @@ class HaproxyChangesTest {
   }
 
   @Test
+  void aStandbyThatSticksOnAnotherCookieIsNotReady() throws IOException {
+    HaproxyProcess standby = cluster.haproxy(daemons.followers().get(0));
+    standby.configure(config.replace("req.cook(SID)", "req.cook(SIDD)")).reload();
+
+    awaitStatusText(leader, "stick match req.cook(SID) table shop");
+    assertThat(leader.runCtl("status").exitCode()).isEqualTo(1);
+    standby.configure(config).reload();
+    assertThat(cluster.awaitHealthy()).isEqualTo(leader);
+  }
+
+  @Test
   void standbysWithOtherServersAreNotReadyAndTheLeaderStays() throws IOException {
     TestClusterMember swapped = daemons.followers().get(0);
     TestClusterMember lacking = daemons.followers().get(1);
