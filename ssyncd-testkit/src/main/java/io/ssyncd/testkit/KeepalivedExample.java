@@ -29,15 +29,20 @@ public final class KeepalivedExample {
   private final String example;
 
   /**
-   * Wraps the text of an example keepalived.conf. The real-time scheduling settings are removed if
-   * this process lacks {@code CAP_SYS_RESOURCE}.
+   * Wraps the text of an example keepalived.conf. If this process lacks {@code CAP_SYS_RESOURCE},
+   * the lowest nice value replaces real-time scheduling. With neither, daemons that start on the
+   * same CPUs delay the advertisements, and the VIP flaps.
    */
   public KeepalivedExample(String text) {
-    example = REAL_TIME ? text : text.replaceAll("(?m)^ *vrrp_r(t_priority|limit_rttime).*\n", "");
+    example =
+        REAL_TIME
+            ? text
+            : text.replaceAll("(?m)^( *)vrrp_rt_priority .*", "$1vrrp_priority -20")
+                .replaceAll("(?m)^ *vrrp_rlimit_rttime .*\n", "");
   }
 
   /**
-   * Returns the text of the example keepalived.conf. Its real-time scheduling settings are omitted
+   * Returns the text of the example keepalived.conf. Its real-time scheduling settings are replaced
    * if this process lacks {@code CAP_SYS_RESOURCE}.
    */
   public String configText() {
