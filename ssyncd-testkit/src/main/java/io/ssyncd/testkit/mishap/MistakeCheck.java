@@ -65,11 +65,6 @@ final class MistakeCheck {
     }
 
     testbed.traffic().stopCreatingTemporaryClients();
-    if (outcome.harm().isPresent()) {
-      // The standby has served with the mistake, so the cluster may hold sessions that fit only it.
-      round.requestNewCluster();
-      return;
-    }
     mistake.undo().run(round::addNote);
     leader.setUpNetworkAndStartServices();
     if (!ConditionPoller.until(
@@ -77,9 +72,15 @@ final class MistakeCheck {
         () -> other.daemon().tryRunControlCommand("maintenance", "off").isEmpty())) {
       round.failAndRequestNewCluster(other + " did not leave maintenance mode.");
     }
-    Optional<Duration> unused =
-        new SimulatedOperator(testbed)
-            .applyRemediesUntilClusterRecovers(MishapCheck.RECOVERY_LIMIT, round);
+    SimulatedOperator operator = new SimulatedOperator(testbed);
+    if (outcome.harm().isEmpty()) {
+      Optional<Duration> unused =
+          operator.applyRemediesUntilClusterRecovers(MishapCheck.RECOVERY_LIMIT, round);
+    } else if (operator.applyRemediesUntilClusterRecovers(DETECTION_TIME).isEmpty()) {
+      // The standby has served with the mistake, so the cluster may hold sessions that fit only it.
+      round.addNote("replaced the cluster");
+      round.requestNewCluster();
+    }
   }
 
   /** Asks only the leader, as an operator would. */
