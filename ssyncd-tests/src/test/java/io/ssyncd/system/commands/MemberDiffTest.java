@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests {@code ssyncdctl diff} with a member whose replica has diverged. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("share-20")
 class MemberDiffTest {
   private static final ObjectMapper JSON = new ObjectMapper();
 

@@ -45,7 +45,7 @@ import org.slf4j.LoggerFactory;
  * the faults, but not the timing of the daemons. The set has default settings, except that {@code
  * settle} is 200 ms.
  */
-@Tag("long")
+@Tag("share-20")
 @ExtendWith(ShowsLogsOnFailure.class)
 class RandomFilesTest {
   private static final Logger log = LoggerFactory.getLogger(RandomFilesTest.class);

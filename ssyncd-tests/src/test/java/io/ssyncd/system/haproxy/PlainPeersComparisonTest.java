@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A short run of {@code scripts/peers-drill}. Its seeds are fixed, so that CI is reproducible. */
-@Tag("long")
+@Tag("share-21")
 @ExtendWith(ShowsLogsOnFailure.class)
 class PlainPeersComparisonTest {
   private static final List<String> SITES =

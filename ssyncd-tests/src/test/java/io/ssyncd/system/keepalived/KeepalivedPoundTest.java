@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * Pound works.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("share-21")
 class KeepalivedPoundTest {
   private static final Logger log = LoggerFactory.getLogger(KeepalivedPoundTest.class);
   private static final int SESSIONS = 300;

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("share-19")
 class MovingMembersTest {
   @TempDir Path dir;
 

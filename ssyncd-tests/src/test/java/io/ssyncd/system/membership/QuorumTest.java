@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * a quorum.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("share-19")
 class QuorumTest {
   private static final ObjectMapper JSON = new ObjectMapper();
 

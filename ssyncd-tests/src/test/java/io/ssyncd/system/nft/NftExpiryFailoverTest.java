@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * Compares the expiry times of nftables map elements in the old and the new leader's kernels after
  * a failover.
  */
-@Tag("long")
+@Tag("share-18")
 @ExtendWith(ShowsLogsOnFailure.class)
 class NftExpiryFailoverTest {
   private static final Logger log = LoggerFactory.getLogger(NftExpiryFailoverTest.class);
