@@ -13,12 +13,13 @@ import java.util.Random;
  * drill} have both exited with 0, a crash of the leader leaves the probed paths working and loses
  * no committed session.
  *
- * <p>The leader crashes in every round, which shows whether a detected mistake was harmful. The
- * other standby is in maintenance mode meanwhile, so that the election cannot avoid the mistake.
+ * <p>The leader fails in every round, which shows whether a detected mistake was harmful. The other
+ * standby is in maintenance mode meanwhile, so that the election cannot avoid the mistake.
  */
 final class MistakeCheck {
   private static final Duration DETECTION_TIME = Duration.ofSeconds(20);
   private static final Duration FAILOVER_LIMIT = Duration.ofSeconds(12);
+  private static final Duration RECOVERY_AFTER_HARM_LIMIT = Duration.ofSeconds(30);
   private static final int NEW_CLIENTS_PER_SECOND = 2;
 
   private enum Detection {
@@ -53,7 +54,12 @@ final class MistakeCheck {
     Detection detection = detect(testbed, leader, round);
 
     other.daemon().tryRunControlCommand("maintenance", "on").ifPresent(round::addNote);
-    leader.simulatePowerLoss();
+    if (detection == Detection.NONE) {
+      leader.simulatePowerLoss();
+    } else {
+      // The others see the same as after a crash, and the round saves the restart of a JVM.
+      leader.setLinkUp(false);
+    }
     Outcome outcome = observeFailover(mistake.description(), detection, testbed, other, round);
     outcomes.add(outcome);
     round.addNote(outcome.harm().orElse("harmless"));
@@ -66,7 +72,11 @@ final class MistakeCheck {
 
     testbed.traffic().stopCreatingTemporaryClients();
     mistake.undo().run(round::addNote);
-    leader.setUpNetworkAndStartServices();
+    if (detection == Detection.NONE) {
+      leader.setUpNetworkAndStartServices();
+    } else {
+      leader.setLinkUp(true);
+    }
     if (!ConditionPoller.until(
         MishapCheck.RECOVERY_LIMIT,
         () -> other.daemon().tryRunControlCommand("maintenance", "off").isEmpty())) {
@@ -76,9 +86,11 @@ final class MistakeCheck {
     if (outcome.harm().isEmpty()) {
       Optional<Duration> unused =
           operator.applyRemediesUntilClusterRecovers(MishapCheck.RECOVERY_LIMIT, round);
-    } else if (operator.applyRemediesUntilClusterRecovers(DETECTION_TIME).isEmpty()) {
+    } else if (operator.applyRemediesUntilClusterRecovers(RECOVERY_AFTER_HARM_LIMIT).isEmpty()) {
       // The standby has served with the mistake, so the cluster may hold sessions that fit only it.
-      round.addNote("replaced the cluster");
+      round.addNote(
+          "replaced the cluster because of "
+              + StatusCommandResult.fetchFrom(leader).warnings().keySet());
       round.requestNewCluster();
     }
   }
