@@ -90,21 +90,22 @@ public enum HaproxyWarning implements WarningType {
           + " addresses differ on purpose in `haproxy.per-host-addresses`."),
   HAPROXY_RULES_DIFFER(
       Severity.DEGRADED,
-      WarningPrivacy.PUBLIC,
-      "A standby lacks one of the leader's stick rules",
+      WarningPrivacy.PRIVATE,
+      "A standby has other stick rules than the leader",
       "Use the same stick rules on all balancers, and reload HAProxy.",
-      "A backend of this standby lacks a `stick` rule that the leader has for a replicated table,"
-          + " or the rule has another key or table. The standby is not ready.",
-      "Finish the rollout of `haproxy.cfg`, or correct the rule that the message names."),
+      "For three seconds, a backend of this standby has lacked a `stick` rule that the leader has"
+          + " for a replicated table, or has had another rule before it. The standby is not ready.",
+      "Finish the rollout of `haproxy.cfg`, or correct the rules that the message shows."),
   HAPROXY_RULES_UNCHECKED(
       Severity.NOTICE,
       WarningPrivacy.PRIVATE,
       "HAProxy's stick rules are not compared",
-      "Run status on the member that the message names, and follow its message.",
+      "Run status on each balancer to see the cause.",
       "ssyncd reads the stick rules from the files that HAProxy has loaded. On one balancer, such a"
-          + " file is unreadable, or changed before the daemon connected to that HAProxy process.",
+          + " file is unreadable, or changed before the daemon connected to that HAProxy process."
+          + " A rule in an `.if` block or with an environment variable has the same effect.",
       "Reload HAProxy if the file has changed. Start HAProxy with absolute paths that the daemon"
-          + " can read. In a container, mount the files at the same paths as on the host."),
+          + " can read. In a container, mount their directory at the same path as on the host."),
   HAPROXY_BACKEND_DOWN(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,

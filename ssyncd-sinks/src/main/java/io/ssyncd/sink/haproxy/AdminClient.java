@@ -5,10 +5,10 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.source.haproxy.AdminSocket;
 import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.haproxy.LocalTables;
-import io.ssyncd.source.nft.MapGlobs;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -42,7 +42,6 @@ final class AdminClient {
   }
 
   private final @Nullable SocketAddress address;
-  private final MapGlobs replicatedTables;
   private volatile @Nullable List<Server> servers;
   private volatile List<String> unsharedTables = List.of();
   private volatile @Nullable StickRules rules;
@@ -52,10 +51,11 @@ final class AdminClient {
   private boolean transferComplete;
   private @Nullable LocalTables inspected;
   private @Nullable LocalTables released;
+  private boolean rulesAreDue;
+  private @Nullable Instant rulesProcessStart;
 
   AdminClient(HaproxyConfig config) {
     this.address = config.adminSocket();
-    this.replicatedTables = config.tables();
   }
 
   /** Returns the servers as last read, or null if they are unknown. */
@@ -68,14 +68,14 @@ final class AdminClient {
     return unsharedTables;
   }
 
-  /** Returns the current process's stick rules, or null if they are unknown. */
+  /** Returns the stick rules as last read, or null if they are unknown. */
   @Nullable StickRules rules() {
-    return rules;
+    return servers == null ? null : rules;
   }
 
   /** Returns null if the rules are known, or if the socket itself is the problem. */
   @Nullable String whyRulesAreUnknown() {
-    return whyRulesAreUnknown;
+    return servers == null ? null : whyRulesAreUnknown;
   }
 
   /** Returns why the socket is unusable, or null. */
@@ -92,7 +92,6 @@ final class AdminClient {
     if (!succeeded) {
       // The previous process may have had other IDs.
       servers = null;
-      rules = null;
       unsharedTables = List.of();
     }
     return succeeded && transferComplete;
@@ -116,7 +115,26 @@ final class AdminClient {
               if (tables.isWritten() && released != tables) {
                 release(socket, tables);
               }
+              if (rulesAreDue) {
+                readRules(socket);
+              }
             });
+  }
+
+  /** Reads the files once for each process, because they can be edited at any later time. */
+  private void readRules(AdminSocket socket) throws IOException, InterruptedException {
+    Instant started = socket.startTime();
+    if (!started.equals(rulesProcessStart)) {
+      try {
+        rules = StickRuleReader.load(socket, started);
+        whyRulesAreUnknown = null;
+      } catch (StickRuleReader.UnknownException e) {
+        rules = null;
+        whyRulesAreUnknown = e.getMessage();
+      }
+      rulesProcessStart = started;
+    }
+    rulesAreDue = false;
   }
 
   private void inspect(AdminSocket socket, LocalTables tables)
@@ -137,16 +155,10 @@ final class AdminClient {
     unsharedTables = List.copyOf(unshared);
     servers = Server.parseAll(socket.run("show servers state"));
     tables.setSizeLimits(sizes);
-    try {
-      rules =
-          StickRules.load(socket, name -> shared.contains(name) && replicatedTables.match(name));
-      whyRulesAreUnknown = null;
-    } catch (StickRules.UnknownException e) {
-      rules = null;
-      whyRulesAreUnknown = e.getMessage();
-    }
     transferComplete = section.transferComplete();
     inspected = tables;
+    // The next poll reads them, so that a slow disk does not prolong the hold.
+    rulesAreDue = true;
     // Do not keep the previous process's mirrors in memory.
     released = released == tables ? tables : null;
   }

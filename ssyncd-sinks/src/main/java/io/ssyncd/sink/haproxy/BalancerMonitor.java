@@ -13,6 +13,7 @@ import io.ssyncd.source.haproxy.StickEntry;
 import io.ssyncd.source.haproxy.StickEntryCodec;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -41,6 +42,7 @@ final class BalancerMonitor {
   private final HaproxyLink link;
   private final ServerComparison comparison;
   private long lastPollNanos = System.nanoTime() - ADMIN_POLL_NANOS;
+  private long rulesEqualNanos = System.nanoTime();
   private volatile Findings findings = new Findings();
   private volatile ServerLookup lookup = ServerLookup.EMPTY;
 
@@ -117,7 +119,7 @@ final class BalancerMonitor {
             sizes,
             admin.servers(),
             updateLookup(others, keys),
-            rules == null ? null : rules.withoutEmptyBackends()));
+            rules == null ? null : rules.forTables(sizes::containsKey)));
   }
 
   /** Returns whether this member lacks a table that it should have. */
@@ -178,14 +180,21 @@ final class BalancerMonitor {
     StickRules own = admin.rules();
     Inventory leader = others.leaderInventory();
     StickRules reference = leader == null ? null : leader.rules();
-    List<String> missing =
-        own == null || reference == null ? List.of() : own.findMissing(reference);
-    if (!missing.isEmpty()) {
+    SortedMap<String, String> differences =
+        own == null || reference == null
+            ? Collections.emptySortedMap()
+            : own.findDifferencesFrom(reference);
+    long now = System.nanoTime();
+    if (differences.isEmpty()) {
+      rulesEqualNanos = now;
+    } else if (now - rulesEqualNanos >= ServerComparison.DIFFERENCE_DELAY.toNanos()) {
       to.add(
           HaproxyWarning.HAPROXY_RULES_DIFFER,
-          "After a failover from %s to this host, clients would reach other servers, because this HAProxy lacks %s."
-              .formatted(others.leader(), Findings.list(missing)),
-          Readiness.notReady("HAProxy lacks the leader's rule " + missing.get(0)));
+          "After a failover from %s to this host, clients could reach other servers: %s."
+              .formatted(others.leader(), Findings.list(differences.values())),
+          Readiness.notReady(
+              "HAProxy has other stick rules than the leader in backend "
+                  + Findings.list(differences.keySet())));
     }
     SortedSet<String> unknown = others.withServersButWithoutRules();
     String reason = admin.whyRulesAreUnknown();

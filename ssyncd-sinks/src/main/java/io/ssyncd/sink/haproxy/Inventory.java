@@ -12,9 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
-import java.util.SortedSet;
 import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.zip.DeflaterOutputStream;
 import java.util.zip.InflaterInputStream;
 import org.jspecify.annotations.Nullable;
@@ -26,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param tableSizes the replicated tables, each with its {@code size} or {@link Integer#MAX_VALUE}
  * @param servers null without a working admin socket
  * @param formerServers servers that this balancer lacks, but that replicated entries still name
- * @param rules null if they are unknown
+ * @param rules the rules of the replicated tables; null if they are unknown
  */
 record Inventory(
     SortedMap<String, Integer> tableSizes,
@@ -73,11 +71,13 @@ record Inventory(
 
   private static void writeRules(StickRules rules, DataOutputStream to) throws IOException {
     to.writeInt(rules.byBackend().size());
-    for (Map.Entry<String, SortedSet<String>> backend : rules.byBackend().entrySet()) {
+    for (Map.Entry<String, List<StickRules.Rule>> backend : rules.byBackend().entrySet()) {
       to.writeUTF(backend.getKey());
       to.writeInt(backend.getValue().size());
-      for (String rule : backend.getValue()) {
-        to.writeUTF(rule);
+      for (StickRules.Rule rule : backend.getValue()) {
+        to.writeUTF(rule.action());
+        to.writeUTF(rule.key());
+        to.writeUTF(rule.table());
       }
     }
   }
@@ -101,12 +101,12 @@ record Inventory(
   }
 
   private static StickRules readRules(DataInputStream from) throws IOException {
-    SortedMap<String, SortedSet<String>> byBackend = new TreeMap<>();
+    SortedMap<String, List<StickRules.Rule>> byBackend = new TreeMap<>();
     for (int backends = from.readInt(); backends > 0; backends--) {
-      SortedSet<String> rules = new TreeSet<>();
+      List<StickRules.Rule> rules = new ArrayList<>();
       byBackend.put(from.readUTF(), rules);
       for (int left = from.readInt(); left > 0; left--) {
-        rules.add(from.readUTF());
+        rules.add(new StickRules.Rule(from.readUTF(), from.readUTF(), from.readUTF()));
       }
     }
     return new StickRules(byBackend);

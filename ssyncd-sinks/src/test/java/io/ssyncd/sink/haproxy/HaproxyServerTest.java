@@ -242,8 +242,8 @@ class HaproxyServerTest extends HaproxyFixture {
   void doesNotTakeAnEditedFileForTheLoadedRules() throws Exception {
     useAdminSocket = true;
     HaproxyProcess haproxy = configure(STICKY).start();
-    // HAProxy reports its uptime in whole seconds.
-    await(() -> !haproxy.command("show info").matches("(?s).*\nUptime_sec: [01]\n.*"));
+    // File times are as coarse as the kernel's tick.
+    await(() -> !haproxy.command("show info").contains("\nUptime_sec: 0\n"));
     edit(haproxy, "req.cook(SID)", "src");
 
     new Balancer(haproxy)

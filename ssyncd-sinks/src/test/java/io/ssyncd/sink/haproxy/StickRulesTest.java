@@ -1,7 +1,10 @@
 package io.ssyncd.sink.haproxy;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.entry;
 
+import io.ssyncd.sink.haproxy.StickRuleReader.UnknownException;
 import java.io.IOException;
 import java.util.List;
 import java.util.TreeMap;
@@ -11,12 +14,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class StickRulesTest {
   private static final String PEERS = "peers ssyncd\n  peer ssyncd /nonexistent\n";
-  private static final StickRules LEADER =
+  private final StickRules leader =
       parse("backend shop\n stick store-response res.cook(SID)\n stick on req.cook(SID)");
 
-  private static StickRules parse(String text) {
-    return StickRules.parse((PEERS + text).lines().toList(), table -> !table.equals("local"))
-        .orElseThrow();
+  StickRulesTest() throws UnknownException {}
+
+  private static StickRules parse(String text) throws UnknownException {
+    return StickRuleReader.parse(PEERS + text);
   }
 
   @ParameterizedTest
@@ -26,47 +30,63 @@ class StickRulesTest {
         "backend shop\nstick on \"req.cook(SID)\" table shop\nstick store-response 'res.cook(SID)'",
         "backend shop\nstick on req.cook(SID) unless { src 10.0.0.2 }\nstick on src\n"
             + "stick store-response res.cook(SID) if TRUE",
-        "backend shop\nstick match req.cook(SID)\nstick store-request req.cook(SID)\n"
+        "backend shop\nstick match req.cook(SID)\nstick store req.cook(SID)\n"
             + "stick store-response res.cook(SID)",
-        "backend renamed"
+        "backend renamed\nstick on req.cook(SID) table shop\n"
+            + "stick store-response res.cook(SID) table shop"
       })
-  void acceptsOtherSpellingsConditionsAndFurtherRules(String standby) {
-    assertThat(parse(standby).findMissing(LEADER)).isEmpty();
+  void acceptsOtherSpellingsConditionsAndFurtherRules(String standby) throws UnknownException {
+    assertThat(parse(standby).findDifferencesFrom(leader)).isEmpty();
   }
 
   @ParameterizedTest
   @ValueSource(
       strings = {
         "",
+        "stick on src\nstick on req.cook(SID)",
         "# stick on req.cook(SID)",
         "stick on req.cook(SIDD)",
         "stick on req.cook(SID) table other",
         "stick store-request req.cook(SID)",
         "backend next\nstick on req.cook(SID) table shop"
       })
-  void findsARuleThatIsMissingOrHasAnotherKeyOrTable(String line) {
+  void findsARuleThatIsMissingOrPrecededByAnother(String line) throws UnknownException {
     assertThat(
-            parse("backend shop\nstick store-response res.cook(SID)\n" + line).findMissing(LEADER))
-        .contains("\"stick match req.cook(SID) table shop\" in backend shop");
+            parse("backend shop\nstick store-response res.cook(SID)\n" + line)
+                .findDifferencesFrom(leader)
+                .get("shop"))
+        .contains("; stick on req.cook(SID) table shop\" on the leader but");
   }
 
   @Test
-  void keepsOnlyTheRulesOfReplicatedTables() {
+  void findsABackendThatWasRenamedAndChanged() throws UnknownException {
+    assertThat(parse("backend renamed\nstick on src table shop").findDifferencesFrom(leader))
+        .containsOnlyKeys("shop");
+  }
+
+  @Test
+  void selectsTheRulesOfReplicatedTables() throws UnknownException {
     StickRules rules =
         parse("backend local\nstick on src\nbackend api\nstick match src table ssyncd/clients");
 
-    assertThat(rules.withoutEmptyBackends().byBackend())
-        .hasToString("{api=[match src table /clients]}");
+    assertThat(rules.forTables("/clients"::equals).byBackend())
+        .containsExactly(entry("api", List.of(new StickRules.Rule("match", "src", "/clients"))));
   }
 
-  @Test
-  void rejectsTheFilesOfAnotherHaproxy() {
-    assertThat(StickRules.parse(List.of("backend shop", "stick on src"), table -> true)).isEmpty();
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "backend shop\nstick on src",
+        PEERS + "backend shop\nstick on req.cook(\"$COOKIE\")",
+        PEERS + "backend shop\n.if defined(STICKY)\nstick on src\n.endif"
+      })
+  void doesNotGuessRulesThatTheTextDoesNotShow(String text) {
+    assertThatThrownBy(() -> StickRuleReader.parse(text)).isInstanceOf(UnknownException.class);
   }
 
   @Test
   void reachesTheOtherBalancersUnchanged() throws IOException {
-    Inventory inventory = new Inventory(new TreeMap<>(), List.of(), List.of(), LEADER);
+    Inventory inventory = new Inventory(new TreeMap<>(), List.of(), List.of(), leader);
 
     assertThat(Inventory.decode(inventory.encode())).isEqualTo(inventory);
     assertThat(Inventory.decode(inventory.withoutServers().encode()).rules()).isNull();

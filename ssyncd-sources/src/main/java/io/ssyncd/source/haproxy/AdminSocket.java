@@ -7,6 +7,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -38,6 +39,8 @@ public final class AdminSocket implements Closeable {
       Pattern.compile("^\\S+: \\[.*] id=(\\S+) .*\\bflags=0x(\\p{XDigit}{1,8})\\b");
 
   private static final Pattern UPTIME = Pattern.compile("(?m)^Uptime_sec: (\\d{1,12})$");
+  private static final Pattern START_TIME =
+      Pattern.compile("(?m)^Start_time_sec: (\\d{1,12}(?:\\.\\d{1,9})?)$");
 
   private final PeerSocket socket;
   private final ByteBuffer input = ByteBuffer.allocate(PeerProtocol.MAX_MESSAGE_BYTES);
@@ -84,12 +87,21 @@ public final class AdminSocket implements Closeable {
     throw new IOException("it belongs to another HAProxy process than haproxy.peer");
   }
 
-  public Duration uptime() throws IOException, InterruptedException {
+  Duration uptime() throws IOException, InterruptedException {
     Matcher seconds = UPTIME.matcher(run("show info"));
     if (!seconds.find()) {
       throw new IOException("the output of \"show info\" lacks Uptime_sec");
     }
     return Duration.ofSeconds(Long.parseLong(seconds.group(1)));
+  }
+
+  /** Returns the system time just before this process read its configuration. */
+  public Instant startTime() throws IOException, InterruptedException {
+    Matcher seconds = START_TIME.matcher(run("show info float"));
+    if (!seconds.find()) {
+      throw new IOException("the output of \"show info\" lacks Start_time_sec");
+    }
+    return Instant.EPOCH.plus(Duration.parse("PT" + seconds.group(1) + "S"));
   }
 
   /** Returns whether ssyncd has filled this process's tables and ended its hold. */

@@ -105,7 +105,7 @@ class HaproxyChangesTest {
     HaproxyProcess standby = cluster.haproxy(daemons.followers().get(0));
     standby.configure(config.replace("req.cook(SID)", "req.cook(SIDD)")).reload();
 
-    awaitStatusText(leader, "stick match req.cook(SID) table shop");
+    awaitStatusText(leader, "other stick rules than the leader in backend shop");
     assertThat(leader.runCtl("status").exitCode()).isEqualTo(1);
     standby.configure(config).reload();
     assertThat(cluster.awaitHealthy()).isEqualTo(leader);

@@ -1,0 +1,165 @@
+package io.ssyncd.sink.haproxy;
+
+import io.ssyncd.sink.haproxy.StickRules.Rule;
+import io.ssyncd.source.haproxy.AdminSocket;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/**
+ * Reads the {@link StickRules} of a running HAProxy. No socket shows them, so they come from the
+ * configuration files that the process names.
+ */
+final class StickRuleReader {
+  /** Applies to all files together, and suffices for about 500,000 {@code server} lines. */
+  private static final int MAX_BYTES = 32 << 20;
+
+  private static final int MAX_WORD_LENGTH = 1024;
+  private static final String FILES_VARIABLE = "HAPROXY_CFGFILES";
+
+  /** The files cannot be read, or do not show what the process has loaded. */
+  static final class UnknownException extends Exception {
+    private static final long serialVersionUID = 1L;
+
+    UnknownException(String reason) {
+      super(reason);
+    }
+  }
+
+  private StickRuleReader() {}
+
+  static StickRules load(AdminSocket socket, Instant started)
+      throws IOException, InterruptedException, UnknownException {
+    String variable = socket.run("show env " + FILES_VARIABLE).strip();
+    if (!variable.startsWith(FILES_VARIABLE + "=")) {
+      throw new UnknownException("HAProxy does not name its configuration files");
+    }
+    StringBuilder text = new StringBuilder();
+    for (String name : variable.substring(FILES_VARIABLE.length() + 1).split(";", -1)) {
+      text.append(read(name, started, MAX_BYTES - text.length())).append('\n');
+    }
+    return parse(text.toString());
+  }
+
+  private static String read(String name, Instant started, int limit) throws UnknownException {
+    try {
+      Path file = Path.of(name);
+      if (!file.isAbsolute() || !Files.isRegularFile(file)) {
+        throw new UnknownException(name + " is not the absolute path of a file on this host");
+      }
+      byte[] contents;
+      try (InputStream in = Files.newInputStream(file)) {
+        contents = in.readNBytes(limit + 1);
+      }
+      if (contents.length > limit) {
+        throw new UnknownException("the configuration files are larger than 32 MiB");
+      }
+      boolean changed = changeTime(file).isAfter(started);
+      for (Path part = file; part != null; part = part.getParent()) {
+        changed |=
+            Files.isSymbolicLink(part)
+                && changeTime(part, LinkOption.NOFOLLOW_LINKS).isAfter(started);
+      }
+      if (changed) {
+        throw new UnknownException(name + " has changed since HAProxy loaded it");
+      }
+      return new String(contents, StandardCharsets.ISO_8859_1);
+    } catch (IOException | InvalidPathException e) {
+      throw new UnknownException(name + " cannot be read (" + e + ")");
+    }
+  }
+
+  /** Deployment tools preserve the modification time, but cannot set the change time. */
+  private static Instant changeTime(Path path, LinkOption... options) throws IOException {
+    return ((FileTime) Files.getAttribute(path, "unix:ctime", options)).toInstant();
+  }
+
+  static StickRules parse(String text) throws UnknownException {
+    SortedMap<String, List<Rule>> byBackend = new TreeMap<>();
+    String backend = "";
+    boolean hasPeer = false;
+    int conditionalDepth = 0;
+    for (String line : (Iterable<String>) text.lines()::iterator) {
+      List<String> words = split(line);
+      String argument = words.size() < 2 ? "" : words.get(1);
+      switch (words.isEmpty() ? "" : words.get(0)) {
+        case ".if" -> conditionalDepth++;
+        case ".endif" -> conditionalDepth--;
+        case "peer", "server" -> hasPeer |= argument.equals("ssyncd");
+        case "backend", "listen" -> {
+          backend = argument;
+          byBackend.putIfAbsent(backend, new ArrayList<>());
+        }
+        case "stick" -> {
+          List<Rule> rules = toRules(words, backend);
+          if (conditionalDepth > 0 || rules.toString().contains("$")) {
+            throw new UnknownException(
+                "a rule of backend " + backend + " depends on .if or an environment variable");
+          }
+          byBackend.computeIfAbsent(backend, name -> new ArrayList<>()).addAll(rules);
+        }
+        default -> {}
+      }
+    }
+    if (!hasPeer) {
+      throw new UnknownException(
+          "the files that HAProxy names lack the peer ssyncd on this host, as is usual if HAProxy"
+              + " runs in a container");
+    }
+    return new StickRules(byBackend);
+  }
+
+  private static List<Rule> toRules(List<String> words, String backend) {
+    if (words.size() < 3) {
+      return List.of();
+    }
+    // The peers protocol calls the table SECTION/NAME of a peers section /NAME.
+    String table =
+        words.size() > 4 && words.get(3).equals("table")
+            ? words.get(4).replaceFirst("^[^/]+/", "/")
+            : backend;
+    List<String> actions =
+        switch (words.get(1)) {
+          case "on" -> List.of("match", "store-request");
+          case "store" -> List.of("store-request");
+          default -> List.of(words.get(1));
+        };
+    return actions.stream().map(action -> new Rule(action, words.get(2), table)).toList();
+  }
+
+  /** Splits a line into words as HAProxy does, and removes quotes, backslashes and the comment. */
+  private static List<String> split(String line) {
+    List<String> words = new ArrayList<>();
+    StringBuilder word = new StringBuilder();
+    char quote = 0;
+    for (int i = 0; i <= line.length(); i++) {
+      char c = i < line.length() ? line.charAt(i) : '\n';
+      if (c == '\n' || (quote == 0 && (c == '#' || c == ' ' || c == '\t'))) {
+        if (!word.isEmpty()) {
+          words.add(word.substring(0, Math.min(word.length(), MAX_WORD_LENGTH)));
+          word.setLength(0);
+        }
+        if (c == '#') {
+          break;
+        }
+      } else if (c == '\\' && quote != '\'' && i + 1 < line.length()) {
+        word.append(line.charAt(++i));
+      } else if (c == quote || (quote == 0 && (c == '"' || c == '\''))) {
+        quote = c == quote ? 0 : c;
+      } else {
+        word.append(c);
+      }
+    }
+    return words;
+  }
+}
