@@ -1,9 +1,9 @@
 package io.ssyncd.node.probe;
 
 import io.ssyncd.node.probe.ProbeRound.Listener;
+import io.ssyncd.node.vip.HostInterface;
 import java.io.BufferedReader;
 import java.io.IOException;
-import java.math.BigInteger;
 import java.net.InetAddress;
 import java.net.InterfaceAddress;
 import java.net.NetworkInterface;
@@ -90,15 +90,8 @@ final class LocalSockets {
   }
 
   private static boolean contains(List<InterfaceAddress> subnets, InetAddress address) {
-    byte[] bytes = address.getAddress();
-    for (InterfaceAddress subnet : subnets) {
-      byte[] other = subnet.getAddress().getAddress();
-      int hostBits = bytes.length * Byte.SIZE - subnet.getNetworkPrefixLength();
-      if (bytes.length == other.length
-          && new BigInteger(1, bytes).xor(new BigInteger(1, other)).bitLength() <= hostBits) {
-        return true;
-      }
-    }
-    return false;
+    return subnets.stream()
+        .map(own -> new HostInterface.Address(own.getAddress(), own.getNetworkPrefixLength()))
+        .anyMatch(own -> own.isOnSameSubnet(address));
   }
 }

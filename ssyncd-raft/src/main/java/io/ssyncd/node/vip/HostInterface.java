@@ -9,7 +9,7 @@ public record HostInterface(String name, boolean up, List<Address> addresses) {
 
   /** An address with the prefix length of its subnet. */
   public record Address(InetAddress ip, int prefixLength) {
-    boolean isOnSameSubnet(InetAddress other) {
+    public boolean isOnSameSubnet(InetAddress other) {
       byte[] own = ip.getAddress();
       byte[] its = other.getAddress();
       int hostBits = own.length * Byte.SIZE - prefixLength;
