@@ -377,11 +377,11 @@ public final class ProbeMonitor implements AutoCloseable {
           .forEach(member -> targets.add(member.name()));
       List<String> probers = new ArrayList<>();
       members.stream().filter(ProbeOverview::runsProbes).forEach(each -> probers.add(each.name()));
-      if (members.stream().filter(member -> findReport(member).isPresent()).count() == 1) {
+      List<MemberInfo> balancers =
+          members.stream().filter(member -> findReport(member).isPresent()).toList();
+      if (balancers.size() == 1) {
         // One broken backend of several must not fail a round, so the only balancer tries twice.
-        members.stream()
-            .filter(member -> findReport(member).isPresent())
-            .forEach(member -> probers.add(member.name()));
+        probers.add(balancers.get(0).name());
       }
       List<CompletableFuture<Attempt>> attempts = new ArrayList<>();
       for (String target : targets) {

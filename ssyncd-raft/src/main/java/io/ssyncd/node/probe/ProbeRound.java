@@ -104,9 +104,7 @@ record ProbeRound(
     boolean onVipOnly =
         target.equals(ProbeRunner.VIP)
             && listener != Listener.NOT_ON_VIP
-            && (listener == Listener.VIP_ONLY
-                || failures(self).findAny().isEmpty()
-                || passes(self));
+            && (listener == Listener.VIP_ONLY || !fails(self));
     // A standby that failed on the VIP too still passes on its own address. If it counted as
     // better, the two members would hand over to each other for ever.
     boolean anotherIsBetter =
@@ -121,7 +119,8 @@ record ProbeRound(
   private @Nullable Finding judgeListenerOfStandby() {
     boolean required =
         passes(ProbeRunner.VIP) && anyPeer(peer -> peer.serving() && peer.listensOnVip());
-    if (required && (listener == Listener.NOT_ON_VIP || (listener == Listener.NONE && failed()))) {
+    if (required
+        && (listener == Listener.NOT_ON_VIP || (listener == Listener.NONE && fails(self)))) {
       return new Finding(Kind.FAILED_ALONE, "nothing listens on the VIP's port");
     }
     if (listener == Listener.NOT_ON_VIP && passes(self)) {
@@ -134,17 +133,12 @@ record ProbeRound(
         : null;
   }
 
-  private boolean failed() {
-    return !passes(self) && failures(self).findAny().isPresent();
+  private boolean fails(String target) {
+    return !passes(target) && failures(target).findAny().isPresent();
   }
 
   private boolean holderAnswersOnlyOnVip() {
-    return passes(ProbeRunner.VIP)
-        && anyPeer(
-            peer ->
-                peer.serving()
-                    && !passes(peer.name())
-                    && failures(peer.name()).findAny().isPresent());
+    return passes(ProbeRunner.VIP) && anyPeer(peer -> peer.serving() && fails(peer.name()));
   }
 
   /**
