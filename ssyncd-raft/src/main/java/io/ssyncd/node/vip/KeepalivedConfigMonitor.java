@@ -1,12 +1,12 @@
 package io.ssyncd.node.vip;
 
+import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.NodeConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -70,7 +70,7 @@ final class KeepalivedConfigMonitor {
         log.debug("Cannot repeat the check of keepalived. Its last result still applies.", e);
         return;
       }
-      String reason = Objects.requireNonNullElse(e.getMessage(), e.toString());
+      String reason = FailureCause.messageOf(e);
       if (!reason.equals(uncheckedReason)) {
         log.info("keepalived's configuration is unchecked: {}.", reason);
       }
