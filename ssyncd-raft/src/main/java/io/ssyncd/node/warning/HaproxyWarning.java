@@ -94,7 +94,8 @@ public enum HaproxyWarning implements WarningType {
       "A standby has other stick rules than the leader",
       "Use the same stick rules on all balancers, and reload HAProxy.",
       "For three seconds, a backend of this standby has lacked a `stick` rule that the leader has"
-          + " for a replicated table, or has had another rule before it. The standby is not ready.",
+          + " for a replicated table, or has had another rule before it or another `mode`."
+          + " The standby is not ready.",
       "Finish the rollout of `haproxy.cfg`, or correct the rules that the message shows."),
   HAPROXY_RULES_UNCHECKED(
       Severity.NOTICE,

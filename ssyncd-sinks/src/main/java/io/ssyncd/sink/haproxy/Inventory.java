@@ -78,6 +78,7 @@ record Inventory(
         to.writeUTF(rule.action());
         to.writeUTF(rule.key());
         to.writeUTF(rule.table());
+        to.writeUTF(rule.mode());
       }
     }
   }
@@ -106,7 +107,8 @@ record Inventory(
       List<StickRules.Rule> rules = new ArrayList<>();
       byBackend.put(from.readUTF(), rules);
       for (int left = from.readInt(); left > 0; left--) {
-        rules.add(new StickRules.Rule(from.readUTF(), from.readUTF(), from.readUTF()));
+        rules.add(
+            new StickRules.Rule(from.readUTF(), from.readUTF(), from.readUTF(), from.readUTF()));
       }
     }
     return new StickRules(byBackend);

@@ -12,7 +12,9 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -25,6 +27,7 @@ final class StickRuleReader {
   private static final int MAX_BYTES = 32 << 20;
 
   private static final int MAX_WORD_LENGTH = 1024;
+  private static final String DEFAULT_MODE = "tcp";
   private static final String FILES_VARIABLE = "HAPROXY_CFGFILES";
 
   /** The files cannot be read, or do not show what the process has loaded. */
@@ -86,6 +89,9 @@ final class StickRuleReader {
 
   static StickRules parse(String text) throws UnknownException {
     SortedMap<String, List<Rule>> byBackend = new TreeMap<>();
+    Map<String, String> modes = new HashMap<>();
+    String section = "";
+    String defaults = "";
     String backend = "";
     boolean hasPeer = false;
     int conditionalDepth = 0;
@@ -96,8 +102,17 @@ final class StickRuleReader {
         case ".if" -> conditionalDepth++;
         case ".endif" -> conditionalDepth--;
         case "peer", "server" -> hasPeer |= argument.equals("ssyncd");
+        case "mode" -> modes.put(section, argument);
+        case "defaults" -> {
+          section = "defaults " + (argument.equals("from") ? "" : argument);
+          modes.put(section, inheritedMode(words, "", modes));
+          defaults = section;
+        }
+        case "frontend" -> section = "frontend";
         case "backend", "listen" -> {
           backend = argument;
+          section = "backend " + backend;
+          modes.put(section, inheritedMode(words, defaults, modes));
           byBackend.putIfAbsent(backend, new ArrayList<>());
         }
         case "stick" -> {
@@ -116,7 +131,21 @@ final class StickRuleReader {
           "the files that HAProxy names lack the peer ssyncd on this host, as is usual if HAProxy"
               + " runs in a container");
     }
+    byBackend.forEach(
+        (name, rules) ->
+            rules.replaceAll(
+                rule -> rule.inMode(modes.getOrDefault("backend " + name, DEFAULT_MODE))));
     return new StickRules(byBackend);
+  }
+
+  /**
+   * Returns the mode of the defaults that a section's first line names, or else of the given ones.
+   */
+  private static String inheritedMode(
+      List<String> words, String defaults, Map<String, String> modes) {
+    int from = words.size() - 2;
+    boolean named = from > 0 && words.get(from).equals("from");
+    return modes.getOrDefault(named ? "defaults " + words.get(from + 1) : defaults, DEFAULT_MODE);
   }
 
   private static List<Rule> toRules(List<String> words, String backend) {
@@ -134,7 +163,9 @@ final class StickRuleReader {
           case "store" -> List.of("store-request");
           default -> List.of(words.get(1));
         };
-    return actions.stream().map(action -> new Rule(action, words.get(2), table)).toList();
+    return actions.stream()
+        .map(action -> new Rule(action, words.get(2), table, DEFAULT_MODE))
+        .toList();
   }
 
   /** Splits a line into words as HAProxy does, and removes quotes, backslashes and the comment. */

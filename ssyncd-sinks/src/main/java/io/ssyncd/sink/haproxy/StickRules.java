@@ -25,8 +25,13 @@ record StickRules(SortedMap<String, List<Rule>> byBackend) {
    * @param action one of {@link #ACTIONS}; {@code stick on} stands for the first two
    * @param key the sample expression, whose arguments can be secret
    * @param table the table's name in the peers protocol
+   * @param mode the backend's mode; most keys yield nothing in the mode {@code tcp}
    */
-  record Rule(String action, String key, String table) {}
+  record Rule(String action, String key, String table, String mode) {
+    Rule inMode(String newMode) {
+      return new Rule(action, key, table, newMode);
+    }
+  }
 
   /** Returns the rules that use the given tables, without the backends that have none. */
   StickRules forTables(Predicate<String> tables) {
@@ -80,12 +85,13 @@ record StickRules(SortedMap<String, List<Rule>> byBackend) {
       Rule rule = left.remove(0);
       boolean both =
           rule.action().equals("match")
-              && left.remove(new Rule("store-request", rule.key(), rule.table()));
+              && left.remove(new Rule("store-request", rule.key(), rule.table(), rule.mode()));
       lines.add(
           "stick " + (both ? "on" : rule.action()) + " " + rule.key() + " table " + rule.table());
     }
     return lines.isEmpty()
         ? "no rule"
-        : lines.stream().collect(Collectors.joining("; ", "\"", "\""));
+        : lines.stream()
+            .collect(Collectors.joining("; ", "\"", "\" in mode " + rules.get(0).mode()));
   }
 }

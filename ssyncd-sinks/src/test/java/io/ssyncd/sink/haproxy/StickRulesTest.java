@@ -10,10 +10,12 @@ import java.util.List;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class StickRulesTest {
-  private static final String PEERS = "peers ssyncd\n  peer ssyncd /nonexistent\n";
+  private static final String PEERS =
+      "peers ssyncd\n  peer ssyncd /nonexistent\ndefaults\n  mode http\n";
   private final StickRules leader =
       parse("backend shop\n stick store-response res.cook(SID)\n stick on req.cook(SID)");
 
@@ -43,6 +45,7 @@ class StickRulesTest {
   @ValueSource(
       strings = {
         "",
+        "stick on req.cook(SID)\nmode tcp",
         "stick on src\nstick on req.cook(SID)",
         "# stick on req.cook(SID)",
         "stick on req.cook(SIDD)",
@@ -55,7 +58,19 @@ class StickRulesTest {
             parse("backend shop\nstick store-response res.cook(SID)\n" + line)
                 .findDifferencesFrom(leader)
                 .get("shop"))
-        .contains("; stick on req.cook(SID) table shop\" on the leader but");
+        .contains("; stick on req.cook(SID) table shop\" in mode http on the leader but");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "'defaults;backend shop', tcp",
+    "'frontend www;mode tcp;backend shop', http",
+    "'defaults web;mode http;defaults raw;backend shop from web', http",
+    "'defaults web;mode http;defaults from web;listen shop', http"
+  })
+  void takesTheModeFromTheBackendsDefaults(String lines, String mode) throws UnknownException {
+    assertThat(parse(lines.replace(';', '\n') + "\nstick match src").byBackend().get("shop"))
+        .containsExactly(new StickRules.Rule("match", "src", "shop", mode));
   }
 
   @Test
@@ -70,7 +85,8 @@ class StickRulesTest {
         parse("backend local\nstick on src\nbackend api\nstick match src table ssyncd/clients");
 
     assertThat(rules.forTables("/clients"::equals).byBackend())
-        .containsExactly(entry("api", List.of(new StickRules.Rule("match", "src", "/clients"))));
+        .containsExactly(
+            entry("api", List.of(new StickRules.Rule("match", "src", "/clients", "http"))));
   }
 
   @ParameterizedTest
