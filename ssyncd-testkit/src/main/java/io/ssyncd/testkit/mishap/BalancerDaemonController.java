@@ -19,6 +19,18 @@ import org.jspecify.annotations.Nullable;
  * process is running. Not thread-safe.
  */
 final class BalancerDaemonController {
+  /** The sections for Pound, xt_recent and nftables. */
+  private static final String OTHER_FARMS =
+      """
+        http { socket-dir = "HOME/pound", farms.shop.config = "HOME/pound/shop.cfg" }
+        recent { enabled = true, tables = ["_*"], policies { "_*" { seconds = TTL } } }
+        nft {
+          enabled = true
+          maps = ["inet shop clients*"]
+          backends { "inet shop clients*" = "inet shop backends" }
+        }
+      """;
+
   private final MishapTestbed.TestbedSettings setup;
   private final Host host;
   private final String name;
@@ -66,13 +78,7 @@ final class BalancerDaemonController {
             }
             tls { certificate = "KEYS/NODE.crt", key = "KEYS/NODE.key", ca = "KEYS/ca.crt" }
           }
-          http { socket-dir = "HOME/pound", farms.shop.config = "HOME/pound/shop.cfg" }
-          recent { enabled = true, tables = ["_*"], policies { "_*" { seconds = TTL } } }
-          nft {
-            enabled = true
-            maps = ["inet shop clients*"]
-            backends { "inet shop clients*" = "inet shop backends" }
-          }
+          OTHER_FARMS
           HAPROXY
           promotion {
             vip = ["VIP"]
@@ -84,6 +90,8 @@ final class BalancerDaemonController {
           OVERRIDES
         }
         """
+            .replace(
+                "OTHER_FARMS", setup.farms().contains(FarmKind.HTTP) ? OTHER_FARMS.strip() : "")
             .replace("PROBES", probesSection())
             .replace("NODE", name)
             .replace("PREFIX", BalancerNetwork.PREFIX)

@@ -33,6 +33,7 @@ record DrillOptions(
     int sessionsPerSecond,
     SessionWriteCpuCost writeCost,
     PromotionGateMode promotionGateMode,
+    FarmSelection farmSelection,
     List<String> selectedTests,
     @Nullable Path distribution) {
   /**
@@ -60,6 +61,12 @@ record DrillOptions(
     NONE
   }
 
+  /** Which farms ssyncd replicates and the clients use. */
+  enum FarmSelection {
+    ALL,
+    HAPROXY
+  }
+
   private static final int DEFAULT_RATE = 1000;
   private static final int DEFAULT_MISHAP_ROUNDS = 50;
   private static final int DEFAULT_HANDOVER_ROUNDS = 10;
@@ -72,6 +79,7 @@ record DrillOptions(
           "--rate",
           "--write-cost",
           "--gate",
+          "--farms",
           "--only",
           "--distribution");
 
@@ -100,6 +108,9 @@ record DrillOptions(
             ? DEFAULT_HANDOVER_ROUNDS
             : only.isEmpty() ? DEFAULT_MISHAP_ROUNDS : only.size();
     String distribution = values.get("--distribution");
+    if (values.containsKey("--farms") && mode != TestMode.MISTAKES) {
+      throw new IllegalArgumentException("The option --farms needs the mode mistakes.");
+    }
     return new DrillOptions(
         mode,
         parsePositiveInt(values, "--seed", 1 + new Random().nextInt(1_000_000)),
@@ -108,6 +119,7 @@ record DrillOptions(
         parsePositiveInt(values, "--rate", DEFAULT_RATE),
         parseEnum(SessionWriteCpuCost.class, values.getOrDefault("--write-cost", "pound")),
         parseEnum(PromotionGateMode.class, values.getOrDefault("--gate", "priority")),
+        parseEnum(FarmSelection.class, values.getOrDefault("--farms", "all")),
         only,
         distribution == null ? null : Path.of(distribution));
   }
@@ -137,6 +149,7 @@ record DrillOptions(
     boolean haproxy =
         distribution == null || Files.exists(distribution.resolve(ExampleHaproxy.EXAMPLE));
     return Stream.of(FarmKind.values())
+        .filter(kind -> farmSelection == FarmSelection.ALL || kind == FarmKind.HAPROXY)
         .filter(kind -> haproxy || kind != FarmKind.HAPROXY)
         .toList();
   }

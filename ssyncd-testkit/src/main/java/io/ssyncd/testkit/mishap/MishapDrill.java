@@ -153,7 +153,7 @@ public final class MishapDrill {
 
   private static TestRoundPlan planMistakeRounds(DrillOptions options) {
     List<Integer> numbers = options.mistakeNumbers();
-    MistakeCheck check = new MistakeCheck();
+    MistakeCheck check = new MistakeCheck(options.farms());
     return rounds -> {
       for (int number : numbers) {
         // Random's first results are similar for similar seeds, so the seed is mixed first.
@@ -161,7 +161,11 @@ public final class MishapDrill {
             new Random(new SplittableRandom((options.seed() << 32) + number).nextLong());
         rounds.runRoundAndPrintResult(
             "mistake " + number,
-            "mistakes --seed %d --only %d".formatted(options.seed(), number),
+            "mistakes --seed %d --only %d --farms %s"
+                .formatted(
+                    options.seed(),
+                    number,
+                    options.farmSelection().name().toLowerCase(Locale.ROOT)),
             (testbed, round) -> check.makeMistakeAndCheckOutcome(random, testbed, round));
       }
       System.out.println(check.summary());

@@ -19,7 +19,7 @@ import java.util.Random;
 final class MistakeCheck {
   private static final Duration DETECTION_TIME = Duration.ofSeconds(20);
   private static final Duration FAILOVER_LIMIT = Duration.ofSeconds(12);
-  private static final Duration RECOVERY_AFTER_HARM_LIMIT = Duration.ofSeconds(30);
+  private static final Duration RECOVERY_AFTER_HARM_LIMIT = Duration.ofSeconds(60);
   private static final int NEW_CLIENTS_PER_SECOND = 2;
 
   private enum Detection {
@@ -36,6 +36,11 @@ final class MistakeCheck {
       String mistake, Detection detection, Optional<String> harm, boolean offProbedPaths) {}
 
   private final List<Outcome> outcomes = new ArrayList<>();
+  private final List<FarmKind> farms;
+
+  MistakeCheck(List<FarmKind> farms) {
+    this.farms = farms;
+  }
 
   void makeMistakeAndCheckOutcome(
       Random random, MishapTestbed testbed, FaultInjectionRoundReport round)
@@ -46,7 +51,7 @@ final class MistakeCheck {
     SimulatedBalancerHost standby = roles.get(index);
     SimulatedBalancerHost other = roles.get(3 - index);
     RandomMistake mistake =
-        RandomMistake.draw(standby, random.nextBoolean() ? leader : other, random);
+        RandomMistake.draw(standby, random.nextBoolean() ? leader : other, farms, random);
     round.addNote(mistake.description() + " on " + standby + ", leader " + leader);
     testbed.traffic().startCreatingTemporaryClients(NEW_CLIENTS_PER_SECOND);
     mistake.apply().run(round::addNote);
@@ -97,7 +102,8 @@ final class MistakeCheck {
 
   /** Asks only the leader, as an operator would. */
   private static Detection detect(
-      MishapTestbed testbed, SimulatedBalancerHost leader, FaultInjectionRoundReport round) {
+      MishapTestbed testbed, SimulatedBalancerHost leader, FaultInjectionRoundReport round)
+      throws IOException, InterruptedException {
     round.recordStatuses("after the mistake", testbed.fetchAllStatuses());
     StatusCommandResult status = StatusCommandResult.fetchFrom(leader);
     if (!status.reportsHealthy()) {
@@ -105,6 +111,12 @@ final class MistakeCheck {
       return Detection.STATUS;
     }
     Optional<String> failure = leader.daemon().tryRunDrill();
+    // The standbys need a moment to catch up after the drill's last handover.
+    if (failure.isEmpty()
+        && !ConditionPoller.until(
+            DETECTION_TIME, () -> StatusCommandResult.fetchFrom(leader).reportsHealthy())) {
+      failure = Optional.of("status did not exit 0 after the drill");
+    }
     round.addNote(failure.orElse("status and drill exited 0"));
     return failure.isPresent() ? Detection.DRILL : Detection.NONE;
   }

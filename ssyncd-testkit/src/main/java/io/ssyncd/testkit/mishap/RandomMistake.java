@@ -32,7 +32,11 @@ record RandomMistake(String description, Step apply, Step undo) {
    * @param peer another balancer, which a firewall rule or route may name
    */
   static RandomMistake draw(
-      SimulatedBalancerHost standby, SimulatedBalancerHost peer, Random random) throws IOException {
+      SimulatedBalancerHost standby,
+      SimulatedBalancerHost peer,
+      List<FarmKind> farms,
+      Random random)
+      throws IOException {
     Path home = standby.directory();
     return switch (random.nextInt(8)) {
       case 0, 1 -> inKeepalivedConfig(standby, random);
@@ -40,7 +44,9 @@ record RandomMistake(String description, Step apply, Step undo) {
           inFile(home.resolve("ssyncd.conf"), home, random, () -> standby.daemon().restart());
       case 4, 5 ->
           // The simulated Pound neither contacts its backends nor reads most of its file.
-          standby.pound() instanceof RealPoundProxy && random.nextBoolean()
+          farms.contains(FarmKind.HTTP)
+                  && standby.pound() instanceof RealPoundProxy
+                  && random.nextBoolean()
               ? inFile(standby.poundConfigFile(), home, random, () -> standby.pound().restart())
               : inFile(
                   standby.haproxy().process().configFile(),
@@ -50,7 +56,7 @@ record RandomMistake(String description, Step apply, Step undo) {
                     standby.haproxy().close();
                     standby.haproxy().start();
                   });
-      case 6 -> firewallRule(standby, peer, random);
+      case 6 -> firewallRule(standby, peer, pick(farms, random).port(), random);
       default -> route(standby, peer, random);
     };
   }
@@ -86,8 +92,7 @@ record RandomMistake(String description, Step apply, Step undo) {
   }
 
   private static RandomMistake firewallRule(
-      SimulatedBalancerHost standby, SimulatedBalancerHost peer, Random random) {
-    int port = pick(List.of(FarmKind.values()), random).port();
+      SimulatedBalancerHost standby, SimulatedBalancerHost peer, int port, Random random) {
     String backend = pick(MishapFarms.BACKENDS, random);
     String rule =
         pick(
