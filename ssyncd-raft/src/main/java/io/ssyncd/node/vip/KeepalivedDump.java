@@ -31,6 +31,7 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
    * A VRRP instance.
    *
    * @param syncGroup the name of its sync group; empty if it has none
+   * @param priority the configured one, without the effect of any check
    * @param disabled whether a configuration error keeps it in FAULT
    * @param addresses includes those of {@code virtual_ipaddress_excluded}
    * @param hasWeightedChecks whether a script, process, file or BFD session changes its priority
@@ -39,6 +40,7 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
       String name,
       String syncGroup,
       int routerId,
+      int priority,
       boolean disabled,
       boolean preempts,
       double preemptDelaySeconds,
@@ -130,6 +132,7 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
         name,
         values.getOrDefault("Sync group", ""),
         Integer.parseInt(block.require("Virtual Router ID")),
+        Integer.parseInt(block.require("Priority")),
         !values.getOrDefault("Number of config faults", "0").equals("0"),
         !block.require("Preempt").equals("disabled"),
         Double.parseDouble(values.getOrDefault("Preempt delay", "0").split(" ", 2)[0]),

@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  * @param instances the names of the VRRP instances that move the VIPs
  * @param deviceGroups the interfaces to which keepalived adds the VIPs. A group fails with any of
  *     its interfaces, and the host can take no VIP if all groups fail.
+ * @param lowestPriority the lowest configured priority of those instances, or 0 if there is none
  * @param summary the router IDs and addresses of those instances, on which the members must agree;
  *     null if there is a finding, because a faulty member must not outvote the others
  */
@@ -33,6 +34,7 @@ record KeepalivedVerdict(
     Readiness readiness,
     Set<String> instances,
     Set<Set<String>> deviceGroups,
+    int lowestPriority,
     @Nullable String summary) {
 
   /** A subnet with a shorter prefix is so wide that a routed VIP can lie in it by chance. */
@@ -85,6 +87,7 @@ record KeepalivedVerdict(
           worst.isProblem() && servesSome ? Readiness.notReady(worst.reason()) : worst,
           relevant.stream().map(Instance::name).collect(toSet()),
           relevant.stream().map(instance -> devicesNeededBy(instance, relevant)).collect(toSet()),
+          relevant.stream().mapToInt(Instance::priority).min().orElse(0),
           worst.isProblem() ? null : summarize(relevant));
     }
 

@@ -121,7 +121,13 @@ public final class LocalVipMonitor implements AutoCloseable {
    */
   public Readiness readinessToTakeVip(int trackFileValue) {
     String obstacle = keepalivedProbe == null ? null : keepalivedProbe.lastVipIneligibilityReason();
-    String reason = refusal.findVipIneligibilityReason(trackFileValue, obstacle, System.nanoTime());
+    KeepalivedVerdict verdict = keepalivedVerdict();
+    String reason =
+        refusal.findVipIneligibilityReason(
+            trackFileValue,
+            verdict == null ? 0 : verdict.lowestPriority(),
+            obstacle,
+            System.nanoTime());
     refusalReason = reason;
     Readiness loaded = readinessOfKeepalivedConfig();
     if (reason == null) {

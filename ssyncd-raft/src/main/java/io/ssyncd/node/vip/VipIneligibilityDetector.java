@@ -37,7 +37,8 @@ final class VipIneligibilityDetector {
    *
    * <p>ssyncd reacts to a failed check by subtracting 50 through the track file. If the configured
    * priority is 51 or less, that subtraction alone keeps the priority at 1. Without this timeout,
-   * ssyncd would never notice that the check has recovered.
+   * ssyncd would never notice that the check has recovered. It does not apply if keepalived's dump
+   * shows a higher priority.
    */
   static final Duration LOW_PRIORITY_RETENTION = Duration.ofMinutes(1);
 
@@ -63,11 +64,12 @@ final class VipIneligibilityDetector {
    * Returns why this host cannot get the VIP, or null if no problem is known.
    *
    * @param trackValue the number that ssyncd wrote to keepalived's track file
+   * @param configuredPriority the priority in keepalived.conf, or 0 if it is unknown
    * @param healthProbeProblem the problem that {@link KeepalivedHealthProbe} found, such as a hung
    *     keepalived, or null
    */
   @Nullable String findVipIneligibilityReason(
-      int trackValue, @Nullable String healthProbeProblem, long nowNanos) {
+      int trackValue, int configuredPriority, @Nullable String healthProbeProblem, long nowNanos) {
     String stopped = states.areAllInstancesInStates(VrrpState.STOP) ? NOT_RUNNING : null;
     String known = healthProbeProblem != null ? healthProbeProblem : stopped;
     boolean blocked = host.debounce(known != null, nowNanos);
@@ -78,7 +80,7 @@ final class VipIneligibilityDetector {
             nowNanos);
     if (!usesPriority || !states.allInstancesHaveLowestVrrpPriority()) {
       lowestSeenNanos = null;
-    } else if (trackValue != TrackFile.CANNOT_SERVE_ALL) {
+    } else if (trackValue != TrackFile.CANNOT_SERVE_ALL || configuredPriority + trackValue > 1) {
       lowestSeenNanos = nowNanos;
     }
     boolean isLowest =

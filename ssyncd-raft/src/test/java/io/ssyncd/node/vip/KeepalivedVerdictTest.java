@@ -93,6 +93,11 @@ class KeepalivedVerdictTest {
   }
 
   @Test
+  void readsTheConfiguredPriority() {
+    assertThat(judge(settings(TRACK_FILE, "10.0.0.110")).lowestPriority()).isEqualTo(100);
+  }
+
+  @Test
   void vipOnTheWrongInterfaceDoesNotVouchForThatInterface() {
     host =
         List.of(

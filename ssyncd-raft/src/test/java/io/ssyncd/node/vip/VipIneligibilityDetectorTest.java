@@ -11,6 +11,7 @@ class VipIneligibilityDetectorTest {
   private final VrrpStateTracker states = new VrrpStateTracker(List.of());
   private final VipIneligibilityDetector refusal = new VipIneligibilityDetector(states, true);
   private String obstacle;
+  private int configuredPriority;
   private long nowNanos;
 
   private void reportState(VrrpState state, int priority) {
@@ -19,7 +20,7 @@ class VipIneligibilityDetectorTest {
 
   private String reason(int trackValue, Duration later) {
     nowNanos += later.toNanos();
-    return refusal.findVipIneligibilityReason(trackValue, obstacle, nowNanos);
+    return refusal.findVipIneligibilityReason(trackValue, configuredPriority, obstacle, nowNanos);
   }
 
   /**
@@ -99,6 +100,15 @@ class VipIneligibilityDetectorTest {
     assertThat(reasonAfterDelay(TrackFile.NOT_READY)).isNotNull();
     assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ofSeconds(59))).isNotNull();
     assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ofSeconds(1))).isNull();
+  }
+
+  @Test
+  void failedCheckStaysReportedIfTheTrackFileCannotExplainThePriority() {
+    configuredPriority = 52;
+    reportState(VrrpState.BACKUP, 52);
+    reportState(VrrpState.BACKUP_PRIORITY, 1);
+    assertThat(reasonAfterDelay(TrackFile.NOT_READY)).isNotNull();
+    assertThat(reason(TrackFile.CANNOT_SERVE_ALL, Duration.ofHours(1))).isNotNull();
   }
 
   /** Without {@code vrrp_notify_priority_changes}, keepalived would not report the recovery. */
