@@ -2,7 +2,6 @@ package io.ssyncd.daemon.metrics;
 
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.ssyncd.daemon.metrics.MetricsBuilder.Point;
-import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.ProbeStatus;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -12,10 +11,10 @@ import java.util.List;
 final class ProbeMetrics {
   private ProbeMetrics() {}
 
-  static void addToScrape(NodeStatus status, MetricsBuilder builder) {
+  static void addToScrape(List<ProbeStatus> probes, MetricsBuilder builder) {
     List<Point> states = new ArrayList<>();
     List<Point> expiries = new ArrayList<>();
-    for (ProbeStatus probe : status.probes()) {
+    for (ProbeStatus probe : probes) {
       Labels labels = Labels.of("member", probe.member(), "probe", probe.probe());
       for (ProbeStatus.State state : ProbeStatus.State.values()) {
         states.add(

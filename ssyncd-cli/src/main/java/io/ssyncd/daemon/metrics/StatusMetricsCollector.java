@@ -107,7 +107,7 @@ final class StatusMetricsCollector implements MultiCollector {
     addVipMetrics(now.address(), all);
     addMemberMetrics(now, all);
     ReadinessMetrics.addToScrape(now, all);
-    ProbeMetrics.addToScrape(now, all);
+    ProbeMetrics.addToScrape(now.probes(), all);
     addIngestMetrics(now, all);
     addRecordsExcludedFromReplicationGauge(now, all);
     RecordKindSpecificMetrics.addToScrape(now.feeds(), all);
