@@ -238,7 +238,8 @@ public final class RealPound implements PoundProcess {
 
   @Override
   public boolean isAlive() {
-    return worker.isAlive();
+    // A killed worker counts as alive until init has reaped it.
+    return process.isAlive() && worker.isAlive();
   }
 
   @Override
