@@ -39,7 +39,8 @@ make_disk() {
   {
     sed 's/this-host/lb1/; /lb3 {/d' "$conf"
     echo 'ssyncd.cluster { election-timeout = 10 s, heartbeat = 1 s }'
-    echo 'ssyncd.promotion.probes.page { type = http, status = 503, timeout = 5 s }'
+    # The nftables farm takes port 80 of the VIP, and has no backends.
+    echo 'ssyncd.promotion.probes.page { type = http, port = 8000, status = 503, timeout = 5 s }'
   } >"$conf.new"
   mkdir -p "$other"
   sed 's/node = lb1/node = lb2/' "$conf.new" >"$other/ssyncd.conf"
@@ -60,6 +61,11 @@ X
   { echo 'ssyncd {'; commented 'promotion {' '}'; echo '}'; } <"$example" >>"$conf"
   mkdir -p "$root/etc/systemd/system/keepalived.service.d" "$root/var/log/journal"
   commented '\[Unit]' 'Restart=' <"$example" >"$root/etc/systemd/system/keepalived.service.d/override.conf"
+  if [ -n "$container" ]; then
+    # A container receives no process events, and may lack CAP_SYS_RESOURCE.
+    example=$root/usr/share/doc/ssyncd/deploy/keepalived/vip-follows-leader.conf
+    sed -i '/^vrrp_track_process /,/^}/d; /^    track_process {/,/}/d; /^ *vrrp_r[tl]/d' "$example"
+  fi
   cp "$example" "$root/etc/keepalived/keepalived.conf"
   install -m 755 "$top/deploy/keepalived/ssyncd-alive" "$root/etc/keepalived/"
 
@@ -67,7 +73,7 @@ X
     pound@lb2 member@lb2 ssyncd
   umount "$root/proc"
   rm -f "$target/disk"
-  mkfs.ext4 -q -d "$root" "$target/disk" 4G
+  [ -n "$container" ] || mkfs.ext4 -q -d "$root" "$target/disk" 4G
 }
 
 # commented FIRST LAST: the lines of a comment from one that begins so to one that does.
@@ -79,6 +85,13 @@ commented() {
 start_machine() {
   rm -rf "$out"
   mkdir -p "$out/lb1"
+  if [ -n "$container" ]; then
+    SYSTEMD_NSPAWN_API_VFS_WRITABLE=network systemd-nspawn --quiet --boot --directory="$root" --register=no \
+      --keep-unit --private-network --link-journal=no --resolv-conf=off --console=read-only \
+      --bind="$out/lb1:/run/out" --bind-ro=/proc/timer_list </dev/null >"$target/console" 2>&1 &
+    machine=$!
+    return
+  fi
   qemu-system-x86_64 -accel tcg,thread=multi,tb-size=1024 -cpu max -smp 2 -m 3072 \
     -nodefaults -no-user-config -display none -no-reboot \
     -kernel "$root/vmlinuz" -initrd "$root/initrd.img" \
@@ -99,7 +112,11 @@ stop_machine() {
 read_journal() {
   rm -rf "$target/journals"
   mkdir "$target/journals"
-  debugfs -R "rdump /var/log/journal $target/journals" "$target/disk" 2>/dev/null
+  if [ -n "$container" ]; then
+    cp -a "$root/var/log/journal" "$target/journals"
+  else
+    debugfs -R "rdump /var/log/journal $target/journals" "$target/disk" 2>/dev/null
+  fi
   journalctl -D "$(dirname "$(find "$target/journals" -name system.journal)")" -o short-unix >"$target/journal"
   awk '/boot-drill: shutdown/ { on = 1 } on' "$target/journal" >"$target/journal.end"
 }
