@@ -37,6 +37,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -348,6 +349,34 @@ class VerifiedHandoverTest {
   }
 
   @Test
+  void aDrillFailsIfTheStandbyDiesWhileItServes() throws Exception {
+    start(true, "a", "b", "c");
+    AtomicBoolean stopped = new AtomicBoolean();
+    HandoverReport report =
+        cluster
+            .node("a")
+            .verifiedHandovers()
+            .drill(
+                AWAIT_TIMEOUT,
+                step -> {
+                  if (holder.equals("b") && !stopped.getAndSet(true)) {
+                    cluster.stop("b");
+                  }
+                });
+
+    assertThat(report.standbys())
+        .extracting(Standby::outcome)
+        .containsExactly(Outcome.FAILED, Outcome.SKIPPED);
+  }
+
+  @Test
+  void aDrillNamesAProbeThatItLeftOut() throws Exception {
+    start(true, "a", "b", "w");
+
+    assertThat(drillFrom("a").text()).contains("The drill passed", "left out (probe down: ");
+  }
+
+  @Test
   void aProbeCountsForTheRestOfADrill() throws Exception {
     tuning = TestCluster.tuningWithoutPeriodicProbes();
     start(true, "a", "b", "c");
@@ -386,7 +415,7 @@ class VerifiedHandoverTest {
     failingOnVip.add("a");
     HandoverReport drill = drillFrom("a");
     assertThat(drill.outcome()).isEqualTo(Outcome.FAILED);
-    assertThat(drill.text()).contains("did not take place", "no probe passed", "status 503");
+    assertThat(drill.text()).contains("tried no handover", "no probe passed", "status 503");
     HandoverReport report = switchTo("b");
     assertThat(report.outcome()).as(report.text()).isEqualTo(Outcome.UNCHECKED);
     assertThat(report.text()).contains("unchecked", "stays not ready");

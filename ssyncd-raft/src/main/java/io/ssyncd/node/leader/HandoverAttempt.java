@@ -56,6 +56,8 @@ final class HandoverAttempt {
 
   private static final long RETURN_TIMEOUT = 15_000;
 
+  private static final String SILENT = "its daemon stopped responding";
+
   private final HandoverRun run;
   private final PlannedHandovers handovers;
   private final HandoverTrials trials;
@@ -127,8 +129,18 @@ final class HandoverAttempt {
       unchecked =
           "no probe passed on the VIP while " + origin + " was the leader (" + missing + ")";
       if (comeBack) {
-        return run.notStarted(standby, unchecked);
+        run.addResult(Standby.untried(standby, Outcome.SKIPPED, unchecked));
+        return run.report(
+            Outcome.FAILED,
+            "The drill tried no handover to "
+                + standby
+                + ", because "
+                + unchecked
+                + ". Correct the probe or the service, and run the drill again.");
       }
+    }
+    if (missing != null) {
+      run.onProbeLeftOut(missing);
     }
     boolean wasServing =
         observer.holders().contains(origin)
@@ -172,7 +184,9 @@ final class HandoverAttempt {
                       + " member. While it leads, run ssyncdctl switch master on it to verify it."
                   : ""));
     }
-    observer.tell(standby, Step.PASS, "");
+    if (!observer.tell(standby, Step.PASS, "")) {
+      return onFailed(SILENT);
+    }
     String back = comeBack ? giveBack(/* urgent= */ false) : null;
     if (back != null) {
       record(Outcome.FAILED, "the handover back failed: " + back, complete);
@@ -184,6 +198,13 @@ final class HandoverAttempt {
               + " failed: "
               + back
               + ". Run ssyncdctl status now.");
+    }
+    if (comeBack && !observer.tell(standby, Step.OBSERVE, "")) {
+      // A further handover would put the quorum at risk.
+      record(Outcome.FAILED, SILENT, complete);
+      return run.report(
+          Outcome.FAILED,
+          standby + " served clients, but " + SILENT + ". " + origin + " is serving again.");
     }
     if (comeBack && !missing.isEmpty()) {
       record(Outcome.FAILED, missing, complete);

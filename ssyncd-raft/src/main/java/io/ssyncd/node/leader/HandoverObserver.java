@@ -125,11 +125,14 @@ final class HandoverObserver {
     }
   }
 
-  void tell(String member, Step what, String cause) throws InterruptedException {
+  /** Returns whether the member confirmed the step. */
+  boolean tell(String member, Step what, String cause) throws InterruptedException {
     try {
       await(trials.send(member, what, cause), REQUEST_TIMEOUT);
+      return true;
     } catch (StepFailedException e) {
       log.warn("{} did not confirm step {} of the handover: {}.", member, what, e.getMessage());
+      return false;
     }
   }
 

@@ -48,6 +48,9 @@ final class HandoverRun {
 
   private final List<Standby> results = new CopyOnWriteArrayList<>();
 
+  /** A sentence for the report of a success, or empty if all probes counted. */
+  private String leftOutNotice = "";
+
   private volatile String step = "starting";
   private volatile @Nullable HandoverReport end;
   private volatile boolean cancelled;
@@ -138,7 +141,7 @@ final class HandoverRun {
     HandoverReport report = new HandoverAttempt(this, successor).run(/* comeBack= */ false);
     return report != null
         ? report
-        : report(Outcome.PASSED, successor + " has taken over and serves clients.");
+        : report(Outcome.PASSED, successor + " has taken over and serves clients." + leftOutNotice);
   }
 
   /**
@@ -194,7 +197,8 @@ final class HandoverRun {
     }
     return failure != null
         ? report(Outcome.FAILED, failure.text())
-        : report(Outcome.PASSED, "The drill passed. " + origin + " is serving again.");
+        : report(
+            Outcome.PASSED, "The drill passed. " + origin + " is serving again." + leftOutNotice);
   }
 
   /** Returns null if the standby passed. */
@@ -234,6 +238,10 @@ final class HandoverRun {
     return report(
         Outcome.FAILED,
         "The handover to " + standby + " did not take place: " + withoutFullStop(cause) + ".");
+  }
+
+  void onProbeLeftOut(String cause) {
+    leftOutNotice = " Probes that did not pass beforehand were left out (" + cause + ").";
   }
 
   void setStep(String step) {
