@@ -161,10 +161,11 @@ final class ConfigurationMonitor implements StatusPart, AutoCloseable {
 
   private Warning toWarning(List<String> problems) {
     List<String> shown = problems.subList(0, Math.min(problems.size(), MAX_PROBLEMS_SHOWN));
+    String end = shown.get(shown.size() - 1).endsWith("?") ? "" : ".";
     return HostWarning.RESTART_WOULD_FAIL.createWarning(
         "This daemon would not start again: "
             + String.join("; ", shown)
-            + (shown.size() < problems.size() ? "; ssyncd --check lists more errors." : "."),
+            + (shown.size() < problems.size() ? "; ssyncd --check lists more errors." : end),
         WarningField.SUBJECT.withValue(describeLocation(problems.get(0))));
   }
 

@@ -101,7 +101,7 @@ public enum HaproxyWarning implements WarningType {
       Severity.NOTICE,
       WarningPrivacy.PRIVATE,
       "HAProxy's stick rules are not compared",
-      "Run status on each balancer to see the cause.",
+      "Reload HAProxy on that balancer, or see the cause in its status.",
       "ssyncd reads the stick rules from the files that HAProxy has loaded. On one balancer, such a"
           + " file is unreadable, or changed before the daemon connected to that HAProxy process."
           + " A rule in an `.if` block or with an environment variable has the same effect.",

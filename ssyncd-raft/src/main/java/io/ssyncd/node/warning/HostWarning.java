@@ -120,7 +120,7 @@ public enum HostWarning implements WarningType {
       Severity.DEGRADED,
       WarningPrivacy.PRIVATE,
       "The daemon would not start again with its configuration",
-      "Fix the file that the message names. Do not restart the daemon before.",
+      "Fix the file that the message names before you restart the daemon.",
       "The configuration file, a file that it includes, or a TLS or key file is invalid, missing or"
           + " unreadable, or a changed setting cannot work on this host. The daemon keeps its"
           + " settings, but would exit after a restart or reboot. Leadership and the VIP do not"

@@ -6,7 +6,7 @@ import java.util.List;
 public enum ProbeWarning implements WarningType {
   PROBE_FAILING(
       "A probe keeps failing",
-      "Check the backends, and the probe's port, host, path and status.",
+      "Check the backends, the listener, and the probe's type, port and path.",
       "A balancer has failed a probe six times in a row, but ssyncd has no evidence that another"
           + " balancer would serve better. Leadership and the VIP therefore do not move.",
       "If the probe fails on all balancers, check the backends and `promotion.probes`. Otherwise"
