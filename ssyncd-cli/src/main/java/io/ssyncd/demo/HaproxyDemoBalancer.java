@@ -57,6 +57,8 @@ final class HaproxyDemoBalancer {
             name,
             UnixDomainSocketAddress.of(haproxy.adminSocket()),
             new MapGlobs(List.of("*")),
+            /* summedTables= */ new MapGlobs(List.of()),
+            /* activeActive= */ false,
             /* perHostAddresses= */ new MapGlobs(List.of()),
             Duration.ofSeconds(1),
             /* refreshPercent= */ 10,

@@ -151,6 +151,15 @@ public record NodeStatus(
   }
 
   /**
+   * The state of a balancer in active-active mode.
+   *
+   * @param withdrawalReason why it should receive no clients, or null if it should
+   * @param lagMs the delay with which its changes are committed or it applies the others',
+   *     whichever is longer
+   */
+  public record BalancerStatus(@Nullable String withdrawalReason, long lagMs) {}
+
+  /**
    * The local member's view of one cluster member.
    *
    * @param name the member's name
@@ -168,6 +177,7 @@ public record NodeStatus(
    * @param readiness the member's readiness for a failover, or null if it is unreachable
    * @param lastServed when the member last served clients successfully, by its own clock; null if
    *     there is no record
+   * @param balancer null unless the member is reachable and its HAProxy is active-active
    */
   public record MemberStatus(
       String name,
@@ -183,7 +193,8 @@ public record NodeStatus(
       @Nullable Double clockErrorMs,
       @Nullable NodeState state,
       @Nullable MemberReadiness readiness,
-      @Nullable Instant lastServed) {
+      @Nullable Instant lastServed,
+      @Nullable BalancerStatus balancer) {
 
     /** Creates the status of a member that is not known to have served. */
     public MemberStatus(
@@ -214,6 +225,7 @@ public record NodeStatus(
           clockErrorMs,
           state,
           readiness,
+          null,
           null);
     }
 

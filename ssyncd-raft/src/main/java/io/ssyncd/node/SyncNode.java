@@ -42,6 +42,7 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -427,6 +428,25 @@ public final class SyncNode implements AutoCloseable {
     List<SessionKey> held =
         find(keyFilter, Histories.MAX_RECORDS).stream().map(SessionRecord::key).toList();
     return requireStartedComponents().histories.read(keyFilter, held, maxChanges);
+  }
+
+  /**
+   * Visits the entries of HAProxy's summed tables, which are not replicated records. The visitor
+   * also receives the name of the balancer that counted each one.
+   */
+  public void visitSummedCounters(BiConsumer<String, SessionRecord> visitor) {
+    requireStartedComponents()
+        .feeds
+        .visitCounters(
+            (member, entry) -> visitor.accept(member == null ? config.name() : member, entry));
+  }
+
+  /**
+   * Returns why this balancer should receive no clients, or empty if it should. Only maintenance
+   * mode and faults of the local proxy count. Never blocks.
+   */
+  public Optional<String> findReasonToWithdraw() {
+    return requireStartedComponents().findReasonToWithdraw();
   }
 
   /** Returns up to {@code maxRecords} replicated records whose keys match the filter. */

@@ -49,7 +49,17 @@ class StoppedProxyDetectionTest {
     MapGlobs all = new MapGlobs(List.of("*"));
     return new HaproxyEndpoints(
         new HaproxyConfig(
-            peer, "lb1", null, all, all, Duration.ofSeconds(1), 10, 100, HostClock.system()));
+            peer,
+            "lb1",
+            null,
+            all,
+            new MapGlobs(List.of()),
+            false,
+            all,
+            Duration.ofSeconds(1),
+            10,
+            100,
+            HostClock.system()));
   }
 
   private void assertDetectsProcessWithoutConnecting(EndpointFactory factory, Path socket)

@@ -10,9 +10,11 @@ import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.PurgeReport;
 import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.ClearOrPurgeWatermark;
 import io.ssyncd.table.ClearOrPurgeWatermark.ClearOrPurgeTarget;
@@ -20,6 +22,7 @@ import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableCopy;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
@@ -66,6 +69,7 @@ public final class PurgeCoordinator {
   private final ClusterMemberView members;
   private final PostPurgeLogCompactor compactor;
   private final Proposer proposer;
+  private final LocalFeedRegistry feeds;
   private final AtomicBoolean busy = new AtomicBoolean();
 
   /**
@@ -77,7 +81,9 @@ public final class PurgeCoordinator {
       SessionTable table,
       Proposer proposer,
       ClusterMemberView members,
-      PostPurgeLogCompactor compactor) {
+      PostPurgeLogCompactor compactor,
+      LocalFeedRegistry feeds) {
+    this.feeds = feeds;
     this.self = config.name();
     this.audience = config.log().audience();
     this.raft = raft;
@@ -140,6 +146,20 @@ public final class PurgeCoordinator {
         found.put(scope.getKey(), deletes);
       }
     }
+    // Summed counters are not in the replicated state. Each member resets its own when it applies
+    // the deletion. A filter on the age must see a key's latest use on any balancer.
+    Map<SessionKey, SessionRecord> counters = new HashMap<>();
+    feeds.visitCounters(
+        (member, counter) ->
+            counters.merge(counter.key(), counter, (a, b) -> a.usedMs() > b.usedMs() ? a : b));
+    counters.forEach(
+        (key, counter) -> {
+          if (filter.test(counter) && table.get(key) == null) {
+            found
+                .computeIfAbsent(key.scope(), scope -> new ArrayList<>())
+                .add(new Mutation.Delete(key));
+          }
+        });
     return found;
   }
 

@@ -182,7 +182,10 @@ public final class LeaderFeed {
     if (phase == PromotionPhase.WAITING) {
       writeStartNanos = System.nanoTime();
       intake.setRecordFilter(record -> local.correctIfProvisional(record, intake.table()));
-      local.setWriteRequestHandler(() -> loop.execute(this::onWriteRequested));
+      if (!local.isActiveActive()) {
+        // Otherwise StandbySyncScheduler serves the requests, whatever this member's role is.
+        local.setWriteRequestHandler(() -> loop.execute(this::onWriteRequested));
+      }
     }
     phase = PromotionPhase.WRITING;
     CancellableTask<List<ScopeReport>> now =

@@ -8,6 +8,7 @@ import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.IngestQueueCounters;
+import io.ssyncd.node.peer.ActiveActiveEndpoint;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.session.Feed;
@@ -164,6 +165,12 @@ public final class LocalFeed {
         : null;
   }
 
+  /** Returns whether the proxy serves clients on all members at once. */
+  public boolean isActiveActive() {
+    return endpoint.endpointSatisfies(
+        end -> end instanceof ActiveActiveEndpoint shared && shared.isActiveActive());
+  }
+
   /** Returns a warning if the proxy or the kernel would reject the replicated records, or null. */
   @Nullable Warning incompatibilityWarning() {
     return queryEndpoint(Endpoint::unprepared, Optional.<Warning>empty()).orElse(null);
@@ -215,7 +222,7 @@ public final class LocalFeed {
     return new NodeStatus.FeedStatus(
         feed,
         /* started= */ true,
-        isIngesting(),
+        isIngesting() || isActiveActive(),
         now.connected(),
         now.events(),
         now.malformed(),

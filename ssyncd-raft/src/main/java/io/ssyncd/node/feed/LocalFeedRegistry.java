@@ -7,6 +7,7 @@ import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.IngestQueueCounters;
+import io.ssyncd.node.peer.ActiveActiveEndpoint;
 import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -30,6 +31,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -410,5 +412,27 @@ public final class LocalFeedRegistry implements HostRecords {
                 + " farms and record kinds. "
                 + over
                 + " more exceed that limit and are not replicated.");
+  }
+
+  /** Returns the endpoint that supports active-active mode, whichever mode it is in. */
+  public Optional<ActiveActiveEndpoint> findActiveActiveEndpoint() {
+    return allFeeds().stream()
+        .map(LocalFeed::clusterAwareEndpoint)
+        .filter(ActiveActiveEndpoint.class::isInstance)
+        .map(ActiveActiveEndpoint.class::cast)
+        .findFirst();
+  }
+
+  /** Returns the lag of this member's changes, or null unless it is active-active. */
+  public @Nullable Long activeActiveLagMs() {
+    return findActiveActiveEndpoint()
+        .filter(ActiveActiveEndpoint::isActiveActive)
+        .map(endpoint -> endpoint.lag().toMillis())
+        .orElse(null);
+  }
+
+  /** See {@link ActiveActiveEndpoint#visitCounters}. */
+  public void visitCounters(BiConsumer<@Nullable String, SessionRecord> visitor) {
+    findActiveActiveEndpoint().ifPresent(endpoint -> endpoint.visitCounters(visitor));
   }
 }

@@ -43,6 +43,8 @@ import org.jspecify.annotations.Nullable;
  * applied. Entries that are applied during a write form the next write, so batches grow with the
  * load. All other record kinds wait for {@link #tick}.
  *
+ * <p>An active-active proxy is written in every Raft role, and also without a quorum.
+ *
  * <p>During a write, a proxy may fail to report the sessions that its clients create. A proxy with
  * client traffic is therefore written only if ssyncd can recover those sessions afterwards; see
  * {@link WriteOrder#ofStandbySyncToLiveProxy}.
@@ -110,8 +112,14 @@ public final class StandbySyncScheduler implements TableListener {
   public void cancelStandbySyncUnlessFollower(Role role) {
     if (role != Role.FOLLOWER) {
       following = false;
-      feedSyncs.values().forEach(StandbySyncTracker::cancelWrite);
+      feedSyncs.values().stream()
+          .filter(feed -> !mayWrite(feed.localFeed()))
+          .forEach(StandbySyncTracker::cancelWrite);
     }
+  }
+
+  private boolean mayWrite(LocalFeed local) {
+    return following || (local.isActiveActive() && caughtUp.getAsBoolean());
   }
 
   public void reconfigure(NodeConfig.Materialise newSettings) {
@@ -141,18 +149,15 @@ public final class StandbySyncScheduler implements TableListener {
     long now = System.nanoTime();
     if (state != NodeState.FOLLOWER) {
       lastLeaderNanos = now;
-    }
-    if (!following) {
-      if (state != NodeState.FOLLOWER) {
-        feedSyncs.clear();
-      }
-      return;
+      feedSyncs.values().removeIf(feed -> !feed.localFeed().isActiveActive());
     }
     reconcileSyncTrackers();
     for (StandbySyncTracker feed : feedSyncs.values()) {
       LocalFeed local = feed.localFeed();
-      feed.onLocalRecordsLost(local.pollExternallyFlushedScopes(), now);
-      startWriteIfDue(feed, now);
+      if (mayWrite(local)) {
+        feed.onLocalRecordsLost(local.pollExternallyFlushedScopes(), now);
+        startWriteIfDue(feed, now);
+      }
     }
   }
 
@@ -177,13 +182,15 @@ public final class StandbySyncScheduler implements TableListener {
 
   /** Starts a write that need not wait for the next {@link #tick}, if there is one. */
   private void startWriteBetweenTicks(StandbySyncTracker feed) {
-    if (!following || feedSyncs.get(feed.feed()) != feed) {
+    if (!mayWrite(feed.localFeed()) || feedSyncs.get(feed.feed()) != feed) {
       return;
     }
     long now = System.nanoTime();
     if (isWrittenOnCommit(feed) && !isExemptFromCpuLimit(feed)) {
       // Offer the shared budget to all feeds. This one would otherwise use it up before each tick.
-      feedSyncs.values().forEach(each -> startWriteIfDue(each, now));
+      feedSyncs.values().stream()
+          .filter(each -> mayWrite(each.localFeed()))
+          .forEach(each -> startWriteIfDue(each, now));
     } else if (isWrittenOnCommit(feed) || feed.isNewProxyWaitingForWrite()) {
       startWriteIfDue(feed, now);
     }
@@ -200,7 +207,8 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   private boolean isExemptFromCpuLimit(StandbySyncTracker feed) {
-    return config.exemptFromCpuLimit().contains(feed.feed().kind());
+    return feed.localFeed().isActiveActive()
+        || config.exemptFromCpuLimit().contains(feed.feed().kind());
   }
 
   /**
@@ -214,7 +222,7 @@ public final class StandbySyncScheduler implements TableListener {
             .toList();
     feedSyncs.values().removeIf(each -> !open.contains(each.localFeed()));
     for (LocalFeed local : open) {
-      if (!feedSyncs.containsKey(local.feed())) {
+      if (mayWrite(local) && !feedSyncs.containsKey(local.feed())) {
         feedSyncs.put(local.feed(), new StandbySyncTracker(local, new Backoff(RETRY, RETRY_MAX)));
         local.setWriteRequestHandler(() -> loop.execute(() -> onWriteRequested(local)));
       }
@@ -265,7 +273,7 @@ public final class StandbySyncScheduler implements TableListener {
     CancellableTask<List<ScopeReport>> write =
         feed.startWrite(
             table, new StandbySyncAbortCheck(feed, proxyMayHaveClients), mayHaveClients);
-    if (!following) {
+    if (!mayWrite(feed.localFeed())) {
       // This member stopped being a follower while the write was being started. The thread that
       // handled the role change could not see the write yet, so cancel it here.
       write.cancel();
@@ -305,7 +313,7 @@ public final class StandbySyncScheduler implements TableListener {
 
     @Override
     public boolean holds() {
-      return following && (serving || !hasProxyReceivedTrafficDuringWrite());
+      return mayWrite(feed.localFeed()) && (serving || !hasProxyReceivedTrafficDuringWrite());
     }
 
     @Override
@@ -373,7 +381,7 @@ public final class StandbySyncScheduler implements TableListener {
   private void markChanged(StandbySyncTracker feed, Set<Scope> scopes) {
     feed.onReplicatedRecordsChanged(scopes);
     // A running write needs no wake-up, because its end starts the next write.
-    if (following && isWrittenOnCommit(feed) && !feed.isWriting()) {
+    if (mayWrite(feed.localFeed()) && isWrittenOnCommit(feed) && !feed.isWriting()) {
       loop.execute(() -> startWriteBetweenTicks(feed));
     }
   }

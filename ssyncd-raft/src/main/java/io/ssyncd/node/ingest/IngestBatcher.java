@@ -66,6 +66,7 @@ public final class IngestBatcher {
   private volatile boolean ended;
 
   private @Nullable InFlightBatch currentBatch;
+  private @Nullable ProposalQueue proposals;
   private long sequence;
   private int roundRobinOffset;
   private boolean pollScheduled;
@@ -154,6 +155,15 @@ public final class IngestBatcher {
     addQueue(intake);
   }
 
+  /** Decides and commits the queue's proposals until this term ends. Thread-safe. */
+  public void addProposalQueue(ProposalQueue queue) {
+    thread.execute(
+        () -> {
+          proposals = queue;
+          queue.open(this);
+        });
+  }
+
   /** Unregisters and closes a queue, which drops its pending changes. Thread-safe. */
   public void removeAndCloseQueue(FeedIntake intake) {
     intakes.remove(intake);
@@ -181,7 +191,7 @@ public final class IngestBatcher {
         return true;
       }
     }
-    return false;
+    return proposals != null && proposals.holdsFullBatch();
   }
 
   /**
@@ -209,10 +219,17 @@ public final class IngestBatcher {
       intake.close();
     }
     ended = true;
-    thread.execute(this::completeQueueDrainFutures);
+    thread.execute(
+        () -> {
+          completeQueueDrainFutures();
+          if (proposals != null) {
+            proposals.close(this);
+          }
+        });
   }
 
-  private void proposeNextBatch() {
+  /** Proposes a batch, unless one is in flight or the commit interval has not passed. */
+  void proposeNextBatch() {
     batchScheduled.set(false);
     if (ended || currentBatch != null) {
       return;
@@ -237,6 +254,7 @@ public final class IngestBatcher {
       currentBatch = InFlightBatch.firstAttempt(sequence + 1, bytes, builder.mutations(), from);
       propose(currentBatch);
     } else {
+      completeProposals();
       completeQueueDrainFutures();
       notifyCapacityAvailable();
       schedulePollForMemberUpgrades();
@@ -270,6 +288,9 @@ public final class IngestBatcher {
     FeedIntake ahead = priorityIntake;
     if (ahead != null && all.remove(ahead) && ahead.drainInto(builder, limits, gate::mayPropose)) {
       from.add(ahead);
+    }
+    if (proposals != null) {
+      proposals.drainInto(builder, limits);
     }
     for (int i = 0; i < all.size(); i++) {
       FeedIntake intake = all.get((roundRobinOffset + i) % all.size());
@@ -355,6 +376,7 @@ public final class IngestBatcher {
     backoff.reset();
     counters.countCommittedBatch(committedBatch.mutationCount(), outcome == Outcome.DUPLICATE);
     committedBatch.sourceQueues().forEach(FeedIntake::onBatchCommitted);
+    completeProposals();
     sequence = committedBatch.sequence();
     currentBatch = null;
     batchInFlight = false;
@@ -374,6 +396,12 @@ public final class IngestBatcher {
       if (intake.clearOverflowFlagIfDrained()) {
         onCapacityAvailable.accept(intake);
       }
+    }
+  }
+
+  private void completeProposals() {
+    if (proposals != null) {
+      proposals.onBatchCommitted();
     }
   }
 

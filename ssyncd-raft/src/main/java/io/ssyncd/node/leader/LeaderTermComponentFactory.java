@@ -16,6 +16,7 @@ import io.ssyncd.node.ingest.ForwardedRecordMerger;
 import io.ssyncd.node.ingest.IngestBatcher;
 import io.ssyncd.node.ingest.IngestCounters;
 import io.ssyncd.node.ingest.IngestQueueCounters;
+import io.ssyncd.node.ingest.ProposalQueue;
 import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.service.ClusterServiceRegistry;
@@ -38,6 +39,7 @@ public final class LeaderTermComponentFactory {
   private final LocalFeedRegistry feeds;
   private final ClusterServiceRegistry services;
   private final LeaderClockOffset clock;
+  private final ProposalQueue proposals;
   private final IngestCounters ingested = new IngestCounters();
 
   /**
@@ -69,6 +71,12 @@ public final class LeaderTermComponentFactory {
     this.feeds = feeds;
     this.services = services;
     this.clock = clock;
+    this.proposals = new ProposalQueue(ingestThread, ClockAdjustedTableView.createForLeader(table));
+  }
+
+  /** Returns the queue of active-active proposals, which serves all terms. */
+  public ProposalQueue proposalQueue() {
+    return proposals;
   }
 
   /** Returns the ingest counters, accumulated over all terms. */
@@ -92,6 +100,7 @@ public final class LeaderTermComponentFactory {
             ingested,
             why -> loop.execute(() -> promotion.onIngestFailed(leaderTerm, why)),
             intake -> loop.execute(() -> resyncAfterQueueOverflow(promotion, intake)));
+    ingest.addProposalQueue(proposals);
     FeedIntake rebaseIntake =
         new FeedIntake(
             "ages of records",

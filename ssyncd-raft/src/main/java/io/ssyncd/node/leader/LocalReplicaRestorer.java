@@ -32,6 +32,9 @@ import org.slf4j.LoggerFactory;
  * only waits as long as an election can take. A member behind the strict gate starts after half of
  * that time, because its gate opens at the deadline. That write leaves the member's VRRP priority
  * low, so that it cannot take the VIP from a balancer with newer sessions.
+ *
+ * <p>An active-active proxy always serves, so it counts as a VIP holder's until the first quorum.
+ * Standby sync keeps it filled afterwards.
  */
 public final class LocalReplicaRestorer {
   /** The backoff stays short, because clients may already be using this host. */
@@ -42,7 +45,7 @@ public final class LocalReplicaRestorer {
   private final long deadlineNanos;
   private final long minOutageNanos;
   private final boolean hasStrictGate;
-  private final List<Kind> kinds;
+  private final List<Kind> writtenKinds;
   private final NodeLoop loop;
   private final LocalFeedRegistry feeds;
   private final ReplicaWriter writes;
@@ -88,7 +91,7 @@ public final class LocalReplicaRestorer {
         TimeUnit.MILLISECONDS.toNanos(PolicySettings.of(config, tuning).minOutage());
     this.hasStrictGate =
         promotion.gate() == NodeConfig.Gate.STRICT && promotion.trackFile().isPresent();
-    this.kinds = promotion.write();
+    this.writtenKinds = promotion.write();
     this.loop = loop;
     this.feeds = feeds;
     this.writes = writes;
@@ -128,13 +131,16 @@ public final class LocalReplicaRestorer {
     if (holdsVip && !hadQuorum) {
       delayNanos = Math.min(delayNanos, minOutageNanos);
     }
-    if (!(holdsVip || hasStrictGate)
+    boolean mayHoldVip = holdsVip || hasStrictGate;
+    List<Kind> kinds = mayHoldVip ? writtenKinds : activeActiveKinds();
+    if (!(mayHoldVip || (!hadQuorum && !kinds.isEmpty()))
         || writesInFlight > 0
-        || now - current.startNanos < delayNanos) {
+        || now - current.startNanos < (mayHoldVip ? delayNanos : minOutageNanos)) {
       return;
     }
     boolean claimVip = holdsVip && !restored;
-    boolean skipBackoff = hasNewEmptyProxy(current) || (claimVip && !current.startedWriteWithVip);
+    boolean skipBackoff =
+        hasNewEmptyProxy(current, kinds) || (claimVip && !current.startedWriteWithVip);
     if (!skipBackoff && now - current.nextWriteNanos < 0) {
       return;
     }
@@ -149,12 +155,19 @@ public final class LocalReplicaRestorer {
           writes.writeWithoutClaimingVip(
               WriteRequest.ofRestoreFromLocalReplica(Set.copyOf(kinds), null)));
     } else {
-      restoreOutdatedFeeds(current);
+      restoreOutdatedFeeds(current, kinds);
     }
   }
 
+  private List<Kind> activeActiveKinds() {
+    return feeds.allFeeds().stream()
+        .filter(LocalFeed::isActiveActive)
+        .map(local -> local.feed().kind())
+        .toList();
+  }
+
   /** Returns whether a proxy has just started. Its clients cannot wait for the backoff. */
-  private boolean hasNewEmptyProxy(Outage current) {
+  private boolean hasNewEmptyProxy(Outage current, List<Kind> kinds) {
     Set<Feed> before = current.emptyProxies;
     current.emptyProxies =
         feeds.listOpenFeedsOfKinds(kinds).stream()
@@ -165,7 +178,7 @@ public final class LocalReplicaRestorer {
   }
 
   /** Skips the feeds that are current, because Pound must list all sessions after every write. */
-  private void restoreOutdatedFeeds(Outage current) {
+  private void restoreOutdatedFeeds(Outage current, List<Kind> kinds) {
     for (LocalFeed local : feeds.listOpenFeedsOfKinds(kinds)) {
       if (!local.pollExternallyFlushedScopes().isEmpty() || local.needsWrite()) {
         Kind kind = local.feed().kind();

@@ -55,12 +55,15 @@ import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MembershipMismatchCheck;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.RollingUpgradeGate;
+import io.ssyncd.node.merge.ProposalRouter;
 import io.ssyncd.node.merge.RecordMergeCoordinator;
+import io.ssyncd.node.peer.ActiveActiveEndpoint;
 import io.ssyncd.node.policy.Decision;
 import io.ssyncd.node.policy.PolicySettings;
 import io.ssyncd.node.probe.ProbeMonitor;
 import io.ssyncd.node.probe.ProbeRunner;
 import io.ssyncd.node.readiness.ReadinessChangeLogger;
+import io.ssyncd.node.readiness.Withdrawal;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.status.FaultMonitor;
 import io.ssyncd.node.status.ForgottenStopCheck;
@@ -81,6 +84,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -143,6 +147,7 @@ public final class NodeComponents {
   final NodeStateChangeNotifier changes;
   public final StandbySyncScheduler standbySync;
   final RecordMergeCoordinator merge;
+  final ProposalRouter proposals;
   final EndpointRequestRouter endpointRequests;
   final HandoverPreparation handoverPreparation;
   public final TableDiffs diffs;
@@ -207,7 +212,8 @@ public final class NodeComponents {
     TableView toWrite =
         new ClockAdjustedTableView(table, leaderClockOffset::leaderClockAheadOfLocalMs);
     this.purgeCompactor = new PostPurgeLogCompactor(raft);
-    this.purges = new PurgeCoordinator(config, raft, table, proposer, members, purgeCompactor);
+    this.purges =
+        new PurgeCoordinator(config, raft, table, proposer, members, purgeCompactor, feeds);
     this.digests =
         new ReplicaConsistencyChecker(
             proposer, table, members, loop, tuning, config.digestEvery(), config.log().audience());
@@ -270,6 +276,7 @@ public final class NodeComponents {
                     vipMonitor.vipWatch().isVipLocationKnown()
                         ? vipMonitor.vipWatch().holdsVip()
                         : promotion.snapshot().leads(),
+                () -> feeds.activeActiveLagMs() != null,
                 probed -> feeds.allFeeds().forEach(feed -> feed.setBeingProbed(probed)),
                 cause -> {
                   if (config.promotion().verifiesHandovers()) {
@@ -381,6 +388,17 @@ public final class NodeComponents {
             promotion::leaderFeedsOfCurrentTerm,
             new RecordMergeCoordinator.ForwardingThreads(
                 loop, threads.ingest(), threads.vipPoller()));
+    this.proposals =
+        new ProposalRouter(
+            config.name(),
+            raft,
+            table,
+            ClockAdjustedTableView.ofLastKnown(
+                lastKnown::current, leaderClockOffset::leaderClockAheadOfLocalMs),
+            leaderClockOffset::leaderClockAheadOfLocalMs,
+            this::hasCaughtUp,
+            feeds,
+            leaderTerms.proposalQueue());
     this.stops =
         new ForgottenStopCheck(config, table, feeds, () -> vipMonitor.vipWatch().mayHoldVip());
     this.status =
@@ -457,6 +475,20 @@ public final class NodeComponents {
     maintenanceMode.setEnabled(enabled);
     log.info("{} is {} maintenance mode.", config.name(), enabled ? "now in" : "not in");
     threads.node().execute(dispatcher::onVipOrMaintenanceModeChanged);
+  }
+
+  /** Implements {@link io.ssyncd.node.SyncNode#findReasonToWithdraw}. */
+  public Optional<String> findReasonToWithdraw() {
+    if (config.witness() || maintenanceMode.isEnabled()) {
+      return Optional.of(
+          "the member is " + (config.witness() ? "a witness" : "in maintenance mode"));
+    }
+    Optional<ActiveActiveEndpoint> endpoint = feeds.findActiveActiveEndpoint();
+    return Withdrawal.findReason(
+        readiness.localReadiness().without(MemberReadiness.MAINTENANCE),
+        endpoint.filter(ActiveActiveEndpoint::isActiveActive).isPresent(),
+        endpoint.filter(ActiveActiveEndpoint::isRefilling).isPresent(),
+        members.readinessOfOtherBalancers(config.name()));
   }
 
   // The following methods are callbacks that are passed to the components' constructors. Each
@@ -569,6 +601,7 @@ public final class NodeComponents {
     @Override
     public void onOpened(LocalFeed feed) {
       clears.onOpened(feed);
+      proposals.onOpened(feed);
       merge.addForwarderIfSupported(feed);
       endpointRequests.onOpened(feed);
       LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();

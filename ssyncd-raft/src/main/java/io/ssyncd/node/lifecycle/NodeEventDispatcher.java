@@ -3,6 +3,7 @@ package io.ssyncd.node.lifecycle;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.concurrent.AdaptiveTicker;
 import io.ssyncd.node.NodeState;
@@ -79,15 +80,16 @@ public final class NodeEventDispatcher {
     components.table.onApplied(components.purgeCompactor);
     components.table.onApplied(components.standbySync);
     components.table.onApplied(components.merge);
+    components.table.onApplied(components.leaderTerms.proposalQueue());
     components.table.onApplied(components.diffs.listener());
-    components.raft.answer(
-        components.services.createPeerRequestRouter(
-            components.merge.createMergeRequestHandler(
-                components.endpointRequests.createRequestHandler(
-                    components.handoverPreparation.createRequestHandler(
-                        components.probes.createRequestHandler(
-                            components.verifiedHandovers.createRequestHandler(
-                                components.diffs)))))));
+    ReplicatedLog.Questions handler = components.diffs;
+    handler = components.verifiedHandovers.createRequestHandler(handler);
+    handler = components.probes.createRequestHandler(handler);
+    handler = components.handoverPreparation.createRequestHandler(handler);
+    handler = components.endpointRequests.createRequestHandler(handler);
+    handler = components.merge.createMergeRequestHandler(handler);
+    handler = components.proposals.createRequestHandler(handler);
+    components.raft.answer(components.services.createPeerRequestRouter(handler));
     components.services.start(
         components.raft,
         components.proposer,
@@ -302,6 +304,7 @@ public final class NodeEventDispatcher {
     restoreLocalReplicaIfNeeded(now, vip);
     components.freshness.markUpToDateIfCaughtUp(now, components.table.appliedIndex());
     components.merge.tick(components.feeds.allFeeds());
+    components.proposals.onLeaderObserved(now.leader());
     components.standbySync.tick(now, promotion.snapshot().state());
     // A leader assumes that its followers have the same standby sync settings.
     components.raft.setAnnounceEveryCommit(components.standbySync.writesAnyFeedOnCommit());

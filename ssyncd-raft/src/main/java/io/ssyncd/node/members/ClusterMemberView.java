@@ -12,6 +12,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.MemberDetails;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.readiness.Withdrawal;
 import io.ssyncd.node.vip.KeepalivedAgreement;
 import io.ssyncd.session.Bytes;
 import java.time.Duration;
@@ -346,7 +347,35 @@ public final class ClusterMemberView {
         member.clock() == null ? null : toMillis(member.clock().error()),
         isSelf ? ownState : promotionStateIfReachable(memberInfo),
         readiness,
-        memberInfo.lastServed());
+        memberInfo.lastServed(),
+        isSelf || member.reachable() ? describeBalancer(memberInfo, lagMs) : null);
+  }
+
+  private NodeStatus.@Nullable BalancerStatus describeBalancer(
+      MemberInfo member, @Nullable Long applyLagMs) {
+    MemberStatusMessage message = member.statusMessage();
+    if (message == null || message.activeActiveLagMs() == null) {
+      return null;
+    }
+    Optional<String> reason =
+        Withdrawal.findReason(
+            member.readiness(),
+            /* activeActive= */ true,
+            /* refilling= */ false,
+            readinessOfOtherBalancers(member.name()));
+    return new NodeStatus.BalancerStatus(
+        reason.orElse(null),
+        Math.max(message.activeActiveLagMs(), applyLagMs == null ? 0 : applyLagMs));
+  }
+
+  /** Returns the readiness of the reachable balancers, except for the named one. */
+  public List<MemberReadiness> readinessOfOtherBalancers(String name) {
+    return listMembers().stream()
+        .filter(known -> !known.name().equals(name) && !known.member().witness())
+        .filter(known -> known.name().equals(self) || known.member().reachable())
+        .filter(known -> known.statusMessage() != null)
+        .map(MemberInfo::readiness)
+        .toList();
   }
 
   private static @Nullable NodeState promotionStateIfReachable(MemberInfo member) {

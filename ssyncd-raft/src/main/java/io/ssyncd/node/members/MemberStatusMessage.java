@@ -43,6 +43,8 @@ import org.jspecify.annotations.Nullable;
  *     it
  * @param lastServedMs when the member last served successfully, in Unix milliseconds, or 0; null
  *     before release 1.2.0, which also does not verify handovers
+ * @param activeActiveLagMs how long the member's oldest change has waited for its commit; null
+ *     unless the member is active-active
  * @param faults the warnings that make the member's {@code status} fail; releases before 1.2.0
  *     report none
  */
@@ -66,7 +68,8 @@ public record MemberStatusMessage(
     @Nullable String release,
     FaultReport faults,
     boolean hasRecords,
-    @Nullable Long lastServedMs) {
+    @Nullable Long lastServedMs,
+    @Nullable Long activeActiveLagMs) {
 
   /**
    * Creates the status message of a member that runs ssyncd 1.0.0. That release reports no
@@ -105,7 +108,8 @@ public record MemberStatusMessage(
         null,
         FaultReport.NONE,
         /* hasRecords= */ false,
-        /* lastServedMs= */ null);
+        /* lastServedMs= */ null,
+        /* activeActiveLagMs= */ null);
   }
 
   public MemberStatusMessage {

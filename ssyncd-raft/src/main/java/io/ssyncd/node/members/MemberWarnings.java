@@ -115,12 +115,19 @@ record MemberWarnings(
                 ClusterWarning.OUT_OF_SERVICE.createWarning(
                     known.member().name()
                         + " is in maintenance mode. "
-                        + (isLeader(known, members)
-                            ? "It is the leader only because no other member can lead, so no member"
-                                + " serves clients."
-                            : "It still replicates, but will not take over from the leader."),
+                        + (isActiveActive(known)
+                            ? "It still replicates, but its /ready endpoint withdraws it."
+                            : isLeader(known, members)
+                                ? "It is the leader only because no other member can lead, so no"
+                                      + " member serves clients."
+                                : "It still replicates, but will not take over from the leader."),
                     WarningField.SUBJECT.withValue("maintenance"),
                     WarningField.MEMBER.withValue(known.member().name())));
+  }
+
+  private static boolean isActiveActive(ClusterMemberView.MemberInfo member) {
+    MemberStatusMessage message = member.statusMessage();
+    return message != null && message.activeActiveLagMs() != null;
   }
 
   private static boolean isLeader(

@@ -8,8 +8,8 @@ public interface ClusterAwareEndpoint extends Endpoint {
   /** Called once after the endpoint is opened. Never blocks. */
   void setPeers(PeerEndpoints peers);
 
-  /** Responds to {@link PeerEndpoints#request}. Never blocks. */
-  byte[] respond(byte[] request);
+  /** Responds to the given member's {@link PeerEndpoints#request}. Never blocks. */
+  byte[] respond(String member, byte[] request);
 
   /** Returns whether a planned handover must wait for {@link #queuePendingChanges}. */
   default boolean needsHandoverPreparation() {

@@ -1,11 +1,14 @@
 package io.ssyncd.node.peer;
 
+import io.ssyncd.log.ReplicatedLog;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** Reaches the same record kind's endpoints on the other balancers. Thread-safe; never blocks. */
 public interface PeerEndpoints {
+  int MAX_REQUEST_BYTES = ReplicatedLog.MAX_TALK_BYTES - 2;
+
   /** Returns the other members that are reachable and are not witnesses. */
   Set<String> reachableBalancers();
 

@@ -55,6 +55,7 @@ public final class ProbeMonitor implements AutoCloseable {
    * @param members all members, including this one
    * @param readiness this member's readiness
    * @param servesWithoutKnownVip whether clients use this member, for a probe that has no VIP
+   * @param activeActive whether clients use every balancer, so that no probe needs a VIP
    * @param onBeingProbed told whether changes in this standby's proxies may be caused by probes
    * @param onFailedOnVip receives the cause of a fault that only serving again can rule out
    */
@@ -66,6 +67,7 @@ public final class ProbeMonitor implements AutoCloseable {
       Supplier<List<MemberInfo>> members,
       Supplier<MemberReadiness> readiness,
       BooleanSupplier servesWithoutKnownVip,
+      BooleanSupplier activeActive,
       Consumer<Boolean> onBeingProbed,
       Consumer<String> onFailedOnVip) {}
 
@@ -291,7 +293,9 @@ public final class ProbeMonitor implements AutoCloseable {
       InetAddress vip = probe.vip().orElse(null);
       if (vip == null) {
         serving = context.servesWithoutKnownVip().getAsBoolean();
-        caveat = "it passes on the member's own address, but promotion.vip is not set";
+        if (!context.activeActive().getAsBoolean()) {
+          caveat = "it passes on the member's own address, but promotion.vip is not set";
+        }
         return;
       }
       try {

@@ -106,7 +106,8 @@ public final class MemberStatusPublisher {
             RELEASE,
             faults.report(),
             leadership.localFacts().hasRecords(),
-            monitor.lastServedMs()));
+            monitor.lastServedMs(),
+            feeds.activeActiveLagMs()));
   }
 
   /**
@@ -144,7 +145,8 @@ public final class MemberStatusPublisher {
             RELEASE,
             faults.report(),
             message.hasRecords(),
-            message.lastServedMs()));
+            message.lastServedMs(),
+            message.activeActiveLagMs()));
   }
 
   private synchronized void publish(MemberStatusMessage message) {

@@ -136,6 +136,69 @@ public enum HaproxyWarning implements WarningType {
           + " `haproxy.max-entries`. This does not move the VIP.",
       "Raise the table's `size` on all balancers, or the setting that the message names. Avoid"
           + " `nopurge`, because such a table ignores all updates from peers while it is full."),
+  HAPROXY_MODE_DIFFERS(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "The balancers have different modes",
+      "Set the same haproxy.mode on all balancers.",
+      "`haproxy.mode` is `active-active` on only some balancers. The others do not settle"
+          + " conflicts, and an active-standby leader does not receive the new entries.",
+      "Set the same mode everywhere, and run `ssyncdctl reload`. Send clients to one balancer"
+          + " until then."),
+  HAPROXY_ONLY_ACTIVE_ACTIVE(
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "Only HAProxy is active-active",
+      "Send the clients of Pound, nftables and xt_recent farms to the leader's VIP only.",
+      "`haproxy.mode` is `active-active`, and the member also replicates Pound sessions, nftables"
+          + " maps or xt_recent tables. Those remain active-standby.",
+      "Give those farms one VIP that follows the leader. See"
+          + " [Active-active](../guides/active-active.md#limits)."),
+  HAPROXY_SUMS_INVALID(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A summed table is not set up correctly",
+      "Change haproxy.cfg as the message says, and reload HAProxy.",
+      "A table in `haproxy.summed-tables` is not shared, has no `expire`, or has plain peers; or"
+          + " its `NAME.others` is missing, differs, or is tracked by a rule. A limit then does not"
+          + " hold across the balancers.",
+      "Add the lines from the message, and reload HAProxy. See"
+          + " [Active-active](../guides/active-active.md#rate-limits)."),
+  HAPROXY_SUMS_INCOMPLETE(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "The sums lack some requests",
+      "Give all balancers the same summed tables, or raise haproxy.max-entries.",
+      "A reachable balancer has sent no counters for five seconds, or its table differs. The"
+          + " warning also lasts for a minute after the shares of all balancers have exceeded twice"
+          + " `haproxy.max-entries`. Further keys are then limited on each balancer separately.",
+      "Upgrade the named member, and give it the same `haproxy.summed-tables` and tables. For too"
+          + " many keys, shorten `expire` or raise `haproxy.max-entries`."),
+  HAPROXY_SUMMED_TABLE_STICKS(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A summed table stores servers or tags",
+      "Keep counters in a summed table, and servers and tags in a replicated one.",
+      "A summed table is not replicated, so its servers and tags stay on one balancer.",
+      "Add the tables from the message, point the tracking rules at them, and correct"
+          + " `haproxy.summed-tables`."),
+  HAPROXY_COUNTERS_UNSUMMED(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "An active-active table stores counters",
+      "Keep counters in a table that haproxy.summed-tables lists.",
+      "A replicated table keeps the highest count of any balancer, not the sum. With three"
+          + " balancers, a limit can admit three times as many requests.",
+      "Add the lines from the message, and add `NAME.others` to the rule's count. Remove counters"
+          + " that no rule reads."),
+  HAPROXY_CONNECTIONS_UNSUMMED(
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "conn_cur is not summed",
+      "Remove conn_cur from NAME.others.",
+      "`NAME.others` stores `conn_cur`, which HAProxy ignores in a peer's updates by default.",
+      "Remove `conn_cur` from `NAME.others`, and divide a limit on open connections by the number"
+          + " of balancers."),
   HAPROXY_PEER_OPEN(
       Severity.NOTICE,
       WarningPrivacy.PRIVATE,

@@ -183,7 +183,8 @@ public final class WireSamples {
         "1.1.0",
         FaultReport.NONE,
         /* hasRecords= */ false,
-        /* lastServedMs= */ null);
+        /* lastServedMs= */ null,
+        /* activeActiveLagMs= */ null);
   }
 
   private static MemberStatusMessage minimalNotice(NodeState state) {

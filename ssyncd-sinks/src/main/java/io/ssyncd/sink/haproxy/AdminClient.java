@@ -43,6 +43,7 @@ final class AdminClient {
 
   private final @Nullable SocketAddress address;
   private volatile @Nullable List<Server> servers;
+  private volatile boolean hasPlainPeers;
   private volatile List<String> unsharedTables = List.of();
   private volatile @Nullable StickRules rules;
   private volatile @Nullable String whyRulesAreUnknown;
@@ -153,6 +154,7 @@ final class AdminClient {
       }
     }
     unsharedTables = List.copyOf(unshared);
+    hasPlainPeers = section.remotePeers() > 1;
     servers = Server.parseAll(socket.run("show servers state"));
     tables.setSizeLimits(sizes);
     transferComplete = section.transferComplete();
@@ -204,5 +206,10 @@ final class AdminClient {
     failingSinceNanos = null;
     problem = null;
     return true;
+  }
+
+  /** Returns whether ssyncd's peers section is known to list other peers too. */
+  boolean hasPlainPeers() {
+    return hasPlainPeers;
   }
 }

@@ -119,12 +119,14 @@ final class BalancerMonitor {
             sizes,
             admin.servers(),
             updateLookup(others, keys),
-            rules == null ? null : rules.forTables(sizes::containsKey)));
+            rules == null ? null : rules.forTables(sizes::containsKey),
+            config.activeActive()));
   }
 
   /** Returns whether this member lacks a table that it should have. */
   boolean isRequired(Scope missingTable) {
-    return exchange.view().requireTable(missingTable.name());
+    String name = missingTable.name();
+    return !config.isSummed(name) && !config.holdsSums(name) && exchange.view().requireTable(name);
   }
 
   List<Warning> warnings() {
@@ -171,8 +173,30 @@ final class BalancerMonitor {
       rewriteIfIdsAreKnownNow(tables, keys);
     }
     compareRules(others, found);
+    compareModes(others, found);
+    CounterCheck counters = new CounterCheck(config, tables, found);
+    counters.checkLocalTables(admin.hasPlainPeers());
+    counters.checkOtherBalancers(
+        link.counterExchange().view(),
+        others.inventories().keySet(),
+        link.counters().hasOverflowed());
     reportWhatIsNotChecked(others, found);
     return found;
+  }
+
+  private void compareModes(OtherBalancers others, Findings to) {
+    List<String> differing =
+        others.inventories().entrySet().stream()
+            .filter(other -> other.getValue().activeActive() != config.activeActive())
+            .map(Map.Entry::getKey)
+            .toList();
+    if (!differing.isEmpty()) {
+      to.add(
+          HaproxyWarning.HAPROXY_MODE_DIFFERS,
+          "haproxy.mode is %s on this member, but not on %s. Clients that use several balancers can change their server."
+              .formatted(HaproxySection.modeOf(config), Findings.list(differing)),
+          Readiness.READY);
+    }
   }
 
   /** The leader's rules are the reference, so a rollout never moves leadership. */

@@ -19,6 +19,7 @@ final class ChangedKeys {
   private @Nullable Set<OpaqueKey> keys;
 
   private long overflows;
+  private boolean localRequests;
 
   /** Adds the keys of an applied log entry. An empty list stands for all keys. */
   synchronized void onApplied(List<Mutation> mutations) {
@@ -37,6 +38,18 @@ final class ChangedKeys {
     }
   }
 
+  /** Adds a key for which no log entry starts a write, and returns whether it is the first one. */
+  synchronized boolean addLocalRequest(OpaqueKey key) {
+    add(key);
+    boolean first = !localRequests;
+    localRequests = true;
+    return first;
+  }
+
+  synchronized boolean hasLocalRequests() {
+    return localRequests;
+  }
+
   private void add(SessionKey key) {
     if (keys != null && key.kind() == Kind.HAPROXY) {
       keys.add((OpaqueKey) key);
@@ -51,6 +64,7 @@ final class ChangedKeys {
   synchronized @Nullable Set<OpaqueKey> drain() {
     Set<OpaqueKey> drained = keys;
     keys = new HashSet<>();
+    localRequests = false;
     return drained;
   }
 

@@ -6,29 +6,43 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.peer.ClusterAwareEndpoint;
+import io.ssyncd.node.peer.ActiveActiveEndpoint;
 import io.ssyncd.node.peer.PeerEndpoints;
+import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.sink.readiness.ReadinessPoller;
+import io.ssyncd.source.haproxy.ChangeProposer;
+import io.ssyncd.source.haproxy.CounterExchange;
 import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.haproxy.HaproxyLink;
 import io.ssyncd.source.haproxy.KeyType;
 import io.ssyncd.source.haproxy.LocalTables;
+import io.ssyncd.source.haproxy.StickChange;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
+import java.nio.BufferUnderflowException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** The source, the sink and the readiness check for the local HAProxy. */
-final class HaproxyEndpoint implements ClusterAwareEndpoint {
+final class HaproxyEndpoint implements ActiveActiveEndpoint {
+  private static final Logger log = LoggerFactory.getLogger(HaproxyEndpoint.class);
+
   private final HaproxyConfig config;
   private final HaproxyLink link;
   private final BalancerMonitor monitor;
@@ -41,7 +55,7 @@ final class HaproxyEndpoint implements ClusterAwareEndpoint {
     monitor = new BalancerMonitor(config, link);
     sink = new HaproxySink(config, link, monitor);
     tableCheck = new ReadinessPoller("the stick tables", ReadinessPoller.INTERVAL, monitor::check);
-    link.open(sink::requestWriteIfNeeded);
+    link.open(sink);
   }
 
   @Override
@@ -79,6 +93,10 @@ final class HaproxyEndpoint implements ClusterAwareEndpoint {
     if (tables == null) {
       return Readiness.catchingUp("ssyncd is connecting to HAProxy", 0, Duration.ZERO);
     }
+    if (lag().compareTo(Readiness.MAX_DELAY) > 0) {
+      return Readiness.catchingUp(
+          "the other balancers have not received this one's newest entries", 0, Duration.ZERO);
+    }
     // The node reports a refill only after the time that it allows for a reload.
     return sink.hasLostEntries(tables) || (link.isRefilling() && state.count(Kind.HAPROXY) > 0)
         ? Readiness.catchingUp("HAProxy has lost entries that must be restored", 0, Duration.ZERO)
@@ -88,11 +106,67 @@ final class HaproxyEndpoint implements ClusterAwareEndpoint {
   @Override
   public void setPeers(PeerEndpoints peers) {
     monitor.exchange.setPeers(peers);
+    link.counterExchange().setPeers(peers);
   }
 
   @Override
-  public byte[] respond(byte[] request) {
-    return monitor.exchange.respond(request);
+  public byte[] respond(String member, byte[] request) {
+    if (request.length == 0) {
+      return request;
+    }
+    return request[0] == CounterExchange.REQUEST_TYPE
+        ? link.counterExchange().respond(member, request)
+        : monitor.exchange.respond(request);
+  }
+
+  @Override
+  public boolean isActiveActive() {
+    return config.activeActive();
+  }
+
+  @Override
+  public Duration lag() {
+    ChangeProposer proposer = link.proposer();
+    return proposer == null ? Duration.ZERO : proposer.lag();
+  }
+
+  @Override
+  public boolean isRefilling() {
+    return link.lacksEntriesAfterRestart();
+  }
+
+  @Override
+  public void setProposalChannel(ProposalChannel channel) {
+    ChangeProposer proposer = link.proposer();
+    if (proposer != null) {
+      proposer.setChannel(channel);
+    }
+  }
+
+  @Override
+  public @Nullable Mutation decide(
+      SessionRecord proposal, @Nullable SessionRecord held, TableView state) {
+    LocalTables tables = link.tables();
+    try {
+      return StickChange.decide(
+          (OpaqueRecord) proposal,
+          (OpaqueRecord) held,
+          state,
+          tables == null ? null : tables.layout(proposal.key().scope()));
+    } catch (BufferUnderflowException | IllegalArgumentException e) {
+      log.warn("Ignoring an unreadable change to {}: {}", proposal.key().scope(), e.toString());
+      return null;
+    }
+  }
+
+  @Override
+  public void visitCounters(BiConsumer<@Nullable String, SessionRecord> visitor) {
+    link.counters().visit(visitor);
+  }
+
+  @Override
+  public boolean needsHandoverPreparation() {
+    return !config.activeActive();
   }
 
   @Override
@@ -120,13 +194,45 @@ final class HaproxyEndpoint implements ClusterAwareEndpoint {
 
   @Override
   public List<NodeStatus.QueueStatus> queues() {
-    return List.of(link.deferredCounters(), sink.pendingWrites());
+    List<NodeStatus.QueueStatus> queues =
+        new ArrayList<>(List.of(link.deferredCounters(), sink.pendingWrites()));
+    ChangeProposer proposer = link.proposer();
+    if (proposer != null) {
+      queues.add(proposer.queueStatus());
+    }
+    LocalTables tables = link.tables();
+    queues.addAll(tables == null ? List.of() : tables.queues());
+    if (config.sumsAnyTable()) {
+      queues.addAll(link.counters().queues());
+      queues.addAll(link.counterExchange().queues());
+    }
+    return queues;
   }
 
   @Override
   public List<Figure> figures() {
     LocalTables tables = link.tables();
+    ChangeProposer proposer = link.proposer();
     return List.of(
+        Figure.counter(
+            "haproxy_conflicts",
+            "Assignments of this active-active balancer that lost to an earlier one.",
+            proposer == null ? 0 : proposer.conflictCount()),
+        Figure.gauge(
+            "haproxy_summed_tables",
+            "Stick tables of the local HAProxy whose counters are summed.",
+            tables == null ? 0 : tables.summed().scopes().size()),
+        Figure.gauge(
+            "haproxy_summed_balancers",
+            "Other balancers whose counters arrive at this member.",
+            (double)
+                link.counterExchange().view().values().stream()
+                    .filter(peer -> !peer.isSilent() && !peer.tables().isEmpty())
+                    .count()),
+        Figure.counter(
+            "haproxy_counter_bytes_sent",
+            "Bytes of summed counters that this member has sent to the other balancers.",
+            link.counterExchange().bytesSent.get()),
         Figure.counter(
             "haproxy_connections",
             "Peer connections to HAProxy. Each reload or restart of HAProxy adds one.",

@@ -49,6 +49,10 @@ public final class HaproxyEndpoints implements EndpointFactory {
     return Kind.HAPROXY;
   }
 
+  public boolean isActiveActive() {
+    return config.activeActive();
+  }
+
   @Override
   public Endpoint open(Feed feed) {
     return new HaproxyEndpoint(config);
@@ -136,17 +140,15 @@ public final class HaproxyEndpoints implements EndpointFactory {
     if (lifeMs == 0) {
       return Fields.of("text", entry.describeData(), "usedMs", usedMs);
     }
+    // A summed rate is compared with a limit now, so it must have decayed since the last use.
+    String data =
+        config.isSummed(record.key().scopeName())
+            ? entry.describeDataAt(config.nowMs())
+            : entry.describeData();
     long leftSeconds = (usedMs + lifeMs - config.nowMs()) / 1000;
     String expiry = leftSeconds < 0 ? ", expired" : ", expires in " + leftSeconds + " s";
     return Fields.of(
-        "text",
-        entry.describeData() + expiry,
-        "endMs",
-        usedMs + lifeMs,
-        "lifeMs",
-        lifeMs,
-        "usedMs",
-        usedMs);
+        "text", data + expiry, "endMs", usedMs + lifeMs, "lifeMs", lifeMs, "usedMs", usedMs);
   }
 
   @Override

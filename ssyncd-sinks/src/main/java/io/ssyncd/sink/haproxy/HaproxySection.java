@@ -21,6 +21,9 @@ import java.util.regex.Pattern;
 
 /** Parses the {@code haproxy} section of the configuration. */
 public final class HaproxySection {
+  private static final String ACTIVE_STANDBY = "active-standby";
+  private static final String ACTIVE_ACTIVE = "active-active";
+
   private static final String DEFAULT_PEER = "/var/lib/haproxy/peers.sock";
   private static final Pattern NAME = Pattern.compile("\\p{Graph}{1,255}");
 
@@ -49,6 +52,15 @@ public final class HaproxySection {
     if (tables.isEmpty() && section.bool("enabled", false)) {
       section.wrong("tables", "must not be empty; remove it to replicate all tables");
     }
+    List<String> summedTables = readPatterns(section, "summed-tables", List.of());
+    if (summedTables.stream().anyMatch(each -> each.endsWith(HaproxyConfig.OTHERS_SUFFIX))) {
+      section.wrong("summed-tables", "must list NAME only; ssyncd writes the sums to NAME.others");
+    }
+    String mode = section.string("mode", ACTIVE_STANDBY);
+    boolean activeActive = mode.equals(ACTIVE_ACTIVE);
+    if (!activeActive && !mode.equals(ACTIVE_STANDBY)) {
+      section.wrong("mode", "must be " + ACTIVE_STANDBY + " or " + ACTIVE_ACTIVE);
+    }
     Optional<String> name = section.string("name");
     if (name.isPresent() && !NAME.matcher(name.get()).matches()) {
       section.wrong("name", "must be HAProxy's localpeer, which contains no spaces");
@@ -59,12 +71,18 @@ public final class HaproxySection {
             name.orElseGet(() -> section.present() ? readHostName(section) : ""),
             adminSocket,
             new MapGlobs(tables),
+            new MapGlobs(summedTables),
+            activeActive,
             new MapGlobs(readPatterns(section, "per-host-addresses", List.of())),
             section.duration(
                 "interval", Duration.ofSeconds(1), Duration.ofMillis(10), Duration.ofMinutes(1)),
             section.integer("refresh-percent", 10, 1, 50),
             maxEntries,
             HostClock.system()));
+  }
+
+  static String modeOf(HaproxyConfig config) {
+    return config.activeActive() ? ACTIVE_ACTIVE : ACTIVE_STANDBY;
   }
 
   private static List<String> readPatterns(

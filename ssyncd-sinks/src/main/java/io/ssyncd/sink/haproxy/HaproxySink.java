@@ -14,11 +14,13 @@ import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.haproxy.ChangeProposer;
 import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.haproxy.HaproxyLink;
 import io.ssyncd.source.haproxy.LocalEntry;
 import io.ssyncd.source.haproxy.LocalTables;
 import io.ssyncd.source.haproxy.PeerWriter;
+import io.ssyncd.source.haproxy.StickEntry;
 import io.ssyncd.source.haproxy.TableLayout;
 import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.table.TableView;
@@ -34,6 +36,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -42,7 +45,7 @@ import org.jspecify.annotations.Nullable;
  * Writes replicated entries to HAProxy. A full write compares all entries and reads them back. An
  * incremental write sends only the changed ones, and the link's next periodic read verifies them.
  */
-final class HaproxySink implements SessionSink {
+final class HaproxySink implements SessionSink, HaproxyLink.Listener {
   /** Up to this size a full read takes about 50 ms, so promotions and purges include one. */
   private static final int MAX_ENTRIES_FOR_QUICK_READ = 20_000;
 
@@ -79,17 +82,35 @@ final class HaproxySink implements SessionSink {
     writeRequestHandler = handler;
   }
 
-  void requestWriteIfNeeded(LocalTables tables) {
-    if (needsFullWrite(tables)) {
+  @Override
+  public void onIdle(LocalTables tables) {
+    if (needsFullWrite(tables) || changed.hasLocalRequests()) {
       writeRequestHandler.run();
     }
   }
 
-  /** The leader does not retry a full table, because that would evict its active clients. */
+  @Override
+  public void onOutdated(OpaqueKey key) {
+    if (changed.addLocalRequest(key)) {
+      writeRequestHandler.run();
+    }
+  }
+
+  @Override
+  public boolean hasDownServer(StickEntry entry) {
+    return monitor.hasDownServer(entry);
+  }
+
+  @Override
+  public int serverId(StickEntry entry) {
+    return monitor.serverId(entry.key().scope(), entry.server());
+  }
+
+  /** A serving member does not retry a full table, because that would evict its active clients. */
   private boolean needsFullWrite(LocalTables tables) {
     return tables.needsFullWrite()
         || hasLostEntries(tables)
-        || (!link.isIngesting() && fullTables.isRetryDue());
+        || (!link.isIngesting() && !config.activeActive() && fullTables.isRetryDue());
   }
 
   /** Ignores full tables, which lose entries continuously and are retried once a minute. */
@@ -158,6 +179,10 @@ final class HaproxySink implements SessionSink {
                 full);
         if (full) {
           tables.onFullWriteCompleted();
+        }
+        if (config.activeActive() && order.table().isLastKnown()) {
+          // This write may only have added entries, because the replica had not caught up.
+          changed.restore(null);
         }
         start.onRestored(order.table(), feed()::covers);
         return reports;
@@ -287,13 +312,17 @@ final class HaproxySink implements SessionSink {
   /** Erases all entries of the given tables, or of all tables if the set is empty. */
   SortedMap<Scope, Integer> clear(Set<Scope> scopes) throws IOException, InterruptedException {
     SortedMap<Scope, Integer> erased = new TreeMap<>();
+    Predicate<Scope> selected = scope -> scopes.isEmpty() || scopes.contains(scope);
+    discardProposals(key -> selected.test(key.scope()));
+    resetCounters(link.counters().keys(selected))
+        .forEach(key -> erased.merge(key.scope(), 1, Integer::sum));
     if (isDisconnected()) {
       return erased;
     }
     try (PeerWriter haproxy = link.openWriter()) {
       haproxy.refreshIncludingExpired();
       for (Scope scope : haproxy.tables().scopes()) {
-        if (scopes.isEmpty() || scopes.contains(scope)) {
+        if (selected.test(scope)) {
           erased.put(scope, erase(haproxy, haproxy.keys(scope)));
           fullTables.forget(scope);
         }
@@ -303,13 +332,47 @@ final class HaproxySink implements SessionSink {
   }
 
   int forget(Collection<SessionKey> keys) throws IOException, InterruptedException {
+    discardProposals(new HashSet<>(keys)::contains);
+    int counters =
+        resetCounters(
+                keys.stream()
+                    .map(OpaqueKey.class::cast)
+                    .filter(key -> config.isSummed(key.scopeName()))
+                    .toList())
+            .size();
     if (isDisconnected()) {
-      return 0;
+      return counters;
     }
     try (PeerWriter haproxy = link.openWriter()) {
       haproxy.awaitEndOfRead();
-      return erase(haproxy, keys.stream().map(OpaqueKey.class::cast).iterator());
+      return counters + erase(haproxy, keys.stream().map(OpaqueKey.class::cast).iterator());
     }
+  }
+
+  private void discardProposals(Predicate<OpaqueKey> keys) {
+    ChangeProposer proposer = link.proposer();
+    if (proposer != null) {
+      proposer.discard(keys);
+    }
+  }
+
+  /** Zeroes keys of summed tables, and returns those that a balancer had counted. */
+  private List<OpaqueKey> resetCounters(Collection<OpaqueKey> keys)
+      throws IOException, InterruptedException {
+    if (keys.isEmpty() || isDisconnected()) {
+      return keys.stream().filter(link.counterExchange()::reset).toList();
+    }
+    List<OpaqueKey> counted = new ArrayList<>();
+    try (PeerWriter haproxy = link.openWriter()) {
+      haproxy.awaitEndOfRead();
+      for (OpaqueKey key : keys) {
+        if (haproxy.resetCounters(key)) {
+          counted.add(key);
+        }
+      }
+      haproxy.flush();
+    }
+    return counted;
   }
 
   /** Without a connection nothing needs erasing, because the next one starts with a full write. */
@@ -317,7 +380,7 @@ final class HaproxySink implements SessionSink {
     return link.problem() != null && link.tables() == null;
   }
 
-  private static int erase(PeerWriter haproxy, Iterator<OpaqueKey> keys)
+  private int erase(PeerWriter haproxy, Iterator<OpaqueKey> keys)
       throws IOException, InterruptedException {
     boolean readBack = haproxy.tables().size() <= MAX_ENTRIES_FOR_QUICK_READ;
     List<OpaqueKey> toVerify = new ArrayList<>();
@@ -326,6 +389,10 @@ final class HaproxySink implements SessionSink {
       OpaqueKey key = keys.next();
       if (haproxy.erase(key)) {
         count++;
+        if (config.activeActive()) {
+          // A client that keeps sending requests may already have a new replicated entry.
+          onOutdated(key);
+        }
         if (readBack) {
           toVerify.add(key);
         }

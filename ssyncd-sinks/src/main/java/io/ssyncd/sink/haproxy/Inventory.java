@@ -25,17 +25,19 @@ import org.jspecify.annotations.Nullable;
  * @param servers null without a working admin socket
  * @param formerServers servers that this balancer lacks, but that replicated entries still name
  * @param rules the rules of the replicated tables; null if they are unknown
+ * @param activeActive whether {@code haproxy.mode} is active-active
  */
 record Inventory(
     SortedMap<String, Integer> tableSizes,
     @Nullable List<Server> servers,
     List<Server> formerServers,
-    @Nullable StickRules rules) {
+    @Nullable StickRules rules,
+    boolean activeActive) {
   private static final int MAX_DECODED_BYTES = 16 << 20;
   private static final List<Server.Health> HEALTHS = List.of(Server.Health.values());
 
   Inventory withoutServers() {
-    return new Inventory(tableSizes, null, List.of(), null);
+    return new Inventory(tableSizes, null, List.of(), null, activeActive);
   }
 
   byte[] encode() {
@@ -52,6 +54,7 @@ record Inventory(
       writeServers(formerServers, to);
       to.writeBoolean(rules != null);
       writeRules(rules == null ? StickRules.NONE : rules, to);
+      to.writeBoolean(activeActive);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -98,7 +101,11 @@ record Inventory(
     boolean hasRules = from.readBoolean();
     StickRules rules = readRules(from);
     return new Inventory(
-        tableSizes, hasServers ? servers : null, formerServers, hasRules ? rules : null);
+        tableSizes,
+        hasServers ? servers : null,
+        formerServers,
+        hasRules ? rules : null,
+        from.readBoolean());
   }
 
   private static StickRules readRules(DataInputStream from) throws IOException {

@@ -26,11 +26,14 @@ import org.slf4j.LoggerFactory;
  * Polls the other balancers' {@link Inventory inventories}, and responds to their polls.
  * Thread-safe; only {@link #refresh} blocks.
  *
- * <p>A request is the checksum (8 bytes) of the inventory that the sender has. The response is the
- * current checksum, followed by the inventory if it differs. It is empty without a running HAProxy.
+ * <p>A request is the byte 0 and the checksum (8 bytes) of the inventory that the sender has. The
+ * response is the current checksum, followed by the inventory if it differs. It is empty without a
+ * running HAProxy.
  */
 final class InventoryExchange {
   static final int MAX_ENCODED_BYTES = ReplicatedLog.MAX_TALK_BYTES - Long.BYTES;
+
+  private static final byte REQUEST_TYPE = 0;
 
   private static final long POLL_NANOS = Duration.ofMillis(750).toNanos();
 
@@ -93,7 +96,9 @@ final class InventoryExchange {
   byte[] respond(byte[] request) {
     byte[] response = ownResponse;
     byte[] checksum = Arrays.copyOf(response, Math.min(Long.BYTES, response.length));
-    return Arrays.equals(request, checksum) ? checksum : response;
+    return Arrays.equals(request, 1, request.length, checksum, 0, checksum.length)
+        ? checksum
+        : response;
   }
 
   /** Sends the requests that are due. */
@@ -134,7 +139,7 @@ final class InventoryExchange {
     }
     peer.requestInFlight = true;
     peer.requestedNanos = System.nanoTime();
-    return ByteBuffer.allocate(Long.BYTES).putLong(peer.checksum).array();
+    return ByteBuffer.allocate(1 + Long.BYTES).put(REQUEST_TYPE).putLong(peer.checksum).array();
   }
 
   private synchronized void onResponse(

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /**
  * Compares HAProxy's table definitions with the configuration and the replicated records. It reads
@@ -41,7 +42,8 @@ final class StickTableCheck {
       if (layout != null) {
         compareLayouts(scope, layout, state, to);
       } else if (scope.kind() == Kind.HAPROXY) {
-        (others.requireTable(scope.name()) ? missing : removed).add(scope.name());
+        boolean summed = config.isSummed(scope.name()) || config.holdsSums(scope.name());
+        (!summed && others.requireTable(scope.name()) ? missing : removed).add(scope.name());
       }
     }
     List<String> required = missing.stream().filter(others::requireTable).toList();
@@ -72,7 +74,11 @@ final class StickTableCheck {
               .formatted(Findings.list(local)),
           Readiness.READY);
     }
-    List<String> excluded = shared.stream().filter(name -> !config.tables().match(name)).toList();
+    List<String> excluded =
+        shared.stream()
+            .filter(name -> !config.tables().match(name))
+            .filter(name -> !config.isSummed(name) && !config.holdsSums(name))
+            .toList();
     if (!excluded.isEmpty()) {
       to.add(
           HaproxyWarning.HAPROXY_TABLE_EXCLUDED,
@@ -80,7 +86,8 @@ final class StickTableCheck {
               .formatted(Findings.list(excluded)),
           Readiness.READY);
     }
-    for (Scope scope : tables.scopes()) {
+    for (Scope scope :
+        Stream.concat(tables.scopes().stream(), tables.summed().scopes().stream()).toList()) {
       if (tables.hasOversizedKeys(scope)) {
         // Any client can send a long key, so this must not move the VIP.
         to.add(

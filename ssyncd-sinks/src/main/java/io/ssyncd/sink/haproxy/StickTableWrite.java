@@ -50,6 +50,7 @@ final class StickTableWrite {
 
   private final Context context;
   private final PeerWriter haproxy;
+  private final boolean activeActive;
   private final TableView state;
   private final Scope scope;
   private final TableLayout layout;
@@ -75,6 +76,7 @@ final class StickTableWrite {
   StickTableWrite(Context context, Scope scope, TableLayout layout) {
     this.context = context;
     this.haproxy = context.haproxy();
+    this.activeActive = context.config().activeActive();
     this.state = context.order().table();
     this.scope = scope;
     this.layout = layout;
@@ -110,6 +112,10 @@ final class StickTableWrite {
       haproxy.readAll();
     }
     LocalEntry local = haproxy.get(key);
+    if (activeActive) {
+      eraseIfStale(key);
+      return;
+    }
     // A burst of deletions can push this one out of the history. It then counts as the latest
     // event.
     long deletedAtMs = state.droppedAtMs(key).orElse(Long.MAX_VALUE);
@@ -161,7 +167,10 @@ final class StickTableWrite {
 
   private void eraseIfStale(OpaqueKey key) throws IOException, InterruptedException {
     LocalEntry local = state.get(key) == null ? haproxy.get(key) : null;
-    if (local != null && local.mustBeErased(state, context.preferLocal())) {
+    if (local != null
+        && (activeActive
+            ? haproxy.resolve(local) == null
+            : local.mustBeErased(state, context.preferLocal()))) {
       erase(local);
     } else if (local != null) {
       tally.extra(1);
@@ -196,7 +205,11 @@ final class StickTableWrite {
     }
     LocalEntry local = haproxy.get(replicated.key());
     StickEntry needed = convertIfNeeded(replicated, local, /* replacePlaceholder= */ true);
-    boolean merged = needed != null && mergeIfProvisional(replicated, local) != null;
+    boolean merged =
+        needed != null
+            && (activeActive
+                ? needed.usedMs() > replicated.usedMs()
+                : mergeIfProvisional(replicated, local) != null);
     if (needed == null && local != null && fits && hasOutdatedServerId(local)) {
       needed = local.entry().withServerId(0);
     }
@@ -284,6 +297,13 @@ final class StickTableWrite {
   /** Returns the entry in the local layout, or null if HAProxy has it or a newer version. */
   private @Nullable StickEntry convertIfNeeded(
       StickEntry replicated, @Nullable LocalEntry local, boolean replacePlaceholder) {
+    if (activeActive) {
+      if (local == null) {
+        return haproxy.withPendingChanges(replicated.convertTo(layout, null));
+      }
+      StickEntry wanted = haproxy.resolve(local);
+      return wanted != null && local.lacksAnythingOf(wanted) ? wanted : null;
+    }
     StickEntry merged = mergeIfProvisional(replicated, local);
     if (local != null && merged != null) {
       return merged.equals(local.entry()) ? null : merged;
@@ -316,6 +336,8 @@ final class StickTableWrite {
       StickEntry entry = decodeIfWritable(record);
       if (entry != null
           && !skipped.get(index)
+          // The other active-active balancers keep changing the entries that HAProxy has.
+          && !(activeActive && haproxy.get(entry.key()) != null)
           && convertIfNeeded(entry, haproxy.get(entry.key()), /* replacePlaceholder= */ false)
               != null
           && !haproxy.isBeingDeleted(record.key())

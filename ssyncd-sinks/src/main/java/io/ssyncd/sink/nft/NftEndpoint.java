@@ -123,7 +123,7 @@ public final class NftEndpoint implements ClusterAwareEndpoint {
    */
   @Deprecated(since = "1.2.0")
   @Override
-  public byte[] respond(byte[] request) {
+  public byte[] respond(String member, byte[] request) {
     return comparison.respond(request);
   }
 

@@ -152,6 +152,8 @@ abstract class HaproxyFixture {
             adminSocket,
             tables,
             new MapGlobs(List.of()),
+            /* activeActive= */ false,
+            new MapGlobs(List.of()),
             counterInterval,
             10,
             maxEntries,

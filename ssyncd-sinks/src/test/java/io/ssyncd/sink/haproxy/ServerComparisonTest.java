@@ -36,7 +36,7 @@ class ServerComparisonTest {
   private static Inventory inventory(List<Server> servers, String... tables) {
     TreeMap<String, Integer> sizes = new TreeMap<>();
     List.of(tables).forEach(table -> sizes.put(table, 1000));
-    return new Inventory(sizes, servers, List.of(), StickRules.NONE);
+    return new Inventory(sizes, servers, List.of(), StickRules.NONE, false);
   }
 
   private Findings compareAt(

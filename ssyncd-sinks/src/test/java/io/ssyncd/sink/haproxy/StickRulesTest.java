@@ -102,7 +102,7 @@ class StickRulesTest {
 
   @Test
   void reachesTheOtherBalancersUnchanged() throws IOException {
-    Inventory inventory = new Inventory(new TreeMap<>(), List.of(), List.of(), leader);
+    Inventory inventory = new Inventory(new TreeMap<>(), List.of(), List.of(), leader, false);
 
     assertThat(Inventory.decode(inventory.encode())).isEqualTo(inventory);
     assertThat(Inventory.decode(inventory.withoutServers().encode()).rules()).isNull();

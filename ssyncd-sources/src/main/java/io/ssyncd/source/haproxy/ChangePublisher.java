@@ -24,9 +24,6 @@ final class ChangePublisher {
   /** Beyond this many entries with deferred counters, further changes are offered at once. */
   static final int MAX_DEFERRED = 65_536;
 
-  /** Keeps the last use in a table without expiry current enough for {@code purge --older-than}. */
-  private static final long REFRESH_WITHOUT_EXPIRY_MS = 60_000;
-
   final AtomicLong liveUpdates = new AtomicLong();
   final AtomicLong fullReads = new AtomicLong();
 
@@ -80,7 +77,6 @@ final class ChangePublisher {
    * @param before the previous local version, which may be queued but not committed yet
    */
   synchronized void onUsed(StickEntry entry, @Nullable StickEntry before) {
-    liveUpdates.incrementAndGet();
     TableView state = state();
     if (state == null) {
       return;
@@ -100,7 +96,8 @@ final class ChangePublisher {
     }
     StickEntry.Difference difference =
         Collections.max(List.of(entry.differenceFrom(before), entry.differenceFrom(replicated)));
-    if (difference == StickEntry.Difference.SERVER_OR_TAG || needsRefresh(entry, replicated)) {
+    if (difference == StickEntry.Difference.SERVER_OR_TAG
+        || config.needsRefresh(entry, replicated)) {
       put(entry);
     } else if (difference != StickEntry.Difference.NONE) {
       defer(entry);
@@ -144,7 +141,8 @@ final class ChangePublisher {
     } else if (entry.layout().accepts(replicated)) {
       StickEntry expected = replicated.convertTo(entry.layout(), entry);
       boolean same = entry.hasSameDataAs(expected);
-      if (local.supersedes(expected, ingesting) && (!same || needsRefresh(entry, expected))) {
+      if (local.supersedes(expected, ingesting)
+          && (!same || config.needsRefresh(entry, expected))) {
         put(entry);
       } else if (!same) {
         return true;
@@ -156,12 +154,6 @@ final class ChangePublisher {
       }
     }
     return false;
-  }
-
-  private boolean needsRefresh(StickEntry entry, StickEntry replicated) {
-    long expireMs = entry.layout().expireMs();
-    return entry.usedMs() - replicated.usedMs()
-        > (expireMs == 0 ? REFRESH_WITHOUT_EXPIRY_MS : expireMs * config.refreshPercent() / 100);
   }
 
   /**

@@ -52,6 +52,15 @@ enum DataType {
     return this == SERVER_ID || this == GPT0 || this == GPT;
   }
 
+  /** Returns whether the values of several balancers can be added. */
+  boolean isCounter() {
+    return !isTag() && this != SERVER_KEY && this != CONN_CUR;
+  }
+
+  boolean has64Bits() {
+    return this == BYTES_IN_CNT || this == BYTES_OUT_CNT;
+  }
+
   /**
    * Returns how many numbers make up one element. A rate has three: the start of its period, the
    * count in that period, and the count in the previous one. The server's name is no number.

@@ -14,6 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param name HAProxy's {@code localpeer}
  * @param adminSocket the address of HAProxy's {@code stats socket}, or null if it is not used
  * @param tables selects the replicated tables by their names in the peers protocol
+ * @param summedTables selects the tables whose counters are summed instead
+ * @param activeActive whether all balancers serve at once
  * @param perHostAddresses selects the backends whose servers' addresses are not compared
  * @param interval the minimum time between two commits of one entry's counters
  * @param refreshPercent how far an entry's last use must advance, as a percentage of the table's
@@ -25,11 +27,49 @@ public record HaproxyConfig(
     String name,
     @Nullable SocketAddress adminSocket,
     MapGlobs tables,
+    MapGlobs summedTables,
+    boolean activeActive,
     MapGlobs perHostAddresses,
     Duration interval,
     int refreshPercent,
     int maxEntries,
     HostClock clock) {
+  /** Is appended to a summed table's name to name the table for the other balancers' sums. */
+  public static final String OTHERS_SUFFIX = ".others";
+
+  /** Keeps the last use in a table without expiry current enough for {@code purge --older-than}. */
+  private static final long REFRESH_WITHOUT_EXPIRY_MS = 60_000;
+
+  /** Returns whether the table's entries are committed to the log. */
+  public boolean isReplicated(String table) {
+    return tables.match(table) && !isSummed(table) && !holdsSums(table);
+  }
+
+  public boolean isSummed(String table) {
+    return summedTables.match(table) && !holdsSums(table);
+  }
+
+  /** Returns whether the table is the {@code NAME.others} of a summed table. */
+  public boolean holdsSums(String table) {
+    return table.endsWith(OTHERS_SUFFIX)
+        && table.length() > OTHERS_SUFFIX.length()
+        && summedTables.match(summedTableOf(table));
+  }
+
+  static String summedTableOf(String tableOfSums) {
+    return tableOfSums.substring(0, tableOfSums.length() - OTHERS_SUFFIX.length());
+  }
+
+  public boolean sumsAnyTable() {
+    return !summedTables.isEmpty();
+  }
+
+  /** Returns whether an entry's last use has advanced enough to be replicated by itself. */
+  boolean needsRefresh(StickEntry entry, StickEntry replicated) {
+    long expireMs = entry.layout().expireMs();
+    return entry.usedMs() - replicated.usedMs()
+        > (expireMs == 0 ? REFRESH_WITHOUT_EXPIRY_MS : expireMs * refreshPercent / 100);
+  }
 
   /** Returns the time for entries' timestamps, which does not go back with the system clock. */
   public long nowMs() {

@@ -9,13 +9,16 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
+import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -44,8 +47,38 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   /** How long a reload may take, including the first write, before it affects readiness. */
   private static final Duration RELOAD_TIME = Duration.ofSeconds(2);
 
-  private final HaproxyConfig config;
-  private final ChangePublisher publisher;
+  /** Ends the wait for a first write that never comes. */
+  private static final Duration MAX_REFILL_TIME = Duration.ofSeconds(30);
+
+  /** The sink's part in the link's work. Called on any thread; no method may block. */
+  public interface Listener {
+    /**
+     * Called on the link's thread when a connection becomes ready, after each full read, and twice
+     * a second, unless a write is running.
+     */
+    void onIdle(LocalTables tables);
+
+    /** Requests a write of one key, although the log has not changed it. */
+    void onOutdated(OpaqueKey key);
+
+    /** Returns whether the entry's server is known to receive no clients. */
+    boolean hasDownServer(StickEntry entry);
+
+    /** Returns the local ID of the entry's server, or 0. */
+    int serverId(StickEntry entry);
+  }
+
+  final HaproxyConfig config;
+  final ChangePublisher publisher;
+
+  /** Sends proposals and counters to the other members. Its thread starts with the first task. */
+  private final ScheduledExecutorService sender =
+      Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("ssyncd-haproxy-send"));
+
+  private final @Nullable ChangeProposer proposer;
+  private final CounterStore counters;
+  private final CounterExchange counterExchange;
+  private volatile @Nullable Listener listener;
   private final ProvisionalEntries provisional;
   private final AtomicLong connections = new AtomicLong();
   private final AtomicLong malformed = new AtomicLong();
@@ -65,24 +98,26 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     this.config = config;
     this.publisher = new ChangePublisher(config);
     this.provisional = new ProvisionalEntries(config);
+    this.proposer =
+        config.activeActive()
+            ? new ChangeProposer(config, sender, key -> listener().onOutdated(key), this::resync)
+            : null;
+    this.counters = new CounterStore(config);
+    this.counterExchange = new CounterExchange(config, counters, sender, this::wakeUp);
   }
 
-  /**
-   * Starts connecting.
-   *
-   * @param whileIdle called on the link's thread when a connection becomes ready, after each full
-   *     read, and twice a second, unless a write is running; must not block
-   */
-  public void open(Consumer<LocalTables> whileIdle) {
-    Thread started = Threads.newDaemon("ssyncd-haproxy", () -> run(whileIdle));
+  /** Starts connecting. */
+  public void open(Listener newListener) {
+    listener = newListener;
+    Thread started = Threads.newDaemon("ssyncd-haproxy", this::run);
     thread = started;
     started.start();
   }
 
-  private void run(Consumer<LocalTables> whileIdle) {
+  private void run() {
     try {
       while (true) {
-        TimeUnit.NANOSECONDS.sleep(connectAndServe(whileIdle).toNanos());
+        TimeUnit.NANOSECONDS.sleep(connectAndServe().toNanos());
       }
     } catch (InterruptedException closing) {
       update(null, unreachable("replication was stopped"));
@@ -90,10 +125,10 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   }
 
   /** Serves one connection until it ends, and returns the delay before the next attempt. */
-  private Duration connectAndServe(Consumer<LocalTables> whileIdle) throws InterruptedException {
+  private Duration connectAndServe() throws InterruptedException {
     try (PeerSocket socket = new PeerSocket(config.peer())) {
       socket.connect(config);
-      LocalTables tables = new LocalTables(config, publisher, provisional, previousTables);
+      LocalTables tables = new LocalTables(this, previousTables);
       boolean onlyPeer = inspectProcess(/* firstConnection= */ previousTables == null);
       previousTables = tables;
       PeerConnection opened =
@@ -102,7 +137,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
       connections.incrementAndGet();
       log.debug("Connected to HAProxy at {}.", config.peerText());
       update(opened, problem);
-      opened.run(() -> onIdle(opened, whileIdle));
+      opened.run(() -> onIdle(opened));
       log.info("HAProxy has withheld the name of a server. ssyncd reconnects to obtain it.");
       dictionary.clearSlots();
       onDisconnected();
@@ -146,13 +181,13 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     }
   }
 
-  private void onIdle(PeerConnection current, Consumer<LocalTables> whileIdle) {
+  private void onIdle(PeerConnection current) {
     if (current.session.isReady()) {
       if (problem != null) {
         log.info("HAProxy at {} is reachable again.", config.peerText());
         update(current, null);
       }
-      whileIdle.accept(current.session.tables);
+      listener().onIdle(current.session.tables);
     }
   }
 
@@ -224,6 +259,15 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
         && tables.nanosSinceConnected() < RELOAD_TIME.toNanos();
   }
 
+  /** Like {@link #isRefilling}, but includes the summed tables, and allows for large ones. */
+  public boolean lacksEntriesAfterRestart() {
+    LocalTables tables = tables();
+    return tables != null
+        && tables.startedEmpty
+        && !(tables.isWritten() && tables.summed().isFilled())
+        && tables.nanosSinceConnected() < MAX_REFILL_TIME.toNanos();
+  }
+
   /** Returns whether entries are not replicated because HAProxy keeps withholding their servers. */
   public boolean hasUnknownServers() {
     return recovery.isFailing();
@@ -254,6 +298,30 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     return isIngesting() ? publisher.state() : null;
   }
 
+  Listener listener() {
+    return Objects.requireNonNull(listener);
+  }
+
+  /** Returns the queue of uncommitted changes, or null unless all balancers serve at once. */
+  public @Nullable ChangeProposer proposer() {
+    return proposer;
+  }
+
+  public CounterStore counters() {
+    return counters;
+  }
+
+  public CounterExchange counterExchange() {
+    return counterExchange;
+  }
+
+  private void wakeUp() {
+    PeerConnection current = connection;
+    if (current != null) {
+      current.wakeUp();
+    }
+  }
+
   public ProvisionalEntries provisionalEntries() {
     return provisional;
   }
@@ -277,8 +345,11 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
 
   @Override
   public void start(Intake intake) {
-    publisher.switchTo(intake, null, 0);
-    resync();
+    // An active-active leader proposes its changes like every other member.
+    if (proposer == null) {
+      publisher.switchTo(intake, null, 0);
+      resync();
+    }
   }
 
   @Override
@@ -306,7 +377,8 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
 
   @Override
   public long traffic() {
-    return publisher.liveUpdates.get();
+    // The node takes traffic as a sign that this member holds the VIP.
+    return proposer == null ? publisher.liveUpdates.get() : 0;
   }
 
   @Override
@@ -321,7 +393,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     }
     return new SourceStatus(
         connection != null || isReloading(),
-        traffic(),
+        publisher.liveUpdates.get(),
         malformed.get(),
         Stream.ofNullable(warning).toList());
   }
@@ -329,6 +401,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   @Override
   public void close() {
     stop();
+    sender.shutdownNow();
     Thread running = thread;
     if (running != null) {
       running.interrupt();

@@ -9,7 +9,7 @@ public record LocalEntry(StickEntry entry, Origin origin) {
   public static final long TIME_TOLERANCE_MS = 1000;
 
   /** A smaller difference in the last use can result from clock conversion, and is not written. */
-  private static final long CLOCK_JITTER_MS = 100;
+  static final long CLOCK_JITTER_MS = 100;
 
   /** How ssyncd learned the entry's current data. */
   enum Origin {
@@ -53,11 +53,13 @@ public record LocalEntry(StickEntry entry, Origin origin) {
 
   /** Returns whether HAProxy needs the replicated entry, which must have the local layout. */
   public boolean isOutdatedBy(StickEntry replicated, boolean ingesting) {
-    if (supersedes(replicated, ingesting)) {
-      return false;
-    }
-    return !entry.hasSameDataAs(replicated)
-        || (hasTime() && replicated.usedMs() > entry.usedMs() + CLOCK_JITTER_MS);
+    return !supersedes(replicated, ingesting) && lacksAnythingOf(replicated);
+  }
+
+  /** Returns whether the other entry has other data, or a later use. */
+  public boolean lacksAnythingOf(StickEntry other) {
+    return !entry.hasSameDataAs(other)
+        || (hasTime() && other.usedMs() > entry.usedMs() + CLOCK_JITTER_MS);
   }
 
   /** Returns whether the cluster may have deleted this entry after its last use. */
@@ -66,7 +68,7 @@ public record LocalEntry(StickEntry entry, Origin origin) {
   }
 
   public Staleness.Use lastUse() {
-    if (origin == Origin.SENT || origin == Origin.VERIFIED) {
+    if (isWrittenBySsyncd()) {
       return Staleness.Use.RESTORED;
     }
     // An erased entry reappears with zeros in the next full read. That does not mean that a client
@@ -97,6 +99,22 @@ public record LocalEntry(StickEntry entry, Origin origin) {
   /** Returns whether the entry has a use that this member never replicated and cannot date. */
   public boolean wasUsedAtUnknownTime() {
     return origin == Origin.UNREPORTED && !hasTime();
+  }
+
+  boolean isWrittenBySsyncd() {
+    return origin == Origin.SENT || origin == Origin.VERIFIED;
+  }
+
+  boolean hasTrustedServer() {
+    return origin != Origin.MISNAMED && !entry.hasUnknownServer();
+  }
+
+  /** Returns whether a client has used the entry after the other one, unnoticed by ssyncd. */
+  boolean hasUnreportedUseSince(StickEntry other) {
+    return wasUsedAtUnknownTime()
+        ? !entry.hasSameDataAs(other)
+        : (origin == Origin.READ || origin == Origin.UNREPORTED)
+            && entry.usedMs() > other.usedMs() + TIME_TOLERANCE_MS;
   }
 
   boolean hasTime() {

@@ -1,5 +1,6 @@
 package io.ssyncd.source.haproxy;
 
+import io.ssyncd.node.NodeStatus;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
@@ -8,6 +9,7 @@ import java.nio.ByteBuffer;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.Iterator;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -34,6 +36,11 @@ public final class LocalTables {
 
   private static final long BUSY_TABLE_MS = 1000;
 
+  /** Null unless all balancers serve at once. They then take the publisher's place. */
+  final @Nullable ChangeProposer proposer;
+
+  final @Nullable ConflictResolver conflicts;
+  private final SummedTables summed;
   private final HaproxyConfig config;
   private final ChangePublisher publisher;
   private final ProvisionalEntries provisional;
@@ -81,14 +88,19 @@ public final class LocalTables {
   /** Whether ssyncd itself closed the previous connection. Set before the first read. */
   boolean sameProcess;
 
-  LocalTables(
-      HaproxyConfig config,
-      ChangePublisher publisher,
-      ProvisionalEntries provisional,
-      @Nullable LocalTables predecessor) {
-    this.provisional = provisional;
-    this.config = config;
-    this.publisher = publisher;
+  LocalTables(HaproxyLink link, @Nullable LocalTables predecessor) {
+    this.provisional = link.provisionalEntries();
+    this.config = link.config;
+    this.publisher = link.publisher;
+    this.proposer = link.proposer();
+    this.conflicts =
+        proposer == null ? null : new ConflictResolver(config, this, proposer, link.listener());
+    this.summed =
+        new SummedTables(
+            config,
+            link.counters(),
+            link.counterExchange(),
+            predecessor == null ? null : predecessor.summed);
     this.predecessor = predecessor;
     this.connectedMs = config.nowMs();
   }
@@ -98,6 +110,14 @@ public final class LocalTables {
       provisional.onStartedEmpty();
     }
     startedEmpty = true;
+  }
+
+  public List<NodeStatus.QueueStatus> queues() {
+    return conflicts == null ? List.of() : List.of(conflicts.queueStatus());
+  }
+
+  public SummedTables summed() {
+    return summed;
   }
 
   public ProvisionalEntries provisionalEntries() {
@@ -118,6 +138,9 @@ public final class LocalTables {
   /** Releases what is no longer needed. Called twice a second. */
   void onTick() {
     publisher.prunePendingDeletions();
+    if (conflicts != null) {
+      conflicts.onTick();
+    }
     if (!isAwaitingFirstWrite()) {
       predecessor = null;
     }
@@ -284,8 +307,10 @@ public final class LocalTables {
     if (!sharedNames.add(table.scope().name())) {
       throw new IllegalArgumentException("two tables are named " + table.scope().name());
     }
-    if (config.tables().match(table.scope().name())) {
+    if (config.isReplicated(table.scope().name())) {
       mirrors.put(table.scope(), new TableMirror(table, scratch));
+    } else {
+      summed.define(table);
     }
   }
 
@@ -358,6 +383,7 @@ public final class LocalTables {
   void onLiveEntry(StickEntry entry, boolean mayBeReplay) {
     TableMirror mirror = mirrors.get(entry.key().scope());
     if (mirror == null) {
+      summed.onEntry(entry, /* used= */ !mayBeReplay);
       return;
     }
     mirror.lastUseMs = entry.usedMs();
@@ -365,9 +391,16 @@ public final class LocalTables {
     if (mayBeReplay && before != null && before.entry().hasSameDataAs(entry)) {
       LocalEntry replayed = new LocalEntry(before.entry(), LocalEntry.Origin.UNREPORTED);
       put(mirror, replayed);
-      if (!withhold(entry)) {
+      if (conflicts != null) {
+        conflicts.onRead(replayed);
+      } else if (!withhold(entry)) {
         publisher.onRead(replayed, /* mayHaveBeenWithheld= */ false);
       }
+      return;
+    }
+    publisher.liveUpdates.incrementAndGet();
+    if (conflicts != null) {
+      conflicts.onUse(entry, before);
     } else {
       put(mirror, new LocalEntry(entry, LocalEntry.Origin.LIVE));
       if (!withhold(entry)) {
@@ -383,7 +416,7 @@ public final class LocalTables {
 
   /** Returns whether a {@link KeyScan} may replace the periodic read. */
   boolean shouldScan() {
-    return size() >= KeyScan.MIN_ENTRIES
+    return size() + summed.size() >= KeyScan.MIN_ENTRIES
         && written
         && !withheldChanges
         && !overflowed
@@ -412,11 +445,16 @@ public final class LocalTables {
     deletionsRefused = false;
     mirrors.values().forEach(TableMirror::markAllUnseen);
     publisher.onReadStarted();
+    summed.onReadStarted();
   }
 
   void onReadEntry(StickEntry entry) {
     TableMirror mirror = mirrors.get(entry.key().scope());
-    if (mirror == null || writtenDuringRead.contains(entry.key())) {
+    if (mirror == null) {
+      summed.onEntry(entry, /* used= */ false);
+      return;
+    }
+    if (writtenDuringRead.contains(entry.key())) {
       return;
     }
     LocalEntry before = mirror.get(entry.key());
@@ -427,6 +465,11 @@ public final class LocalTables {
           new LocalEntry(
               before.entry().withServerId(entry.serverId()),
               sent ? LocalEntry.Origin.VERIFIED : before.origin());
+    } else if (conflicts != null && isChangeOf(before, entry)) {
+      // The live update follows the read, and would then show no difference.
+      boolean undated = entry.usedMs() == StickEntry.UNKNOWN_TIME;
+      conflicts.onUse(undated ? entry.withUsedMs(config.nowMs()) : entry, before);
+      return;
     } else {
       boolean appeared = before == null && written && entry.usedMs() == StickEntry.UNKNOWN_TIME;
       now = new LocalEntry(entry, appeared ? LocalEntry.Origin.UNREPORTED : LocalEntry.Origin.READ);
@@ -434,14 +477,24 @@ public final class LocalTables {
       if (expected != null && entry.server().length() > 0 && !expected.equals(entry.server())) {
         now = new LocalEntry(entry, LocalEntry.Origin.MISNAMED);
       }
-      if (!publisher.isIngesting()) {
+      if (!publisher.isIngesting() && conflicts == null) {
         diverged = true;
       }
     }
     put(mirror, now);
-    if (!withhold(entry) && publisher.onRead(now, releasingChanges)) {
+    if (conflicts != null) {
+      conflicts.onRead(now);
+    } else if (!withhold(entry) && publisher.onRead(now, releasingChanges)) {
       diverged = true;
     }
+  }
+
+  private boolean isChangeOf(@Nullable LocalEntry before, StickEntry read) {
+    return written
+        && before != null
+        && before.hasTrustedServer()
+        && !read.hasUnknownServer()
+        && !read.hasSameDataAs(before.entry());
   }
 
   void onExpiredEntry(StickEntry entry) {
@@ -510,6 +563,7 @@ public final class LocalTables {
   void onReadCompleted() {
     writtenDuringRead.clear();
     publisher.onReadCompleted();
+    summed.onReadCompleted();
     overflowed = overflowedSinceRead;
     oversizedKeys.values().removeIf(lastSeen -> lastSeen < readNumber);
   }

@@ -119,7 +119,9 @@ final class PeerConnection {
                 : Math.min(waitNanos, nanosUntilPeriodicRead(now));
       }
       socket.send(session.encoder.pending());
-      unsent = session.encoder.pending().position() > 0;
+      boolean more = session.writePending();
+      socket.send(session.encoder.pending());
+      unsent = more || session.encoder.pending().position() > 0;
       batching = idle && newBytes > Short.BYTES && newBytes < READ_BYTES / 4;
       progress.signalAll();
     } finally {

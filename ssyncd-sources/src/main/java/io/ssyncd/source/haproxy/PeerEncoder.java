@@ -3,6 +3,7 @@ package io.ssyncd.source.haproxy;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Encodes and buffers the messages to HAProxy. Not thread-safe.
@@ -80,6 +81,21 @@ final class PeerEncoder {
       }
     }
     endMessage(PeerProtocol.TIMED_UPDATE);
+  }
+
+  /**
+   * Adds or replaces an entry, with the lifetime that remains after its last use.
+   *
+   * @param before the version that HAProxy has, if any
+   */
+  void replace(TableDefinition table, @Nullable StickEntry before, StickEntry entry, long nowMs) {
+    if (before != null && before.server().length() > 0 && entry.server().length() == 0) {
+      // An update without a server would leave the previous server in place.
+      blank(table, entry.key());
+    }
+    int expireMs = entry.layout().expireMs();
+    long lifetimeMs = Math.min(expireMs, Math.max(1, entry.usedMs() + expireMs - nowMs));
+    update(table, entry, (int) lifetimeMs, nowMs);
   }
 
   /** Overwrites an entry with one that selects no server, because the protocol cannot delete. */

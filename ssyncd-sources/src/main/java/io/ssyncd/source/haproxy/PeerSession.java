@@ -131,6 +131,27 @@ final class PeerSession implements PeerDecoder.Listener {
     return ++barriersSent;
   }
 
+  /** Returns the barrier that will confirm the messages so far. */
+  long nextBarrier() {
+    return barriersSent + 1;
+  }
+
+  /**
+   * Encodes the corrections and sums that need no {@link PeerWriter}. Returns whether any remain.
+   */
+  boolean writePending() {
+    if (!ready) {
+      return false;
+    }
+    ConflictResolver conflicts = tables.conflicts;
+    if (conflicts != null
+        && conflicts.writeCorrections(encoder, nextBarrier(), isReading())
+        && !isReading()) {
+      sendBarrier();
+    }
+    return tables.summed().write(encoder, tables.startedEmpty) || !encoder.hasSpace();
+  }
+
   boolean hasPassed(long barrier) {
     return barriersPassed >= barrier;
   }
@@ -145,6 +166,9 @@ final class PeerSession implements PeerDecoder.Listener {
       sendBarrier(onlyPeer ? PeerProtocol.RESYNC_FINISHED : PeerProtocol.RESYNC_PARTIAL);
     } else if (code == PeerProtocol.RESYNC_CONFIRM) {
       barriersPassed = Math.min(barriersPassed + 1, barriersSent);
+      if (tables.conflicts != null) {
+        tables.conflicts.onBarrierPassed(barriersPassed);
+      }
       if (phase == ReadPhase.AWAITING_BARRIER && hasPassed(readBarrier)) {
         endPass();
       }
@@ -196,7 +220,7 @@ final class PeerSession implements PeerDecoder.Listener {
       tables.resolveMissing(/* mayDelete= */ true);
     }
     lastReadNanos = System.nanoTime();
-    entriesInLastRead = tables.size();
+    entriesInLastRead = tables.size() + tables.summed().size();
   }
 
   @Override

@@ -5,6 +5,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import java.io.IOException;
 import java.util.Iterator;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -98,18 +99,11 @@ public final class PeerWriter implements AutoCloseable {
   private void put(StickEntry entry, long nowMs, LocalEntry.Origin origin)
       throws IOException, InterruptedException {
     TableMirror mirror = tables().mirror(entry.key().scope());
-    if (entry.layout().storesServer && entry.server().length() == 0) {
-      LocalEntry before = mirror.get(entry.key());
-      if (before != null && before.entry().server().length() > 0) {
-        // An update without a server would leave the previous server in place.
-        session.encoder.blank(mirror.definition, entry.key());
-      }
-    }
-    int expireMs = entry.layout().expireMs();
-    long lifetimeMs = Math.min(expireMs, Math.max(1, entry.usedMs() + expireMs - nowMs));
-    session.encoder.update(mirror.definition, entry, (int) lifetimeMs, nowMs);
+    LocalEntry before = mirror.get(entry.key());
+    session.encoder.replace(
+        mirror.definition, before == null ? null : before.entry(), entry, nowMs);
     tables().put(mirror, new LocalEntry(entry, origin));
-    afterChange(entry.key());
+    afterChange(entry.key(), before, entry);
   }
 
   /** Blanks an entry, and returns whether HAProxy had it. */
@@ -120,11 +114,36 @@ public final class PeerWriter implements AutoCloseable {
     }
     session.encoder.blank(tables().mirror(key.scope()).definition, key);
     tables().remove(key);
-    afterChange(key);
+    afterChange(key, local, null);
     return true;
   }
 
-  private void afterChange(OpaqueKey key) throws IOException, InterruptedException {
+  /** Zeroes a key of a summed table, and returns whether any balancer had counted it. */
+  public boolean resetCounters(OpaqueKey key) throws IOException, InterruptedException {
+    boolean counted = tables().summed().reset(key, session.encoder);
+    connection.await(session.encoder::hasSpace);
+    return counted;
+  }
+
+  /**
+   * Returns the version that an active-active HAProxy should have, or null if it should have none.
+   * Proposes what the cluster does not know of the entry yet.
+   */
+  public @Nullable StickEntry resolve(LocalEntry local) {
+    return Objects.requireNonNull(tables().conflicts).resolve(local);
+  }
+
+  /** Applies an active-active member's uncommitted changes to an entry that HAProxy lacks. */
+  public @Nullable StickEntry withPendingChanges(StickEntry replicated) {
+    return Objects.requireNonNull(tables().proposer).expected(replicated);
+  }
+
+  private void afterChange(OpaqueKey key, @Nullable LocalEntry before, @Nullable StickEntry after)
+      throws IOException, InterruptedException {
+    ConflictResolver conflicts = tables().conflicts;
+    if (conflicts != null) {
+      conflicts.onWrite(key, before, after, session.nextBarrier());
+    }
     connection.publisher.discardDeferred(key);
     if (session.isReading()) {
       tables().onWrittenDuringRead(key);

@@ -37,6 +37,11 @@ public final class StickEntry {
     this.values = values;
   }
 
+  /** Returns an entry without a server that has only zeros. */
+  static StickEntry blank(OpaqueKey key, TableLayout layout, long usedMs) {
+    return new StickEntry(key, layout, usedMs, Bytes.EMPTY, new long[layout.valueCount]);
+  }
+
   /** Returns the replicated key: the code of the {@link KeyType}, then HAProxy's key. */
   public OpaqueKey key() {
     return key;
@@ -74,6 +79,13 @@ public final class StickEntry {
 
   public StickEntry withServerId(int id) {
     return id == serverId ? this : new StickEntry(key, layout, usedMs, server, id, values);
+  }
+
+  /** Returns this entry with the other one's server, or without a server if that is null. */
+  StickEntry withServerOf(@Nullable StickEntry other) {
+    return other == null
+        ? new StickEntry(key, layout, usedMs, Bytes.EMPTY, values)
+        : new StickEntry(key, layout, usedMs, other.server, other.serverId, values);
   }
 
   public boolean isExpiredAt(long nowMs) {
@@ -179,8 +191,32 @@ public final class StickEntry {
     return differenceFrom(other).compareTo(Difference.COUNTERS) < 0;
   }
 
+  /** Compares the server, the tags, and which counters are 0, because a counter can be a ban. */
+  boolean hasSameDecisionsAs(StickEntry other) {
+    return differenceFrom(other) != Difference.SERVER_OR_TAG
+        && !lacksValueOf(other)
+        && !other.lacksValueOf(this);
+  }
+
+  /** Returns whether a tag or a counter is 0 in this entry, but not in the other one. */
+  boolean lacksValueOf(StickEntry other) {
+    for (TableLayout.Field field : layout.fields) {
+      for (int i = field.offset(); i < field.end() && !field.type().isRate(); i++) {
+        if (values[i] == 0 && other.values[i] != 0) {
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
   /** Describes the stored data, such as {@code server=web1 gpc0=3}. */
   public String describeData() {
+    return describeDataAt(usedMs);
+  }
+
+  /** Like {@link #describeData}, with the rates of a later time. */
+  public String describeDataAt(long timeMs) {
     StringJoiner text = new StringJoiner(" ").setEmptyValue("no data");
     if (server.length() > 0) {
       text.add("server=" + server.latin1());
@@ -190,7 +226,7 @@ public final class StickEntry {
       if (type != DataType.SERVER_KEY && isReplicated(type, layout)) {
         StringJoiner numbers = new StringJoiner(",");
         for (int i = field.offset(); i < field.end(); i += type.width()) {
-          numbers.add(Long.toUnsignedString(type.isRate() ? rateAt(usedMs, field, i) : values[i]));
+          numbers.add(Long.toUnsignedString(type.isRate() ? rateAt(timeMs, field, i) : values[i]));
         }
         text.add(type.word() + (type.isRate() ? "(" + field.periodMs() + ")=" : "=") + numbers);
       }
@@ -199,7 +235,7 @@ public final class StickEntry {
   }
 
   /** Weights each period's count by the part of that period that is inside the sliding window. */
-  private long rateAt(long timeMs, TableLayout.Field field, int index) {
+  long rateAt(long timeMs, TableLayout.Field field, int index) {
     double periods = Math.max(0, timeMs - values[index]) / (double) Math.max(1, field.periodMs());
     return Math.round(
         periods < 1

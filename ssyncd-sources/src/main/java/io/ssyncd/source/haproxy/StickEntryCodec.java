@@ -39,7 +39,7 @@ public final class StickEntryCodec {
     return new OpaqueRecord(entry.key(), entry.usedMs(), Bytes.of(to.array(), 0, to.position()));
   }
 
-  private static int maxDataBytes(StickEntry entry) {
+  static int maxDataBytes(StickEntry entry) {
     return entry.server().length() + (1 + entry.values.length) * Varint.MAX_BYTES;
   }
 
@@ -71,7 +71,7 @@ public final class StickEntryCodec {
     }
   }
 
-  private static TableLayout readLayout(ByteBuffer from, @Nullable TableLayout likely) {
+  static TableLayout readLayout(ByteBuffer from, @Nullable TableLayout likely) {
     Varint.read(from.position(Short.BYTES), VERSION, VERSION, "the format version");
     return likely != null && likely.skipIfNext(from) ? likely : new TableLayout(from);
   }

@@ -5,6 +5,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +34,17 @@ public final class TableLayout {
   record Field(DataType type, int elements, int periodMs, int offset) {
     int end() {
       return offset + elements * type.width();
+    }
+
+    String describe() {
+      StringJoiner arguments = new StringJoiner(",", "(", ")").setEmptyValue("");
+      if (type.isArray()) {
+        arguments.add(Integer.toString(elements));
+      }
+      if (type.isRate()) {
+        arguments.add(describeTime(periodMs));
+      }
+      return type.word() + arguments;
     }
   }
 
@@ -150,7 +162,38 @@ public final class TableLayout {
     return shorter ? Optional.of("has a shorter expire time") : Optional.empty();
   }
 
-  private String describeKey() {
+  /** Lists the counters and rates as haproxy.cfg names them, such as {@code conn_rate(10s)}. */
+  public List<String> counters() {
+    return fields.stream().filter(field -> field.type().isCounter()).map(Field::describe).toList();
+  }
+
+  /**
+   * Lists what cannot be summed because it is a decision about a client: the server and the tags.
+   */
+  public List<String> decisions() {
+    return fields.stream()
+        .filter(field -> field.type().isTag())
+        .map(field -> field.type() == DataType.SERVER_ID ? "servers" : field.describe())
+        .toList();
+  }
+
+  public boolean storesConnections() {
+    return field(DataType.CONN_CUR) != null;
+  }
+
+  /** Returns whether this layout has the other one's keys, counters and rates. */
+  public boolean canAdd(TableLayout other) {
+    return keyType == other.keyType
+        && keySize == other.keySize
+        && counters().containsAll(other.counters());
+  }
+
+  /** Formats a time as haproxy.cfg does. */
+  public static String describeTime(int ms) {
+    return ms % 1000 != 0 ? ms + "ms" : ms % 60_000 != 0 ? ms / 1000 + "s" : ms / 60_000 + "m";
+  }
+
+  public String describeKey() {
     int length = keyType == KeyType.STRING ? keySize - 1 : keySize;
     return "type " + keyType.word() + (keyType.fixedSize == 0 ? " len " + length : "");
   }

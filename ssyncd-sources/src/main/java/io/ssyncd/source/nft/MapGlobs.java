@@ -27,6 +27,10 @@ public final class MapGlobs {
         .collect(Collectors.joining());
   }
 
+  public boolean isEmpty() {
+    return globs.isEmpty();
+  }
+
   /** Returns whether any pattern matches the name. */
   public boolean match(String name) {
     return pattern.matcher(name).matches();

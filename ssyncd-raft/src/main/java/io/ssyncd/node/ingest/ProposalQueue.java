@@ -1,0 +1,180 @@
+package io.ssyncd.node.ingest;
+
+import io.ssyncd.log.BatchBuilder;
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.Outcome;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.peer.ActiveActiveEndpoint;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableListener;
+import io.ssyncd.table.TableView;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Holds the proposals of active-active members on the leader. A proposal is decided when it enters
+ * a batch, because all earlier batches have been applied by then. Unlike a {@link FeedIntake}, this
+ * queue keeps every proposal for a key, in the order of arrival.
+ *
+ * <p>The public methods are thread-safe. The state is confined to the ingest thread.
+ */
+public final class ProposalQueue implements TableListener {
+  /** Each of at most 31 members has a few requests in flight. A refused request is sent again. */
+  private static final int MAX_REQUESTS = 256;
+
+  private record Request(
+      ActiveActiveEndpoint endpoint,
+      Deque<SessionRecord> undecided,
+      CompletableFuture<Boolean> done) {}
+
+  private final NodeLoop thread;
+  private final TableView table;
+  private final Deque<Request> requests = new ArrayDeque<>();
+
+  /** The requests whose last proposal is in the batch in flight. */
+  private final List<Request> decided = new ArrayList<>();
+
+  /** The keys in the batch in flight whose new value derives from a replicated record. */
+  private final Set<SessionKey> derivedKeys = new HashSet<>();
+
+  /** The keys that the batch in flight restores, although a purge or a clear has overtaken it. */
+  private final Deque<SessionKey> keysToDeleteAgain = new ArrayDeque<>();
+
+  private int undecidedCount;
+  private @Nullable IngestBatcher batcher;
+
+  /**
+   * @param thread the ingest thread
+   * @param table the replicated state, with the times of purges converted to this host's clock
+   */
+  public ProposalQueue(NodeLoop thread, TableView table) {
+    this.thread = thread;
+    this.table = table;
+  }
+
+  /**
+   * Queues the proposals of one request.
+   *
+   * @return true once their outcome is applied on this member; false if this member does not lead,
+   *     or the queue is full
+   */
+  public CompletableFuture<Boolean> submit(
+      ActiveActiveEndpoint endpoint, List<SessionRecord> proposals) {
+    CompletableFuture<Boolean> done = new CompletableFuture<>();
+    thread.execute(
+        () -> {
+          IngestBatcher current = batcher;
+          if (current == null
+              || requests.size() >= MAX_REQUESTS
+              || !current.isSupportedByAllMembers(endpoint.source().feed().kind())) {
+            done.complete(false);
+          } else {
+            requests.add(new Request(endpoint, new ArrayDeque<>(proposals), done));
+            undecidedCount += proposals.size();
+            current.proposeNextBatch();
+          }
+        });
+    return done;
+  }
+
+  void open(IngestBatcher newBatcher) {
+    batcher = newBatcher;
+  }
+
+  void close(IngestBatcher endedBatcher) {
+    if (endedBatcher.equals(batcher)) {
+      batcher = null;
+      decided.addAll(requests);
+      requests.clear();
+      undecidedCount = 0;
+      keysToDeleteAgain.clear();
+      completeDecidedRequests(false);
+    }
+  }
+
+  boolean holdsFullBatch() {
+    return undecidedCount >= EntryCodec.MAX_MUTATIONS;
+  }
+
+  /** Decides proposals until the batch is full. A record beyond a record limit is dropped. */
+  void drainInto(BatchBuilder batch, RecordLimiter limits) {
+    Map<SessionKey, Mutation> inBatch = new HashMap<>();
+    for (; !keysToDeleteAgain.isEmpty(); keysToDeleteAgain.remove()) {
+      Mutation delete = new Mutation.Delete(keysToDeleteAgain.element());
+      if (!batch.add(delete)) {
+        return;
+      }
+      inBatch.put(keysToDeleteAgain.element(), delete);
+    }
+    for (; !requests.isEmpty(); decided.add(requests.remove())) {
+      Request request = requests.element();
+      for (; !request.undecided().isEmpty(); request.undecided().remove(), undecidedCount--) {
+        SessionRecord proposal = request.undecided().element();
+        SessionKey key = proposal.key();
+        Mutation earlier = inBatch.get(key);
+        SessionRecord held =
+            earlier == null
+                ? table.get(key)
+                : earlier instanceof Mutation.Put put ? put.session() : null;
+        Mutation decision = request.endpoint().decide(proposal, held, table);
+        if (decision != null && limits.admitIfWithinRecordLimit(decision)) {
+          if (!batch.add(decision)) {
+            return;
+          }
+          inBatch.put(key, decision);
+          if (earlier == null && held != null) {
+            derivedKeys.add(key);
+          }
+        }
+      }
+    }
+  }
+
+  /** Call when the batch has been applied, or has turned out to be empty. */
+  void onBatchCommitted() {
+    completeDecidedRequests(true);
+  }
+
+  private void completeDecidedRequests(boolean committed) {
+    derivedKeys.clear();
+    decided.forEach(request -> request.done().complete(committed));
+    decided.clear();
+  }
+
+  @Override
+  public void applied(long index, @Nullable Entry entry, Outcome outcome) {
+    if (outcome != Outcome.APPLIED) {
+      return;
+    }
+    if (entry instanceof Entry.Purge purge && !purge.deletes().isEmpty()) {
+      deleteAgainIfInFlight(new HashSet<>(purge.deletes())::contains);
+    } else if (entry instanceof Entry.Command command
+        && command.operation() instanceof Entry.Operation.Clear clear) {
+      deleteAgainIfInFlight(
+          delete ->
+              delete.scope().kind() == clear.kind()
+                  && (clear.scope() == null || delete.scope().equals(clear.scope())));
+    }
+  }
+
+  /** The task precedes the completion of a later batch, because both follow the log's order. */
+  private void deleteAgainIfInFlight(Predicate<Mutation> wasApplied) {
+    thread.execute(
+        () ->
+            derivedKeys.stream()
+                .filter(key -> wasApplied.test(new Mutation.Delete(key)))
+                .forEach(keysToDeleteAgain::add));
+  }
+}

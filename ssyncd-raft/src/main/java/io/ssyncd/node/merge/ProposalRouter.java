@@ -1,0 +1,162 @@
+package io.ssyncd.node.merge;
+
+import io.ssyncd.log.BatchBuilder;
+import io.ssyncd.log.MalformedEntryException;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.ingest.ProposalQueue;
+import io.ssyncd.node.peer.ActiveActiveEndpoint;
+import io.ssyncd.node.peer.ProposalChannel;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.TableView;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Carries the proposals of active-active endpoints to the leader's {@link ProposalQueue}. A request
+ * has the format of {@link RecordForwardingCodec}, but starts with the byte 124. The response is a
+ * log index (8 bytes) that includes the outcome, or empty if the sender must retry. Thread-safe.
+ */
+public final class ProposalRouter implements ProposalChannel {
+  private static final byte TAG = 124;
+  private static final byte[] RETRY = {};
+
+  private final String self;
+  private final ReplicatedLog raft;
+  private final SessionTable table;
+  private final TableView localTimeState;
+  private final LongSupplier aheadMs;
+  private final BooleanSupplier caughtUp;
+  private final LocalFeedRegistry feeds;
+  private final ProposalQueue queue;
+
+  /** The leader to which each unanswered request was sent. */
+  private final Map<CompletableFuture<Boolean>, String> inFlight = new ConcurrentHashMap<>();
+
+  /**
+   * @param localTimeState the last-known replica, with timestamps converted to this host's clock
+   * @param aheadMs converts this host's timestamps to those of the replicated state
+   */
+  public ProposalRouter(
+      String self,
+      ReplicatedLog raft,
+      SessionTable table,
+      TableView localTimeState,
+      LongSupplier aheadMs,
+      BooleanSupplier caughtUp,
+      LocalFeedRegistry feeds,
+      ProposalQueue queue) {
+    this.self = self;
+    this.raft = raft;
+    this.table = table;
+    this.localTimeState = localTimeState;
+    this.aheadMs = aheadMs;
+    this.caughtUp = caughtUp;
+    this.feeds = feeds;
+    this.queue = queue;
+  }
+
+  public void onOpened(LocalFeed local) {
+    if (local.clusterAwareEndpoint() instanceof ActiveActiveEndpoint endpoint) {
+      endpoint.setProposalChannel(this);
+    }
+  }
+
+  /** Ends the requests to a former leader, which would otherwise have to time out. */
+  public void onLeaderObserved(@Nullable String leader) {
+    inFlight.forEach(
+        (request, sentTo) -> {
+          if (leader != null && !leader.equals(sentTo)) {
+            request.complete(false);
+          }
+        });
+  }
+
+  @Override
+  public TableView state() {
+    return localTimeState;
+  }
+
+  @Override
+  public boolean isCaughtUp() {
+    return caughtUp.getAsBoolean();
+  }
+
+  @Override
+  public boolean isLeader() {
+    return self.equals(raft.status().leader());
+  }
+
+  @Override
+  public CompletableFuture<Boolean> propose(List<SessionRecord> proposals) {
+    String leader = raft.status().leader();
+    if (leader == null || !isCaughtUp()) {
+      return CompletableFuture.completedFuture(false);
+    }
+    long ahead = aheadMs.getAsLong();
+    List<SessionRecord> converted = proposals.stream().map(each -> each.later(ahead)).toList();
+    CompletableFuture<Boolean> result =
+        (leader.equals(self) ? submit(converted) : raft.ask(leader, encode(converted)))
+            .thenCompose(
+                response ->
+                    response.length < Long.BYTES
+                        ? CompletableFuture.completedFuture(false)
+                        : table
+                            .awaitApplied(ByteBuffer.wrap(response).getLong())
+                            .thenApply(i -> true));
+    inFlight.put(result, leader);
+    var unused = result.whenComplete((applied, error) -> inFlight.remove(result));
+    return result;
+  }
+
+  private static byte[] encode(List<SessionRecord> proposals) {
+    BatchBuilder batch = new BatchBuilder();
+    for (SessionRecord proposal : proposals) {
+      if (!batch.add(new Mutation.Put(proposal))) {
+        throw new IllegalArgumentException("the proposals exceed the limits of one request");
+      }
+    }
+    byte[] request = RecordForwardingCodec.encodeRequest(batch);
+    request[0] = TAG;
+    return request;
+  }
+
+  /** Returns a handler for other members' requests, which passes on those of other types. */
+  public ReplicatedLog.Questions createRequestHandler(ReplicatedLog.Questions next) {
+    return (from, request) -> {
+      if (request.length == 0 || request[0] != TAG) {
+        return next.answer(from, request);
+      }
+      try {
+        return submit(RecordForwardingCodec.decodeRequest(request));
+      } catch (MalformedEntryException e) {
+        return CompletableFuture.failedFuture(e);
+      }
+    };
+  }
+
+  private CompletableFuture<byte[]> submit(List<SessionRecord> proposals) {
+    ActiveActiveEndpoint endpoint = feeds.findActiveActiveEndpoint().orElse(null);
+    if (endpoint == null
+        || !proposals.stream()
+            .allMatch(each -> endpoint.sink().feed().covers(each.key().scope()))) {
+      return CompletableFuture.completedFuture(RETRY);
+    }
+    return queue
+        .submit(endpoint, proposals)
+        .thenApply(
+            applied ->
+                applied
+                    ? ByteBuffer.allocate(Long.BYTES).putLong(table.appliedIndex()).array()
+                    : RETRY);
+  }
+}

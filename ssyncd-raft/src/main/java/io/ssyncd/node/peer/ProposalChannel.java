@@ -1,0 +1,30 @@
+package io.ssyncd.node.peer;
+
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/** Sends an {@link ActiveActiveEndpoint}'s changes to the leader. Thread-safe; never blocks. */
+public interface ProposalChannel {
+  int MAX_RECORDS = 1024;
+
+  /** The limit of the keys and values of one request, excluding its last record. */
+  int MAX_BYTES = 64 * 1024;
+
+  /** Returns this member's replica, with timestamps converted to this host's clock. */
+  TableView state();
+
+  /** Returns whether this member has applied the committed log once since its start. */
+  boolean isCaughtUp();
+
+  boolean isLeader();
+
+  /**
+   * Passes proposals to the leader's {@link ActiveActiveEndpoint#decide}, in order.
+   *
+   * @return true once {@link #state} contains the outcome; false or a failure if the caller must
+   *     retry, although some proposals may have been committed
+   */
+  CompletableFuture<Boolean> propose(List<SessionRecord> proposals);
+}

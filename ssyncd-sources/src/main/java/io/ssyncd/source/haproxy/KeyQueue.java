@@ -1,0 +1,82 @@
+package io.ssyncd.source.haproxy;
+
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.session.OpaqueKey;
+import java.util.ArrayDeque;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.Iterator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The keys of summed tables that one receiver must get. A full queue loses nothing, because it
+ * falls back to a pass over all keys. Changed keys overtake such a pass, so that it does not delay
+ * a limit. Guarded by the {@link CounterStore}'s monitor.
+ */
+final class KeyQueue {
+  static final int MAX_KEYS = 65_536;
+
+  private final Supplier<List<CounterShare>> allShares;
+  private final Set<OpaqueKey> changed = new LinkedHashSet<>();
+  private final Deque<CounterShare> sharesOfPass = new ArrayDeque<>();
+  private Iterator<OpaqueKey> keysOfShare = Collections.emptyIterator();
+  private boolean passRequested;
+  private long overflows;
+
+  KeyQueue(Supplier<List<CounterShare>> allShares) {
+    this.allShares = allShares;
+  }
+
+  void add(OpaqueKey key) {
+    if (changed.size() < MAX_KEYS) {
+      changed.add(key);
+    } else if (!changed.contains(key)) {
+      overflows += passRequested ? 0 : 1;
+      passRequested = true;
+    }
+  }
+
+  /** Replaces a running pass with a new one. */
+  void addAll() {
+    sharesOfPass.clear();
+    keysOfShare = Collections.emptyIterator();
+    passRequested = true;
+  }
+
+  boolean isEmpty() {
+    return changed.isEmpty() && !isInPass();
+  }
+
+  boolean isInPass() {
+    return passRequested || !sharesOfPass.isEmpty() || keysOfShare.hasNext();
+  }
+
+  @Nullable OpaqueKey poll() {
+    if (!changed.isEmpty()) {
+      Iterator<OpaqueKey> first = changed.iterator();
+      OpaqueKey key = first.next();
+      first.remove();
+      return key;
+    }
+    while (!keysOfShare.hasNext()) {
+      if (!sharesOfPass.isEmpty()) {
+        keysOfShare = sharesOfPass.remove().keys();
+      } else if (passRequested) {
+        passRequested = false;
+        sharesOfPass.addAll(allShares.get());
+      } else {
+        keysOfShare = Collections.emptyIterator();
+        return null;
+      }
+    }
+    return keysOfShare.next();
+  }
+
+  NodeStatus.QueueStatus status(String name) {
+    return new NodeStatus.QueueStatus(name, changed.size(), MAX_KEYS, overflows);
+  }
+}
