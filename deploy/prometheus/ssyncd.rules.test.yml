@@ -62,7 +62,7 @@ tests:
             exp_annotations:
               summary: "ssyncd: the cluster has no quorum, so replication has stopped"
               description: >-
-                The VIP holder keeps serving, but a failover would lose its new sessions. Run `ssyncdctl
+                Clients are still served, but only one balancer knows each new session. Run `ssyncdctl
                 status` on any member to find the unreachable members, and restore them.
       - alertname: SsyncdNobodyCollects # SsyncdNoQuorum covers this case
         eval_time: 20m

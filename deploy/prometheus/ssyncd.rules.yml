@@ -20,7 +20,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: the cluster has no quorum, so replication has stopped"
           description: >-
-            The VIP holder keeps serving, but a failover would lose its new sessions. Run `ssyncdctl status`
+            Clients are still served, but only one balancer knows each new session. Run `ssyncdctl status`
             on any member to find the unreachable members, and restore them.
 
       - alert: SsyncdNobodyCollects
@@ -51,6 +51,30 @@ groups:
           summary: "{{ $labels.job }}: one more member failure will stop replication"
           description: >-
             Run `ssyncdctl status` to find the unreachable member. Check its daemon and its network.
+
+      - alert: SsyncdBalancerWithdrawn
+        # Only active-active balancers have this metric and the next. max ignores an isolated member's stale view.
+        expr: max by (job, member) (ssyncd_balancer_serving) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.member }}: the balancer is withdrawn, so the others carry its clients"
+          description: >-
+            Run `ssyncdctl status` for the reason, or `ssyncdctl maintenance off` on that balancer.
+
+      - alert: SsyncdBalancerLags
+        expr: >-
+          min by (job, member) (ssyncd_balancer_lag_seconds) > 1
+          and on (job) max by (job) (ssyncd_quorum) == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.member }}: the balancer lags by {{ $value | humanizeDuration }}"
+          description: >-
+            New clients that also use another balancer can reach different servers. Check this host's load and its
+            connection to the leader, or withdraw it with `ssyncdctl maintenance on`.
 
       - alert: SsyncdDown
         expr: up{job=~"ssyncd.*"} == 0
@@ -88,7 +112,7 @@ groups:
       - alert: SsyncdWarning
         # The excluded codes report configuration choices, not failures. For a member-fault, the member that has the
         # fault raises this alert itself.
-        expr: ssyncd_warning{code!~"two-nodes|control-open|others-can-change|not-written|member-fault"} > 0
+        expr: ssyncd_warning{code!~"two-nodes|control-open|others-can-change|not-written|member-fault|haproxy-only-active-active"} > 0
         for: 10m
         labels:
           severity: warning

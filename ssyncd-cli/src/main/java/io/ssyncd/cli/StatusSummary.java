@@ -48,7 +48,10 @@ public final class StatusSummary {
             .orElse("");
     return formatName.apply(leader.get())
         + switch (state) {
-          case "INGESTING" -> ", replicating its changes to the other members";
+          case "INGESTING" ->
+              status.isActiveActive()
+                  ? ", committing the changes of all balancers"
+                  : ", replicating its changes to the other members";
           case "ELECTED", "CAUGHT_UP" -> ", taking over";
           case "VERIFIED" -> ", not replicating its changes to the other members";
           case "WRITING" -> ", taking over: restoring replicated records into its proxy or kernel";

@@ -307,6 +307,7 @@ final class DaemonRunner {
               listen,
               new StatusPage(
                   listen.getHostString(), overview::currentStatus, overview::currentChartValues),
+              node::findReasonToWithdraw,
               node::status,
               node::counters,
               node::logFigures,

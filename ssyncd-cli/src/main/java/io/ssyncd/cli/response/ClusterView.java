@@ -42,6 +42,10 @@ public class ClusterView extends JsonView {
     return mapArrayElements(field("members"), MemberView::new);
   }
 
+  public boolean isActiveActive() {
+    return members().stream().anyMatch(MemberView::isActiveActive);
+  }
+
   public List<WarningView> warnings() {
     return mapArrayElements(field(WARNINGS), WarningView::new);
   }

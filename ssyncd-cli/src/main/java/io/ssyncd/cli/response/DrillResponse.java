@@ -17,6 +17,10 @@ public final class DrillResponse extends JsonView {
     return stringField("text");
   }
 
+  public boolean isActiveActive() {
+    return field("activeActive").asBoolean();
+  }
+
   public List<StandbyResult> standbys() {
     return mapArrayElements(field("standbys"), StandbyResult::new);
   }
@@ -47,6 +51,11 @@ public final class DrillResponse extends JsonView {
 
     public OptionalLong interruptionMs() {
       return optionalLongField("interruptionMs");
+    }
+
+    /** Returns the time from the handover until all active-active balancers had caught up. */
+    public OptionalLong lagMs() {
+      return optionalLongField("lagMs");
     }
 
     public Optional<Boolean> sessionsComplete() {

@@ -56,4 +56,9 @@ public final class IngestStatusView extends FarmOrTableView {
   public boolean isMissingFromResponse() {
     return json().isMissingNode();
   }
+
+  /** Returns one of the record kind's own metrics, or 0 if it has none of that name. */
+  public long figure(String name) {
+    return field("figures").path(name).asLong();
+  }
 }

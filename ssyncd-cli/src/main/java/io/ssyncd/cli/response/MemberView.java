@@ -68,6 +68,22 @@ public final class MemberView extends JsonView {
     return optionalLongField("lastContactMs");
   }
 
+  /** Returns whether the member is reachable and its HAProxy is active-active. */
+  public boolean isActiveActive() {
+    return field("balancer").isObject();
+  }
+
+  /** Returns whether the member is an active-active balancer that should receive clients. */
+  public boolean isServing() {
+    return field("balancer").path("serving").asBoolean();
+  }
+
+  public OptionalLong balancerLagMs() {
+    return isActiveActive()
+        ? OptionalLong.of(field("balancer").path("lagMs").asLong())
+        : OptionalLong.empty();
+  }
+
   /** Returns when the member last served clients successfully, if there is a record. */
   public Optional<Instant> lastServed() {
     return Optional.ofNullable(field("lastServed").textValue()).map(Instant::parse);

@@ -36,6 +36,10 @@ public final class SearchResponse extends JsonView {
     return mapArrayElements(field("matches"), Match::new);
   }
 
+  public List<Counter> counters() {
+    return mapArrayElements(field("counters"), Counter::new);
+  }
+
   public List<RecordHistoryView> recordHistories() {
     return mapArrayElements(field("records"), RecordHistoryView::new);
   }
@@ -53,6 +57,17 @@ public final class SearchResponse extends JsonView {
 
     public long lastIndex() {
       return field("to").asLong();
+    }
+  }
+
+  /** One balancer's entry in a summed table. */
+  public static final class Counter extends RecordView {
+    Counter(JsonNode json) {
+      super(json);
+    }
+
+    public String balancer() {
+      return stringField("member");
     }
   }
 

@@ -25,6 +25,9 @@ import picocli.CommandLine.Option;
       "balancer then serves again. A standby that did not serve clients stays not",
       "ready until a drill or a switch to it succeeds.",
       "",
+      "With haproxy.mode = active-active and no promotion.vip, only leadership moves.",
+      "The drill then checks that all balancers keep serving and catch up.",
+      "",
       "Examples:",
       "  ssyncdctl drill                 run after you change a balancer",
       "  ssyncdctl drill --yes -o json   run from a script",
@@ -51,8 +54,8 @@ public final class DrillCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     if (!yes
         && !context.confirm(
-            "Move the VIP to each standby and back? Open connections will break.",
-            "Cancelled. The VIP was not moved.")) {
+            "Hand over to each balancer and back? Moving a VIP breaks open connections.",
+            "Cancelled. Nothing was moved.")) {
       // Exit code 0 would claim that a failover works.
       return ExitCode.TRY_AGAIN;
     }

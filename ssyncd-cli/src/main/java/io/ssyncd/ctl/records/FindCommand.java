@@ -23,7 +23,8 @@ import picocli.CommandLine.Parameters;
     name = "find",
     description = {
       "Shows which backend a client is assigned to, and since when.",
-      "The output names the farm, table or map, and the log entry that created the record."
+      "The output names the farm, table or map, and the log entry that created the record. For a"
+          + " summed table, it shows the count on each balancer."
     },
     footer = {
       "",
@@ -76,6 +77,15 @@ public final class FindCommand extends BaseCommand {
               "  ",
               "    ",
               formatBackendAssignmentHistory(match, searchResponse.searchedLogRange())));
+    }
+    String heading = "";
+    for (SearchResponse.Counter counter : searchResponse.counters()) {
+      if (!heading.equals(RecordText.describeLocationAndKey(counter))) {
+        heading = RecordText.describeLocationAndKey(counter);
+        out.append(out.length() == 0 ? "" : "\n").append(WordWrapper.wrap("", "  ", heading));
+      }
+      String count = "on " + counter.balancer() + ": " + RecordText.describeValue(counter);
+      out.append(WordWrapper.wrap("  ", "    ", count));
     }
     if (searchResponse.hasMoreMatches()) {
       out.append("\nMore records match. Narrow the search with --kind or --scope.\n");

@@ -14,14 +14,14 @@ public final class DrillText {
   public static String format(DrillResponse drill) {
     TextGrid grid =
         TextGrid.of(
-            TextGrid.leftAlignedColumn("STANDBY", 24),
+            TextGrid.leftAlignedColumn(drill.isActiveActive() ? "LEADER" : "STANDBY", 24),
             TextGrid.leftAlignedColumn("RESULT", 8),
             TextGrid.rightAlignedColumn("PROBES", 6),
-            TextGrid.rightAlignedColumn("INTERRUPTION", 13),
+            TextGrid.rightAlignedColumn(drill.isActiveActive() ? "LAG" : "INTERRUPTION", 13),
             TextGrid.leftAlignedColumn(" SESSIONS", 11));
     StringBuilder notes = new StringBuilder(WordWrapper.wrap("", "", drill.summary()));
     for (StandbyResult standby : drill.standbys()) {
-      OptionalLong ms = standby.interruptionMs();
+      OptionalLong ms = drill.isActiveActive() ? standby.lagMs() : standby.interruptionMs();
       grid.addRow(
           standby.name(),
           standby.result().equals("failed") ? "FAILED" : standby.result(),
@@ -40,7 +40,7 @@ public final class DrillText {
           WordWrapper.wrap(
               "",
               "",
-              "With 0 probes, the drill saw the VIP move but did not check the path to clients. Set"
+              "With 0 probes, the drill did not check the path to clients. Set"
                   + " promotion.probes to check it."));
     }
     return (drill.standbys().isEmpty() ? "" : grid + "\n") + notes;

@@ -1,5 +1,6 @@
 package io.ssyncd.ctl.view;
 
+import io.ssyncd.cli.BalancerSummary;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.ctl.terminal.TextGrid;
 import java.util.List;
@@ -31,6 +32,31 @@ public final class MembersText {
           lagOrDash(member, member.lagInLogEntries()),
           member.reachable() ? formatClockOffset(member.clockOffsetMs()) : "-",
           member.address());
+    }
+    return grid.toString();
+  }
+
+  /** Formats the members of an active-active cluster for {@code status} and {@code top}. */
+  static String formatBalancers(List<MemberView> members, int maxRows) {
+    TextGrid grid =
+        TextGrid.of(
+            TextGrid.leftAlignedColumn("MEMBER", 14),
+            TextGrid.leftAlignedColumn("ROLE", 9),
+            TextGrid.leftAlignedColumn("UP", 3),
+            TextGrid.leftAlignedColumn("CLIENTS", 12),
+            TextGrid.leftAlignedColumn("LAG", 8),
+            TextGrid.leftAlignedColumn("ADDRESS", 29));
+    for (MemberView member : members.subList(0, Math.min(maxRows, members.size()))) {
+      grid.addRowWrappingLastCell(
+          member.name(),
+          roleLabel(member),
+          member.reachable() ? "yes" : "NO",
+          BalancerSummary.describeClients(member),
+          BalancerSummary.describeLag(member),
+          member.address());
+    }
+    if (members.size() > maxRows) {
+      grid.addLine("and " + (members.size() - maxRows) + " more; see ssyncdctl members");
     }
     return grid.toString();
   }

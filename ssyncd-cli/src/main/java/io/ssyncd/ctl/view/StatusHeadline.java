@@ -49,7 +49,10 @@ final class StatusHeadline {
   /** Says what was checked and what was not. It promises nothing about a failover. */
   private static String describeHealthy(StatusResponse status) {
     List<String> sentences = new ArrayList<>();
-    sentences.add("The sessions are in sync.");
+    sentences.add(
+        status.isActiveActive()
+            ? "All balancers are ready for clients, and their sessions are in sync."
+            : "The sessions are in sync.");
     sentences.add(ClientPath.of(status).text());
     if (StatusSummary.countTolerableMemberFailures(status) <= 0) {
       sentences.add("The cluster is too small to survive the failure of any member.");
@@ -85,6 +88,7 @@ final class StatusHeadline {
           + " vote. The warnings below say what it waits for.";
     }
     return "This member replicates no changes. "
+        + (status.isActiveActive() ? "A new client keeps its server on one balancer only. " : "")
         + (StatusSummary.enoughVotersAreReachable(status)
             ? "Enough voters respond, but this member has no working leader. If this persists,"
                 + " check that the other members can connect to this member's cluster port."
@@ -107,6 +111,14 @@ final class StatusHeadline {
         faults.add(name + " is unreachable.");
       } else if (ReadinessSummary.isInMaintenance(member)) {
         faults.add(name + " is in maintenance mode.");
+      } else if (member.isActiveActive() && !member.isServing()) {
+        faults.add(name + " is withdrawn.");
+      } else if (member.isActiveActive() && problem.isPresent()) {
+        faults.add(
+            name
+                + (problem.get().failoverImpact().equals("delay")
+                    ? " lags."
+                    : " reports a fault."));
       } else if (problem.isPresent()) {
         faults.add(describeFault(name, isLeader, member.isWitness(), problem.get()));
       } else if (!isLeader && ReadinessSummary.formatFailoverReadiness(member).equals("ready")) {
@@ -125,7 +137,7 @@ final class StatusHeadline {
     }
     if (StatusSummary.countTolerableMemberFailures(status) <= 0) {
       sentences.add("The cluster may not survive another failure.");
-    } else if (!ready.isEmpty()) {
+    } else if (!ready.isEmpty() && !status.isActiveActive()) {
       sentences.add("Ready to take over: " + StatusSummary.joinNames(ready) + ".");
     }
     sentences.add("See the warnings below.");

@@ -1,7 +1,9 @@
 package io.ssyncd.ctl.view;
 
+import io.ssyncd.cli.BalancerSummary;
 import io.ssyncd.cli.ReadinessSummary;
 import io.ssyncd.cli.StatusSummary;
+import io.ssyncd.cli.response.IngestStatusView;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.StatusResponse.KeepalivedStatus;
@@ -63,7 +65,11 @@ public final class StatusText {
       text.appendRaftAndKeepalivedDetails();
     }
     if (!status.members().isEmpty()) {
-      text.appendMemberTable();
+      if (status.isActiveActive()) {
+        text.out.append('\n').append(MembersText.formatBalancers(status.members(), maxRows));
+      } else {
+        text.appendMemberTable();
+      }
       if (verbose) {
         text.appendLogPositionTable();
       }
@@ -81,11 +87,17 @@ public final class StatusText {
     appendLabeledLine(
         "Leader  ", StatusSummary.describeLeader(status, ColumnFormatter::abbreviateName));
     appendVipHolder(status.keepalived());
-    appendLastServed();
+    if (status.isActiveActive()) {
+      appendLabeledLine(
+          "Serving ", BalancerSummary.describeServing(status, ColumnFormatter::abbreviateName));
+    } else {
+      appendLastServed();
+    }
     appendLabeledLine("Quorum  ", StatusSummary.describeQuorum(status));
     appendLabeledLine(
         "Records ",
         StatusSummary.describeReplicaConsistency(status, ColumnFormatter::abbreviateName));
+    status.ingestStatuses().forEach(this::appendSums);
     ProbeText.summarise(status.probes(), maxRows)
         .forEach(line -> appendLabeledLine("Probe   ", line));
     if (!status.fileSetSummaries().isEmpty()) {
@@ -97,6 +109,20 @@ public final class StatusText {
       appendLabeledLine(
           "Upgrade ",
           StatusSummary.describeMembersAwaitingUpgrade(status, ColumnFormatter::abbreviateName));
+    }
+  }
+
+  private void appendSums(IngestStatusView source) {
+    long tables = source.figure("haproxy_summed_tables");
+    if (tables > 0) {
+      appendLabeledLine(
+          "Sums    ",
+          "%d %s; counters arrive from %d of %d other balancers"
+              .formatted(
+                  tables,
+                  tables == 1 ? "table" : "tables",
+                  source.figure("haproxy_summed_balancers"),
+                  BalancerSummary.countBalancers(status) - 1));
     }
   }
 

@@ -1,5 +1,6 @@
 package io.ssyncd.ctl.view;
 
+import io.ssyncd.cli.BalancerSummary;
 import io.ssyncd.cli.SessionLocationText;
 import io.ssyncd.cli.StatusSummary;
 import io.ssyncd.cli.response.FarmOrTableRecordCount;
@@ -81,6 +82,10 @@ public final class TopScreenFormatter {
             + ", term "
             + top.term());
     appendLine("Leader " + StatusSummary.describeLeader(top, ColumnFormatter::abbreviateName));
+    if (top.isActiveActive()) {
+      appendLine(
+          "Serving " + BalancerSummary.describeServing(top, ColumnFormatter::abbreviateName));
+    }
     appendLine("Quorum " + StatusSummary.describeQuorum(top));
     appendLine(
         "Per second: "
@@ -99,6 +104,10 @@ public final class TopScreenFormatter {
   }
 
   private void appendMemberTable() {
+    if (top.isActiveActive()) {
+      out.append(MembersText.formatBalancers(top.members(), MAX_MEMBERS));
+      return;
+    }
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn("MEMBER", 24),

@@ -88,7 +88,7 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
     register(new FindAndHistoryHandlers(node).handlersByCommand());
     register(Map.of("top", new TopHandler(node)));
     register(Map.of("drain", new DrainHandler(node, extraHandoverTime, quit)));
-    register(Map.of("drill", new DrillHandler(node)));
+    register(Map.of("drill", new DrillHandler(node, extraHandoverTime)));
     register(Map.of("maintenance", new MaintenanceHandler(node, extraHandoverTime)));
     register(Map.of("quit", new QuitHandler(extraHandoverTime, quit)));
     register(Map.of("ping", new PingHandler()));

@@ -3,6 +3,7 @@ package io.ssyncd.daemon.metrics;
 import io.prometheus.metrics.exporter.httpserver.HTTPServer;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
+import io.ssyncd.daemon.page.ReadyEndpoint;
 import io.ssyncd.daemon.page.StatusPage;
 import io.ssyncd.log.LogFigures;
 import io.ssyncd.log.concurrent.Threads;
@@ -11,6 +12,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -18,8 +20,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * An HTTP server that serves Prometheus metrics at {@code /metrics}, and the status page at other
- * paths.
+ * An HTTP server that serves Prometheus metrics at {@code /metrics}, the balancer's state at {@code
+ * /ready}, and the status page at other paths.
  */
 public final class MetricsServer implements AutoCloseable {
   /**
@@ -36,6 +38,7 @@ public final class MetricsServer implements AutoCloseable {
   /**
    * @param listen the address to bind; port 0 selects a free port
    * @param page handles all non-Prometheus requests, and is closed with this server
+   * @param withdrawalReason supplies the result of {@code /ready}
    * @param counts supplies the Raft log's event counters, by name
    * @param files supplies the Raft log's disk usage
    * @throws IOException if the port is in use, or the address is not local or cannot be resolved
@@ -43,6 +46,7 @@ public final class MetricsServer implements AutoCloseable {
   public MetricsServer(
       InetSocketAddress listen,
       StatusPage page,
+      Supplier<Optional<String>> withdrawalReason,
       Supplier<NodeStatus> status,
       Supplier<Map<String, Long>> counts,
       Supplier<LogFigures> files,
@@ -65,7 +69,7 @@ public final class MetricsServer implements AutoCloseable {
             .inetAddress(listen.getAddress())
             .port(listen.getPort())
             .registry(registry)
-            .defaultHandler(page)
+            .defaultHandler(new ReadyEndpoint(withdrawalReason, () -> status.get().quorum(), page))
             .executorService(createExecutor())
             .buildAndStart();
     this.page = page;

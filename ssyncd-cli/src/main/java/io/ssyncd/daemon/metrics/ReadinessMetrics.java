@@ -19,7 +19,15 @@ final class ReadinessMetrics {
     List<Point> backlogs = new ArrayList<>();
     List<Point> estimates = new ArrayList<>();
     List<Point> served = new ArrayList<>();
+    List<Point> serving = new ArrayList<>();
+    List<Point> lags = new ArrayList<>();
     for (NodeStatus.MemberStatus member : status.members()) {
+      NodeStatus.BalancerStatus balancer = member.balancer();
+      if (balancer != null) {
+        Labels labels = Labels.of("member", member.name());
+        serving.add(new Point(balancer.withdrawalReason() == null ? 1 : 0, labels));
+        lags.add(new Point(balancer.lagMs() / 1e3, labels));
+      }
       if (!member.witness()) {
         long ms = member.lastServed() == null ? 0 : member.lastServed().toEpochMilli();
         served.add(new Point(ms / 1e3, Labels.of("member", member.name())));
@@ -39,6 +47,15 @@ final class ReadinessMetrics {
                 });
       }
     }
+    builder.gauge(
+        "ssyncd_balancer_serving",
+        "1 if the active-active balancer should receive clients, and 0 if it is withdrawn.",
+        serving.stream());
+    builder.gauge(
+        "ssyncd_balancer_lag_seconds",
+        "Delay with which the active-active balancer's changes are committed, or with which it"
+            + " applies the others'.",
+        lags.stream());
     builder.gauge(
         "ssyncd_member_ready",
         "1 if the member is reachable and ready for a failover.",

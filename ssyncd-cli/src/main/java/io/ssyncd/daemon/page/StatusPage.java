@@ -128,8 +128,7 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
     }
   }
 
-  private static void respond(HttpExchange exchange, int code, HttpResponseBody body)
-      throws IOException {
+  static void respond(HttpExchange exchange, int code, HttpResponseBody body) throws IOException {
     String acceptEncoding = exchange.getRequestHeaders().getFirst("Accept-Encoding");
     boolean useGzip = acceptEncoding != null && acceptEncoding.contains("gzip");
     byte[] bytes = useGzip ? body.gzipped() : body.plain();

@@ -42,6 +42,7 @@ final class SettingsDocumentationOverrides {
     documentAsOptionalKey("nft.materialise", STANDBY_SYNC_MODES, "continuous");
     documentAsOptionalKey("haproxy.name", "peer name", "the host name");
     documentAsOptionalKey("haproxy.admin-socket", "path or IP:PORT", "");
+    documentAsOptionalKey("haproxy.mode", "active-standby or active-active", "active-standby");
     documentAsOptionalKey("haproxy.materialise", STANDBY_SYNC_MODES, "continuous");
     documentAsOptionalKey(
         "follower.cpu-percent", "number, 1 to 100", SettingsFile.DEFAULT_CPU_LIMIT);

@@ -12,8 +12,10 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeConfig.Limits;
 import io.ssyncd.node.NodeConfig.Promotion;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
+import io.ssyncd.sink.haproxy.HaproxyEndpoints;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -22,6 +24,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -140,6 +143,10 @@ public final class SettingsFile {
               endpoints.add(reader.read(section, common.maxRecords(), dataDir));
               section.reportUnknownKeysRecursively();
             });
+    if (endpoints.stream()
+        .anyMatch(each -> each instanceof HaproxyEndpoints haproxy && haproxy.isActiveActive())) {
+      checkActiveActive(ssyncd.section(Kind.HAPROXY.word()), kinds);
+    }
     Duration digestEvery =
         ssyncd
             .section("cluster")
@@ -230,6 +237,33 @@ public final class SettingsFile {
         datasets,
         warnings,
         values);
+  }
+
+  private void checkActiveActive(ConfigSection section, SortedMap<Kind, RecordKindSection> kinds) {
+    RecordKindSection haproxy = Objects.requireNonNull(kinds.get(Kind.HAPROXY));
+    String reason = " with mode = active-active, because every balancer needs new entries at once";
+    if (!haproxy.continuousStandbySync()) {
+      section.wrong("materialise", "must be continuous" + reason);
+    }
+    if (!haproxy.standbySyncInterval().isZero()) {
+      section.wrong("materialise-interval", "must be 0" + reason);
+    }
+    List<String> others =
+        kinds.keySet().stream()
+            .filter(
+                kind ->
+                    kind != Kind.HAPROXY
+                        && !Objects.requireNonNull(kinds.get(kind)).feeds().isEmpty())
+            .map(Kind::word)
+            .toList();
+    if (!others.isEmpty()) {
+      warnings.add(
+          HaproxyWarning.HAPROXY_ONLY_ACTIVE_ACTIVE.createWarning(
+              ("haproxy.mode = active-active applies to HAProxy only. Pound, nftables maps and"
+                   + " xt_recent remain active-standby, so only the leader may serve the clients"
+                   + " of: %s.")
+                  .formatted(String.join(", ", others))));
+    }
   }
 
   /**

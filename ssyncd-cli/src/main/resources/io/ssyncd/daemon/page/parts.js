@@ -39,6 +39,8 @@ function votes() {
   return { there, all: voters.length, needed, spare: Math.min(there - needed, Math.max(0, serving - 1)) };
 }
 
+const isActiveActive = () => status.members.some(member => member.balancer);
+
 // One or two sentences without figures that change by themselves: they are read out.
 function told() {
   const { members, leader, quorum } = status;
@@ -55,8 +57,10 @@ function told() {
     return `${head} ${names(away)} ${be(away.length)} unreachable.${spare > 0 ? "" : " Replication continues, but the cluster cannot tolerate another failure."}`;
   }
   if (warns("digest-differs")) return `${head} The replicated state differs between members.`;
+  const withdrawn = members.filter(({ balancer }) => balancer && !balancer.serving);
+  if (withdrawn.length) return `${head} ${names(withdrawn)} ${be(withdrawn.length)} withdrawn.`;
   const unready = inState("not-ready");
-  if (unready.length) return `${head} ${names(unready)} ${be(unready.length)} not ready for a failover.`;
+  if (unready.length) return `${head} ${names(unready)} ${be(unready.length)} not ready${isActiveActive() ? "" : " for a failover"}.`;
   if (behind.length) return `${head} ${names(behind)} ${be(behind.length)} catching up.`;
   if (status.clientPath === "failing") return `${head} ${status.clientPathText}`;
   const faulty = members.filter(({ name }) => status.warnings.some(({ severity, fields }) => severity !== "notice" && fields.member === name));
@@ -98,6 +102,14 @@ function sync() {
   return answer("In sync", "Yes", "", status.members.length === 1 ? "the only member" : `all ${status.members.length} members`);
 }
 
+function servingBalancers() {
+  const balancers = status.members.filter(member => !member.witness);
+  const serving = balancers.filter(member => member.balancer?.serving);
+  const lagMs = Math.max(0, ...serving.map(member => member.balancer.lagMs));
+  return answer("Serving", `${serving.length} of ${balancers.length}`, serving.length === 0 ? "bad" : serving.length < balancers.length || lagMs >= 1000 ? "warn" : "",
+    names(serving), status.quorum ? `lag ${lagMs < 1000 ? "< 1 s" : lasting(lagMs)}` : "the lag grows until the quorum returns");
+}
+
 function failover() {
   const standbys = status.members.filter(member => !member.witness && member.name !== status.leader);
   const ready = standbys.filter(member => member.readiness?.state === "ready");
@@ -134,7 +146,7 @@ function answers() {
       : answer("Leader", status.leader, "", last?.to === status.leader ? `for ${lasting(since(last.at))}` : ""),
     vipHolder(),
     sync(),
-    failover(),
+    isActiveActive() ? servingBalancers() : failover(),
     answer("Path to clients", ...CLIENT_PATHS[status.clientPath]),
     answer("Failure tolerance", spare > 0 ? many(spare, "member", "members") : spare < 0 ? "Exceeded" : "None", spare < 0 ? "bad" : spare === 0 ? "warn" : "",
       reachable, `a quorum needs ${needed}`),
@@ -229,16 +241,19 @@ function members() {
       .map(({ subject, reason }) => ["div", { class: "dim reason" }, `${subject}: ${reason}`])];
   };
   // A serving member advances the time every 5 s.
-  const served = member => member.witness ? "–" : !member.lastServed ? "not on record"
+  const served = member => member.witness ? "–"
+    : isActiveActive() ? !member.balancer ? "unknown" : member.balancer.serving ? "serving" : ["b", { class: "bad" }, "withdrawn"]
+    : !member.lastServed ? "not on record"
     : member.state === "INGESTING" && since(member.lastServed) < 10e3 ? "now" : `${lasting(since(member.lastServed))} ago`;
+  const lag = member => member.balancer?.lagMs ?? member.lagMs;
   table("members",
-    [["Member"], ["Role"], ["Readiness"], ["Holds VIP", "wide"], ["Last served", "wide"], ["Last contact"], ["Version", "wide"], ["Uptime", "number wide"],
+    [["Member"], ["Role"], ["Readiness"], ["Holds VIP", "wide"], isActiveActive() ? ["Clients"] : ["Last served", "wide"], ["Last contact"], ["Version", "wide"], ["Uptime", "number wide"],
       ["Clock offset", "number wide"], ["Lag", "number wide"], ["Peak lag", "wide"]],
     status.members.map(member => [isAway(member) ? "down" : "",
       ["div", {}, member.name, ["div", { class: "dim wide" }, member.address]],
       role(member), readiness(member), vip(member), served(member), contact(member), member.release ?? "unknown", lasting(member.uptimeMs),
       isAway(member) || member.clockOffsetMs === null ? "–" : `${member.clockOffsetMs >= .5 ? "+" : ""}${lasting(Math.round(member.clockOffsetMs))}`,
-      isAway(member) || member.lagEntries === null ? "–" : member.lagMs >= 1000 ? lasting(member.lagMs) : "< 1 s",
+      isAway(member) || member.lagEntries === null ? "–" : lag(member) >= 1000 ? lasting(lag(member)) : "< 1 s",
       late(member)]),
     NOT_A_MEMBER);
 }
@@ -304,7 +319,7 @@ function bar(steps, longest) {
 // A follower's sink may be kept current; else it is as its last write left it.
 function sink(feed) {
   if (!feed.started) return "replication was stopped by an operator";
-  if (feed.ingesting) return "replicating changes to the other members";
+  if (feed.ingesting && feed.sink !== "FAILED") return "replicating changes to the other members";
   if (feed.sink === "FAILED") return ["b", { class: "bad" }, "the last write of records failed"];
   if (status.role === "leader") return feed.sink === "WRITING" ? "restoring records" : "not replicating changes yet";
   const kept = status.materialise.sinks.find(each => each.kind === feed.kind && each.scope === feed.scope);

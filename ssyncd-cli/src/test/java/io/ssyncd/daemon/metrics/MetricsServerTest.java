@@ -9,6 +9,7 @@ import io.ssyncd.daemon.page.StatusPage;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class MetricsServerTest {
@@ -17,7 +18,9 @@ class MetricsServerTest {
     InetSocketAddress unknown = InetSocketAddress.createUnresolved("no-such-host.invalid", 0);
     StatusPage page = new StatusPage("localhost", JsonNodeFactory.instance::objectNode, Map::of);
     assertThatThrownBy(
-            () -> new MetricsServer(unknown, page, () -> null, Map::of, () -> null).close())
+            () ->
+                new MetricsServer(unknown, page, Optional::empty, () -> null, Map::of, () -> null)
+                    .close())
         .isInstanceOf(IOException.class)
         .hasMessageContaining("no-such-host.invalid");
   }

@@ -24,6 +24,7 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
@@ -97,6 +98,7 @@ class RecordWriteMetricsTest {
         new MetricsServer(
             new InetSocketAddress(loopback, 0),
             new StatusPage("localhost", JsonNodeFactory.instance::objectNode, Map::of),
+            Optional::empty,
             () -> status,
             Map::of,
             () -> LogFigures.NONE)) {

@@ -12,6 +12,7 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
@@ -39,6 +40,7 @@ class StatusPageTest {
         new MetricsServer(
             new InetSocketAddress(LOOPBACK, 0),
             page,
+            Optional::empty,
             () -> {
               throw new IllegalStateException("no status in this test");
             },

@@ -8,6 +8,7 @@ import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.UnknownFarmException;
 import io.ssyncd.node.handover.HandoverReport;
 import java.io.IOException;
 import java.time.Duration;
@@ -16,16 +17,24 @@ import java.util.Locale;
 /** Handles the {@code drill} request, which hands over to each standby and back. */
 public final class DrillHandler implements ControlHandler {
   private final SyncNode node;
+  private final Duration extraHandoverTime;
 
-  public DrillHandler(SyncNode node) {
+  public DrillHandler(SyncNode node, Duration extraHandoverTime) {
+    this.extraHandoverTime = extraHandoverTime;
     this.node = node;
   }
 
   @Override
   public void handle(ObjectNode request, ControlResponse reply)
-      throws IOException, InterruptedException, LogUnavailableException {
+      throws IOException, InterruptedException, LogUnavailableException, UnknownFarmException {
     Duration timeout = Duration.ofSeconds(PlannedHandover.timeoutSecondsOf(request));
     node.verifiedHandovers().requireIdle();
+    if (ActiveActiveDrill.appliesTo(node.status())) {
+      new ActiveActiveDrill(
+              node, new PlannedHandover(node, extraHandoverTime, request), timeout, reply)
+          .run();
+      return;
+    }
     HandoverReport report = node.verifiedHandovers().drill(timeout, reply::sendProgress);
     switch (report.outcome()) {
       case PASSED -> reply.sendResult(ExitCode.OK, toJson(report));
@@ -40,6 +49,7 @@ public final class DrillHandler implements ControlHandler {
         JsonNodeFactory.instance
             .objectNode()
             .put("version", 1)
+            .put("activeActive", false)
             .put("result", report.outcome().name().toLowerCase(Locale.ROOT))
             .put("text", report.text())
             .put("serving", report.serving());
@@ -54,7 +64,8 @@ public final class DrillHandler implements ControlHandler {
           .put("probes", standby.probes())
           .put(
               "interruptionMs", interruption == null ? null : Long.valueOf(interruption.toMillis()))
-          .put("sessionsComplete", standby.sessionsComplete());
+          .put("sessionsComplete", standby.sessionsComplete())
+          .putNull("lagMs");
     }
     return json;
   }

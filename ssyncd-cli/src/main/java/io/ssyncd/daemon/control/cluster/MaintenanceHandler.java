@@ -7,6 +7,7 @@ import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.io.ErrorText;
+import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
@@ -38,7 +39,7 @@ public final class MaintenanceHandler implements ControlHandler {
     String forced = null;
     boolean verified = false;
     String unchecked = null;
-    if (maintenanceOn && !node.isOutOfService()) {
+    if (maintenanceOn && !node.isOutOfService() && needsSuccessor(node.status())) {
       PlannedHandover handOver = new PlannedHandover(node, extraHandoverTime, request);
       try {
         successor = handOver.handOverAndAwaitSuccessor(reply);
@@ -58,6 +59,18 @@ public final class MaintenanceHandler implements ControlHandler {
         buildResponseJson(maintenanceOn, successor, forced)
             .put("verified", verified)
             .put("unchecked", unchecked));
+  }
+
+  /**
+   * An active-active follower can withdraw without a leader, as long as another balancer serves.
+   */
+  private static boolean needsSuccessor(NodeStatus status) {
+    return !ActiveActiveDrill.appliesTo(status)
+        || (status.quorum() && status.node().equals(status.leader()))
+        || status.members().stream()
+            .filter(member -> !member.name().equals(status.node()))
+            .map(NodeStatus.MemberStatus::balancer)
+            .noneMatch(balancer -> balancer != null && balancer.withdrawalReason() == null);
   }
 
   private void saveMaintenanceMode(boolean maintenanceOn) throws LogUnavailableException {

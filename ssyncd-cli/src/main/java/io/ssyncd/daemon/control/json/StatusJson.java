@@ -130,6 +130,15 @@ public final class StatusJson {
     node.put("clockErrorMs", member.clockErrorMs());
     node.put("state", member.state() == null ? null : member.state().name());
     node.put("lastServed", member.lastServed() == null ? null : member.lastServed().toString());
+    NodeStatus.BalancerStatus balancer = member.balancer();
+    if (balancer == null) {
+      node.putNull("balancer");
+    } else {
+      node.putObject("balancer")
+          .put("serving", balancer.withdrawalReason() == null)
+          .put("why", balancer.withdrawalReason())
+          .put("lagMs", balancer.lagMs());
+    }
     MemberReadiness readiness = member.readiness();
     node.set("readiness", readiness == null ? JSON.nullNode() : ReadinessJson.toJson(readiness));
     return node;

@@ -17,6 +17,8 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -51,7 +53,6 @@ public final class FindAndHistoryHandlers {
         RecordDisplayOrder.sortForDisplay(node.find(keyFilter, Histories.MAX_RECORDS), redactor);
     Map<SessionKey, RecordHistory> historyByKey = new HashMap<>();
     ArrayNode matches = document.putArray("matches");
-    document.put("more", found.size() == Histories.MAX_RECORDS);
     ObjectNode log = document.putObject("log");
     if (found.isEmpty()) {
       log.putNull("from").putNull("to");
@@ -73,8 +74,28 @@ public final class FindAndHistoryHandlers {
       putLogIndexAndTimestamp(match.putObject("latest"), latest);
       matches.add(match);
     }
+    List<ObjectNode> counters = findCounters(keyFilter, redactor);
+    document.putArray("counters").addAll(counters);
+    document.put("more", Math.max(found.size(), counters.size()) == Histories.MAX_RECORDS);
     reply.sendResult(
-        exitCodeForSearchResult(found, redactor), redactor.withSecretsSkippedFlag(document));
+        exitCodeForSearchResult(found.isEmpty() ? counters : found, redactor),
+        redactor.withSecretsSkippedFlag(document));
+  }
+
+  /** Returns each balancer's entries in the summed tables, ordered by table, key and balancer. */
+  private List<ObjectNode> findCounters(Predicate<SessionKey> keyFilter, SecretRedactor redactor) {
+    List<ObjectNode> found = new ArrayList<>();
+    node.visitSummedCounters(
+        (member, entry) -> {
+          if (found.size() < Histories.MAX_RECORDS && keyFilter.test(entry.key())) {
+            found.add(redactor.recordToJson(entry).put("member", member));
+          }
+        });
+    found.sort(
+        Comparator.comparing((ObjectNode each) -> each.path("scope").asText())
+            .thenComparing(each -> each.path("key").asText())
+            .thenComparing(each -> each.path("member").asText()));
+    return found;
   }
 
   /**

@@ -1,0 +1,53 @@
+package io.ssyncd.cli;
+
+import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.cli.response.MemberView;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.UnaryOperator;
+
+/** Describes which active-active balancers serve clients, and how far they lag. */
+public final class BalancerSummary {
+  /** The members exchange their status four times a second, so a shorter lag is not measured. */
+  private static final long MIN_LAG_MS = 1000;
+
+  private BalancerSummary() {}
+
+  /** Returns a text such as {@code 2 of 3 balancers: lb1, lb2; lag < 1 s}. */
+  public static String describeServing(ClusterView status, UnaryOperator<String> formatName) {
+    List<MemberView> serving = status.members().stream().filter(MemberView::isServing).toList();
+    String count = serving.size() + " of " + countBalancers(status) + " balancers";
+    if (serving.isEmpty()) {
+      return count;
+    }
+    long lagMs = serving.stream().mapToLong(each -> each.balancerLagMs().orElse(0)).max().orElse(0);
+    return count
+        + ": "
+        + StatusSummary.joinNames(serving.stream().map(MemberView::name).map(formatName).toList())
+        + "; lag "
+        + (status.hasQuorum() ? formatLag(lagMs) : "grows until the quorum returns");
+  }
+
+  public static long countBalancers(ClusterView status) {
+    return status.members().stream().filter(member -> !member.isWitness()).count();
+  }
+
+  /** HAProxy may serve while its daemon is unreachable, so that state is unknown. */
+  public static String describeClients(MemberView member) {
+    if (member.isWitness()) {
+      return "-";
+    }
+    if (!member.isActiveActive()) {
+      return member.reachable() ? "standby mode" : "unknown";
+    }
+    return member.isServing() ? "serving" : "WITHDRAWN";
+  }
+
+  public static String describeLag(MemberView member) {
+    return member.balancerLagMs().isPresent() ? formatLag(member.balancerLagMs().getAsLong()) : "-";
+  }
+
+  private static String formatLag(long ms) {
+    return ms < MIN_LAG_MS ? "< 1 s" : String.format(Locale.ROOT, "%.1f s", ms / 1e3);
+  }
+}
