@@ -26,12 +26,18 @@ public record HaproxyExample(Path directory, String config, String ssyncdSection
    * @param directory an absolute path
    */
   public static HaproxyExample install(Path examples, Path directory) throws IOException {
+    return install(examples, "haproxy.cfg", "haproxy-tables.conf", directory);
+  }
+
+  /** Like {@link #install(Path, Path)}, for another pair of example files. */
+  public static HaproxyExample install(
+      Path examples, String haproxyFile, String ssyncdFile, Path directory) throws IOException {
     Files.createDirectories(directory);
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
-    String config = relocate(Files.readString(examples.resolve("haproxy.cfg")), directory);
-    Matcher section = SECTION.matcher(Files.readString(examples.resolve("haproxy-tables.conf")));
+    String config = relocate(Files.readString(examples.resolve(haproxyFile)), directory);
+    Matcher section = SECTION.matcher(Files.readString(examples.resolve(ssyncdFile)));
     if (!section.find()) {
-      throw new IllegalStateException("haproxy-tables.conf has no haproxy section.");
+      throw new IllegalStateException(ssyncdFile + " has no haproxy section.");
     }
     if (config.contains(LUA_FILE)) {
       Files.copy(
