@@ -82,7 +82,7 @@ final class StandbyLagBenchmark {
       long term = SsyncdCluster.readTerm(leader);
       List<TestClusterMember> members =
           Stream.concat(Stream.of(leader), cluster.daemons().followers().stream()).toList();
-      startPlainPeers(peers);
+      startPlainPeers(directory, Host.createLoopbackHosts(3), SECTIONS, peers);
       measure(
           rounds,
           List.of(
@@ -115,15 +115,16 @@ final class StandbyLagBenchmark {
   }
 
   /** Starts HAProxys that differ from those of the ssyncd cluster only in their peers section. */
-  private void startPlainPeers(List<HaproxyProcess> started) throws IOException {
-    List<Host> hosts = Host.createLoopbackHosts(3);
+  static void startPlainPeers(
+      Path directory, List<Host> hosts, String sections, List<HaproxyProcess> started)
+      throws IOException {
     StringBuilder section = new StringBuilder("peers ssyncd\n");
     for (int i = 0; i < hosts.size(); i++) {
       section.append("  peer p%d %s:%d\n".formatted(i, hosts.get(i).address(), Host.PORT));
     }
     for (int i = 0; i < hosts.size(); i++) {
       HaproxyProcess haproxy =
-          new HaproxyProcess(directory.resolve("lag-p" + i)).configure(SECTIONS);
+          new HaproxyProcess(directory.resolve("peer" + i)).configure(sections);
       Files.writeString(
           haproxy.configFile(),
           Files.readString(haproxy.configFile())
@@ -158,8 +159,8 @@ final class StandbyLagBenchmark {
 
   private static LatencySamples measureLag(Balancers cluster, int rate)
       throws IOException, InterruptedException {
-    try (StickEntryProbe first = new StickEntryProbe(cluster.proxies().get(1));
-        StickEntryProbe second = new StickEntryProbe(cluster.proxies().get(2))) {
+    try (StickEntryProbe first = new StickEntryProbe(List.of(cluster.proxies().get(1)));
+        StickEntryProbe second = new StickEntryProbe(List.of(cluster.proxies().get(2)))) {
       List<Response> responses =
           cluster
               .load()

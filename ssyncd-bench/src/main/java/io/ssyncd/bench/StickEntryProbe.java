@@ -9,6 +9,8 @@ import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
@@ -20,23 +22,26 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * Finds out when entries arrive in the table {@code shop} of one HAProxy. It polls the runtime
- * socket once a millisecond for the oldest missing entry, so each result is an upper bound.
+ * Finds out when entries arrive in the table {@code shop} of all given HAProxys. It polls one
+ * runtime socket once a millisecond for the oldest missing entry, so each result is an upper bound.
  * Thread-safe.
  */
 final class StickEntryProbe implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final String PROMPT = "> ";
 
-  private final SocketChannel socket;
+  private final List<SocketChannel> sockets = new ArrayList<>();
   private final ByteBuffer input = ByteBuffer.allocate(4096);
   private final ExecutorService poller =
       Executors.newSingleThreadExecutor(Threads.daemonFactory("probe"));
   private final Map<String, Future<Long>> arrivals = new ConcurrentHashMap<>();
 
-  StickEntryProbe(HaproxyProcess haproxy) throws IOException {
-    socket = SocketChannel.open(UnixDomainSocketAddress.of(haproxy.adminSocket()));
-    String unused = request("prompt");
+  StickEntryProbe(List<HaproxyProcess> proxies) throws IOException {
+    for (HaproxyProcess haproxy : proxies) {
+      SocketChannel socket = SocketChannel.open(UnixDomainSocketAddress.of(haproxy.adminSocket()));
+      sockets.add(socket);
+      String unused = request(socket, "prompt");
+    }
   }
 
   void watch(String key) {
@@ -48,18 +53,20 @@ final class StickEntryProbe implements AutoCloseable {
     try {
       return Objects.requireNonNull(arrivals.get(key)).get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     } catch (ExecutionException | TimeoutException e) {
-      throw new IOException("The entry " + key + " was not found in a standby's HAProxy.", e);
+      throw new IOException("The entry " + key + " was not found in every HAProxy.", e);
     }
   }
 
   private long pollUntilPresent(String key) throws IOException, InterruptedException {
-    while (!request("show table shop key " + key).contains("key=" + key)) {
-      TimeUnit.MILLISECONDS.sleep(1);
+    for (SocketChannel socket : sockets) {
+      while (!request(socket, "show table shop key " + key).contains("key=" + key)) {
+        TimeUnit.MILLISECONDS.sleep(1);
+      }
     }
     return System.nanoTime();
   }
 
-  private String request(String command) throws IOException {
+  private String request(SocketChannel socket, String command) throws IOException {
     socket.write(StandardCharsets.US_ASCII.encode(command + "\n"));
     StringBuilder response = new StringBuilder();
     while (!response.toString().endsWith(PROMPT)) {
@@ -74,6 +81,8 @@ final class StickEntryProbe implements AutoCloseable {
   @Override
   public void close() throws IOException {
     poller.shutdownNow();
-    socket.close();
+    for (SocketChannel socket : sockets) {
+      socket.close();
+    }
   }
 }

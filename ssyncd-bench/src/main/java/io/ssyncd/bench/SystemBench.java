@@ -122,6 +122,10 @@ public final class SystemBench {
             passed &=
                 new StandbyLagBenchmark(directory)
                     .run(configuredRoundCount(3), addResultSection("haproxyLag"));
+        case "haproxy-active" ->
+            passed &=
+                new ActiveActiveBenchmark(directory)
+                    .run(configuredRoundCount(3), addResultSection("haproxyActive"));
         case "parser" -> ParserBenchmarkRunner.run(addResultSection("parser"));
         case "recent-sink" -> XtRecentWriteBenchmark.run(addResultSection("recentSink"));
         case "new-clients" ->
