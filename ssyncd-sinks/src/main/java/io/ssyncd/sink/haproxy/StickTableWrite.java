@@ -336,8 +336,9 @@ final class StickTableWrite {
       StickEntry entry = decodeIfWritable(record);
       if (entry != null
           && !skipped.get(index)
-          // The other active-active balancers keep changing the entries that HAProxy has.
-          && !(activeActive && haproxy.get(entry.key()) != null)
+          // The other active-active balancers keep changing the entries that HAProxy has, and
+          // a read may omit a blank entry.
+          && !(activeActive && (entry.isBlank() || haproxy.get(entry.key()) != null))
           && convertIfNeeded(entry, haproxy.get(entry.key()), /* replacePlaceholder= */ false)
               != null
           && !haproxy.isBeingDeleted(record.key())

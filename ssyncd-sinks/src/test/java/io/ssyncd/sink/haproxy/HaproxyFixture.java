@@ -51,6 +51,9 @@ abstract class HaproxyFixture {
   /** Applies to the endpoints that are opened next. */
   boolean useAdminSocket;
 
+  List<String> summedTables = List.of();
+  boolean activeActive;
+
   @TempDir Path directory;
   private final Deque<AutoCloseable> resources = new ArrayDeque<>();
 
@@ -151,8 +154,8 @@ abstract class HaproxyFixture {
             name,
             adminSocket,
             tables,
-            new MapGlobs(List.of()),
-            /* activeActive= */ false,
+            new MapGlobs(summedTables),
+            activeActive,
             new MapGlobs(List.of()),
             counterInterval,
             10,

@@ -149,13 +149,20 @@ public final class ChangeProposer {
     }
     StickEntry next = change.applyTo(current);
     conflicts += entry.hasServer() && !entry.server().equals(next.server()) ? 1 : 0;
+    // A tracking rule creates an entry before its server is known. Sending it at once would make
+    // the server wait for a second commit.
+    StickEntry reference =
+        current == null && next.layout().storesServer
+            ? StickEntry.blank(next.key(), next.layout(), next.usedMs())
+            : current;
     StickEntry.Difference difference =
-        current == null ? StickEntry.Difference.SERVER_OR_TAG : next.differenceFrom(current);
+        reference == null ? StickEntry.Difference.SERVER_OR_TAG : next.differenceFrom(reference);
     boolean urgent =
         difference == StickEntry.Difference.SERVER_OR_TAG
             || (current != null && config.needsRefresh(next, current))
             || (renew && current != null && next.usedMs() > current.usedMs());
-    if ((urgent || difference != StickEntry.Difference.NONE) && admit(entry.key(), changes)) {
+    boolean changed = urgent || current == null || difference != StickEntry.Difference.NONE;
+    if (changed && admit(entry.key(), changes)) {
       long basisMs =
           changes.unsent != null && !changes.unsent.isPurged(state(), afterSent)
               ? changes.unsent.basisMs()

@@ -76,6 +76,7 @@ final class ConflictResolver {
   private final AtomicLong overflows = new AtomicLong();
   private volatile int historyCount;
   private long barriersPassed;
+  private long lastBarrierNeeded;
 
   ConflictResolver(
       HaproxyConfig config,
@@ -108,6 +109,9 @@ final class ConflictResolver {
             && history.barrier > barriersPassed
             && (current == null || !entry.hasSameDecisionsAs(current));
     StickEntry base = history != null && crossed ? history.reported : current;
+    if (history != null) {
+      history.reported = entry;
+    }
     // The first write to a process keeps no history, so its entries may have been crossed too.
     boolean refilling = before != null && before.isWrittenBySsyncd() && !tables.isWritten();
     if (base != null && (refilling || mayHaveBeenRecreated(entry, base))) {
@@ -215,6 +219,7 @@ final class ConflictResolver {
       history.reported = old;
     }
     history.barrier = barrier;
+    lastBarrierNeeded = barrier;
     onServerChanged(key, old, after, config.nowMs());
   }
 
@@ -276,12 +281,12 @@ final class ConflictResolver {
   }
 
   /**
-   * Encodes the corrections for which there is space, and returns whether there were any.
+   * Encodes the corrections for which there is space.
    *
-   * @param barrier the barrier that will confirm them
+   * @param barrier the next barrier, which will confirm them
+   * @return whether any write waits for that barrier
    */
   boolean writeCorrections(PeerEncoder to, long barrier, boolean duringRead) {
-    boolean any = false;
     for (Iterator<StickEntry> each = corrections.values().iterator();
         each.hasNext() && to.hasSpace(); ) {
       StickEntry reported = each.next();
@@ -298,9 +303,9 @@ final class ConflictResolver {
       if (duringRead) {
         tables.onWrittenDuringRead(key);
       }
-      any = true;
+      lastBarrierNeeded = barrier;
     }
-    return any;
+    return lastBarrierNeeded >= barrier;
   }
 
   /** Repeats the undone moves that left a server which is down. Called twice a second. */

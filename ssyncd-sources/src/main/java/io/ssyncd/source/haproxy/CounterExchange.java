@@ -123,9 +123,9 @@ public final class CounterExchange {
   }
 
   /** Queues a changed or removed key of this balancer's share. Needs the store's monitor. */
-  void onOwnChange(OpaqueKey key) {
+  void onOwnChange(OpaqueKey key, boolean repeatedUse) {
     for (Peer peer : peers.values()) {
-      peer.unsent.add(key);
+      peer.unsent.add(key, repeatedUse);
     }
     timer.runBy(nextSendNanos);
   }
@@ -137,7 +137,7 @@ public final class CounterExchange {
         return false;
       }
       // A request that is in flight may still carry the old count to the other balancers.
-      onOwnChange(key);
+      onOwnChange(key, /* repeatedUse= */ false);
       store.changedSums.add(key);
       return true;
     }
@@ -311,8 +311,9 @@ public final class CounterExchange {
       StickEntry entry =
           StickEntryCodec.readData(key, table.layout(), nowMs - Varint.read(from), from);
       CounterShare share = shares.get(table.id());
+      int keysBefore = store.size();
       if (share != null && store.put(share, entry, 0, nowMs)) {
-        store.changedSums.add(key);
+        store.changedSums.add(key, /* repeatedUse= */ store.size() == keysBefore);
       }
     }
     peer.tables = layouts;

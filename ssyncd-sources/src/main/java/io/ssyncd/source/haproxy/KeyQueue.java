@@ -14,13 +14,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The keys of summed tables that one receiver must get. A full queue loses nothing, because it
- * falls back to a pass over all keys. Changed keys overtake such a pass, so that it does not delay
- * a limit. Guarded by the {@link CounterStore}'s monitor.
+ * falls back to a pass over all keys. Changed keys overtake such a pass, and keys that are counted
+ * repeatedly overtake new ones, so that a flood of addresses does not delay a limit. Guarded by the
+ * {@link CounterStore}'s monitor.
  */
 final class KeyQueue {
   static final int MAX_KEYS = 65_536;
 
   private final Supplier<List<CounterShare>> allShares;
+  private final Set<OpaqueKey> repeated = new LinkedHashSet<>();
   private final Set<OpaqueKey> changed = new LinkedHashSet<>();
   private final Deque<CounterShare> sharesOfPass = new ArrayDeque<>();
   private Iterator<OpaqueKey> keysOfShare = Collections.emptyIterator();
@@ -32,7 +34,14 @@ final class KeyQueue {
   }
 
   void add(OpaqueKey key) {
-    if (changed.size() < MAX_KEYS) {
+    add(key, /* repeatedUse= */ false);
+  }
+
+  void add(OpaqueKey key, boolean repeatedUse) {
+    if (repeatedUse && repeated.size() < MAX_KEYS) {
+      changed.remove(key);
+      repeated.add(key);
+    } else if (changed.size() < MAX_KEYS) {
       changed.add(key);
     } else if (!changed.contains(key)) {
       overflows += passRequested ? 0 : 1;
@@ -48,7 +57,7 @@ final class KeyQueue {
   }
 
   boolean isEmpty() {
-    return changed.isEmpty() && !isInPass();
+    return repeated.isEmpty() && changed.isEmpty() && !isInPass();
   }
 
   boolean isInPass() {
@@ -56,8 +65,8 @@ final class KeyQueue {
   }
 
   @Nullable OpaqueKey poll() {
-    if (!changed.isEmpty()) {
-      Iterator<OpaqueKey> first = changed.iterator();
+    if (!repeated.isEmpty() || !changed.isEmpty()) {
+      Iterator<OpaqueKey> first = (repeated.isEmpty() ? changed : repeated).iterator();
       OpaqueKey key = first.next();
       first.remove();
       return key;
@@ -77,6 +86,7 @@ final class KeyQueue {
   }
 
   NodeStatus.QueueStatus status(String name) {
-    return new NodeStatus.QueueStatus(name, changed.size(), MAX_KEYS, overflows);
+    return new NodeStatus.QueueStatus(
+        name, Math.max(repeated.size(), changed.size()), MAX_KEYS, overflows);
   }
 }

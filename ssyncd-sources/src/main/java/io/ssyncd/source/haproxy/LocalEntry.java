@@ -109,12 +109,15 @@ public record LocalEntry(StickEntry entry, Origin origin) {
     return origin != Origin.MISNAMED && !entry.hasUnknownServer();
   }
 
-  /** Returns whether a client has used the entry after the other one, unnoticed by ssyncd. */
+  /**
+   * Returns whether the entry has a later use than the other one, or its first server, unreported.
+   */
   boolean hasUnreportedUseSince(StickEntry other) {
     return wasUsedAtUnknownTime()
         ? !entry.hasSameDataAs(other)
         : (origin == Origin.READ || origin == Origin.UNREPORTED)
-            && entry.usedMs() > other.usedMs() + TIME_TOLERANCE_MS;
+            && (entry.usedMs() > other.usedMs() + TIME_TOLERANCE_MS
+                || (entry.hasServer() && !other.hasServer()));
   }
 
   boolean hasTime() {

@@ -518,7 +518,8 @@ public final class LocalTables {
     AtomicBoolean missing = new AtomicBoolean();
     forEachUnseen(
         local -> {
-          if (local.entry().isExpiredAt(soonMs)) {
+          // A read omits a blank entry that was erased before, although HAProxy has it.
+          if (local.entry().isExpiredAt(soonMs) || (conflicts != null && local.entry().isBlank())) {
             remove(local.entry().key());
           } else {
             missing.set(true);

@@ -93,7 +93,7 @@ public final class StickEntry {
   }
 
   /** Returns whether the entry has no server and only zeros. */
-  boolean isBlank() {
+  public boolean isBlank() {
     return server.length() == 0 && Arrays.stream(values).allMatch(value -> value == 0);
   }
 

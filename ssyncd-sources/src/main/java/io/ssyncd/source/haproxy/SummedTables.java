@@ -143,8 +143,9 @@ public final class SummedTables {
       entriesShown += mark == read ? 1 : 0;
     }
     boolean changed = used || known == null || !next.hasSameDataAs(known);
+    int keysBefore = share.size();
     if (store.put(share, changed || known == null ? next : known, mark, nowMs) && changed) {
-      exchange.onOwnChange(entry.key());
+      exchange.onOwnChange(entry.key(), /* repeatedUse= */ share.size() == keysBefore);
     }
   }
 
@@ -162,7 +163,7 @@ public final class SummedTables {
               .forEachRemaining(
                   key -> {
                     store.remove(share, key);
-                    exchange.onOwnChange(key);
+                    exchange.onOwnChange(key, /* repeatedUse= */ false);
                   });
         }
       }
