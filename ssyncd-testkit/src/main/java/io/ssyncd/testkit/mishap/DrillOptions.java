@@ -47,6 +47,8 @@ record DrillOptions(
     MISTAKES,
     QUIET,
     NOISY,
+    ACTIVE,
+    ACTIVE_CI,
     LIST
   }
 
@@ -70,6 +72,7 @@ record DrillOptions(
   private static final int DEFAULT_RATE = 1000;
   private static final int DEFAULT_MISHAP_ROUNDS = 50;
   private static final int DEFAULT_HANDOVER_ROUNDS = 10;
+  private static final int DEFAULT_ACTIVE_ROUNDS = 60;
   private static final int DEFAULT_MINUTES = 10;
   private static final Set<String> NAMES =
       Set.of(
@@ -104,9 +107,11 @@ record DrillOptions(
     String onlyText = values.get("--only");
     List<String> only = onlyText == null ? List.of() : List.of(onlyText.split(",", -1));
     int defaultRounds =
-        mode == TestMode.HANDOVERS
-            ? DEFAULT_HANDOVER_ROUNDS
-            : only.isEmpty() ? DEFAULT_MISHAP_ROUNDS : only.size();
+        switch (mode) {
+          case HANDOVERS -> DEFAULT_HANDOVER_ROUNDS;
+          case ACTIVE, ACTIVE_CI -> DEFAULT_ACTIVE_ROUNDS;
+          default -> only.isEmpty() ? DEFAULT_MISHAP_ROUNDS : only.size();
+        };
     String distribution = values.get("--distribution");
     if (values.containsKey("--farms") && mode != TestMode.MISTAKES) {
       throw new IllegalArgumentException("The option --farms needs the mode mistakes.");
@@ -136,7 +141,7 @@ record DrillOptions(
   private static <E extends Enum<E>> E parseEnum(Class<E> type, String word) {
     List<String> words =
         Stream.of(type.getEnumConstants())
-            .map(each -> each.name().toLowerCase(Locale.ROOT))
+            .map(each -> each.name().toLowerCase(Locale.ROOT).replace('_', '-'))
             .toList();
     if (!words.contains(word)) {
       throw new IllegalArgumentException("Expected one of " + words + ", not " + word + ".");
@@ -172,8 +177,8 @@ record DrillOptions(
             .toList();
   }
 
-  /** Returns the number of each round's mistake. The seed and this number determine the mistake. */
-  List<Integer> mistakeNumbers() {
+  /** Returns the number of each round. The seed and this number determine its mistake or faults. */
+  List<Integer> roundNumbers() {
     return selectedTests.isEmpty()
         ? IntStream.rangeClosed(1, rounds).boxed().toList()
         : selectedTests.stream()

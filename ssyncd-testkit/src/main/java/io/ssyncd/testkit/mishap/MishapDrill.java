@@ -6,6 +6,7 @@ import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.PoundProcess;
 import io.ssyncd.testkit.RealPound;
 import io.ssyncd.testkit.UnpackedDistribution;
+import io.ssyncd.testkit.mishap.active.ActiveDrill;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -57,6 +58,10 @@ public final class MishapDrill {
       options.mishaps().forEach(mishap -> System.out.println(mishap.name()));
       return 0;
     }
+    if (options.mode() == DrillOptions.TestMode.ACTIVE
+        || options.mode() == DrillOptions.TestMode.ACTIVE_CI) {
+      return runActiveActive(options);
+    }
     TestRoundPlan plan =
         switch (options.mode()) {
           case HANDOVERS -> planHandoverRounds(options);
@@ -65,17 +70,14 @@ public final class MishapDrill {
           default -> planFaultInjectionRounds(options);
         };
     boolean realPound = !System.getenv().getOrDefault(PoundProcess.REAL_POUND, "").isBlank();
-    Optional<String> obstacle = findMissingPrerequisite(realPound, options.farms());
+    Optional<String> obstacle = findMissingPrerequisite(PROGRAMS, realPound, options.farms());
     if (obstacle.isPresent()) {
       System.err.println("mishap-drill: NOT RUN: " + obstacle.get());
       return UNAVAILABLE;
     }
-    Path home = options.distribution();
     MishapTestbed.TestbedSettings setup =
         new MishapTestbed.TestbedSettings(
-            home == null
-                ? UnpackedDistribution.currentBuild()
-                : UnpackedDistribution.fromDirectory(home),
+            distributionOf(options),
             options.farms(),
             options.promotionGateMode(),
             realPound,
@@ -89,7 +91,7 @@ public final class MishapDrill {
         realPound ? "real" : "simulated",
         setup.distribution().home(),
         setup.directory());
-    createCertificates(setup);
+    createCertificates(setup.distribution(), setup.certificateDirectory());
     boolean passed;
     try (MishapRoundRunner rounds = new MishapRoundRunner(setup)) {
       Runtime.getRuntime().addShutdownHook(new Thread(rounds::close, "remove-testbed"));
@@ -99,37 +101,65 @@ public final class MishapDrill {
         passed = rounds.printSummaryAndCheckAllPassed();
       }
     }
+    return finish(passed, setup.directory());
+  }
+
+  private static int runActiveActive(DrillOptions options)
+      throws IOException, InterruptedException {
+    List<Integer> rounds = options.roundNumbers();
+    Optional<String> obstacle =
+        findMissingPrerequisite(List.of("ip", "iptables-legacy"), false, List.of(FarmKind.HAPROXY));
+    if (obstacle.isPresent()) {
+      System.err.println("mishap-drill: NOT RUN: " + obstacle.get());
+      return UNAVAILABLE;
+    }
+    UnpackedDistribution distribution = distributionOf(options);
+    if (!Files.exists(distribution.home().resolve("deploy/examples/haproxy-active.conf"))) {
+      throw new IllegalArgumentException(distribution.home() + " has no active-active mode.");
+    }
+    Path directory = Files.createTempDirectory("ssyncd-drill");
+    System.out.printf(
+        "mishap-drill: seed %d, HAProxy %s, distribution %s, logs in %s%n",
+        options.seed(), HaproxyProcess.PROGRAM, distribution.home(), directory);
+    createCertificates(distribution, directory.resolve("tls"));
+    boolean timed = options.mode() == DrillOptions.TestMode.ACTIVE;
+    return finish(
+        ActiveDrill.run(distribution, directory, options.seed(), rounds, timed), directory);
+  }
+
+  private static UnpackedDistribution distributionOf(DrillOptions options) {
+    Path home = options.distribution();
+    return home == null
+        ? UnpackedDistribution.currentBuild()
+        : UnpackedDistribution.fromDirectory(home);
+  }
+
+  /** Returns the exit code. The logs are kept only after a failure. */
+  private static int finish(boolean passed, Path logs) {
     if (passed) {
-      ExternalCommand.run(List.of("rm", "-rf", setup.directory().toString())).assertSuccess();
+      ExternalCommand.run(List.of("rm", "-rf", logs.toString())).assertSuccess();
     }
     return passed ? 0 : FAILED;
   }
 
-  private static Optional<String> findMissingPrerequisite(boolean realPound, List<FarmKind> farms) {
+  private static Optional<String> findMissingPrerequisite(
+      List<String> programs, boolean realPound, List<FarmKind> farms) {
     if (!NetworkNamespace.isRunningAsRoot()) {
       return Optional.of("Network namespaces need root.");
     }
     if (farms.contains(FarmKind.HAPROXY) && !HaproxyProcess.isInstalled()) {
       return Optional.of("The program " + HaproxyProcess.PROGRAM + " is not installed.");
     }
-    return PROGRAMS.stream()
+    return programs.stream()
         .filter(program -> ExternalCommand.findExecutable(program).isEmpty())
         .map(program -> "The program " + program + " is not installed.")
         .findFirst()
         .or(() -> realPound ? RealPound.unavailableReason() : Optional.empty());
   }
 
-  private static void createCertificates(MishapTestbed.TestbedSettings settings) {
-    List<String> command =
-        new ArrayList<>(List.of(settings.distribution().ssyncdPath().toString()));
-    command.addAll(
-        List.of(
-            "tls",
-            "init",
-            "--cluster",
-            "ssyncd",
-            "--dir",
-            settings.certificateDirectory().toString()));
+  private static void createCertificates(UnpackedDistribution distribution, Path directory) {
+    List<String> command = new ArrayList<>(List.of(distribution.ssyncdPath().toString()));
+    command.addAll(List.of("tls", "init", "--cluster", "ssyncd", "--dir", directory.toString()));
     for (int number = 1; number <= MishapTestbed.BALANCERS; number++) {
       command.addAll(List.of("--member", "lb" + number));
     }
@@ -152,7 +182,7 @@ public final class MishapDrill {
   }
 
   private static TestRoundPlan planMistakeRounds(DrillOptions options) {
-    List<Integer> numbers = options.mistakeNumbers();
+    List<Integer> numbers = options.roundNumbers();
     MistakeCheck check = new MistakeCheck(options.farms());
     return rounds -> {
       for (int number : numbers) {
