@@ -1,6 +1,7 @@
 package io.ssyncd.testkit.differential;
 
 import java.nio.file.Path;
+import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -18,6 +19,11 @@ import java.util.regex.Pattern;
 final class ConfigFiles {
   /** A table through which the drill sends markers, to learn when earlier changes have arrived. */
   static final String MARKER_TABLE = "marker@";
+
+  /** Ends the name of every summed table. */
+  static final String SUMMED_SUFFIX = "-counters";
+
+  static final String SUMMED_MARKER_TABLE = MARKER_TABLE + SUMMED_SUFFIX;
 
   /** The optional backend. Clients select it by the destination port in the PROXY header. */
   static final Site.Route BLOG = new Site.Route("blog.example", "blog@", 8082);
@@ -74,7 +80,7 @@ final class ConfigFiles {
   }
 
   /** The lines in which a plain peer and an ssyncd member differ. */
-  record Setup(String global, String peers, String httpHold, String tcpHold) {}
+  record Setup(String global, String peers, String httpHold, String tcpHold, boolean sums) {}
 
   /** Returns the name that a table or backend has in this round. */
   String name(String withPlaceholder) {
@@ -92,10 +98,15 @@ final class ConfigFiles {
                 tcp ? setup.tcpHold() : setup.httpHold(),
                 deployment.hasBlog() ? "    use_backend blog@ if { dst_port 8082 }\n" : "");
     String sections =
-        site.sections()
+        (setup.sums() && site.hasSummedLimit()
+                ? Objects.requireNonNull(site.limit()).summedSections()
+                : site.sections())
+            + (setup.sums()
+                ? Sites.summed(MARKER_TABLE, "type integer size 10k expire 1h store gpc0")
+                : "")
             + (deployment.hasBlog() ? BLOG_BACKEND : "")
             + "backend marker@\n"
-            + "    stick-table type integer size 1k expire 1h store gpt0 peers ssyncd\n";
+            + "    stick-table type integer size 10k expire 1h store gpt0 peers ssyncd\n";
     sections =
         SERVERS
             .matcher(sections)

@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /**
  * Three daemons with the guide's settings. The drill takes keepalived's place: it gives the VIP to
@@ -40,13 +41,15 @@ final class Members implements AutoCloseable {
    *
    * @param busyHost whether to omit TLS and lengthen the election timeout
    */
-  Members(Path directory, List<String> haproxySections, boolean busyHost) {
+  Members(Path directory, List<String> haproxySections, boolean active, boolean busyHost) {
     Path tls = createCertificates(directory);
     ClusterSpec spec =
         ClusterSpec.inDirectory(directory)
             .useProductionElectionTimeout()
-            .addConfigLine("cluster.durability = fsync")
-            .addConfigLine("promotion.gate = strict");
+            .addConfigLine("cluster.durability = fsync");
+    if (!active) {
+      spec.addConfigLine("promotion.gate = strict");
+    }
     if (busyHost) {
       spec.electionTimeout(Duration.ofSeconds(2));
     }
@@ -102,6 +105,24 @@ final class Members implements AutoCloseable {
     daemons.awaitLeader();
   }
 
+  boolean isRunning(int index) {
+    return member(index).isAlive();
+  }
+
+  /** Waits for a leader, whether or not it could take a VIP. */
+  Holder awaitLeader() {
+    int index = daemons.members().indexOf(daemons.awaitLeader());
+    return new Holder(index, status(index).required("term").asLong());
+  }
+
+  /** Runs {@code ssyncdctl purge --key} on one member, and repeats it after a temporary failure. */
+  void purge(int index, String key) {
+    ObjectNode request = newRequest("purge").put("key", key);
+    Polling.until(
+        "the purge of " + key,
+        () -> ControlSocketRequests.send(member(index), request).exitCode() == 0);
+  }
+
   Holder awaitHolder() {
     return Polling.untilPresent("a leader whose track file lets it take the VIP", this::findHolder);
   }
@@ -154,17 +175,17 @@ final class Members implements AutoCloseable {
     return ControlSocketRequests.send(member(index), newRequest("status")).result();
   }
 
-  /** Deletes the replicated entries of all tables whose names lack the suffix. */
-  void clearTablesOfOtherRounds(String suffix) {
+  /** Deletes the replicated entries of the selected tables. */
+  void clearTables(Predicate<String> selected) {
     Polling.until(
-        "the deletion of the previous round's tables",
+        "the deletion of the tables' entries",
         () -> {
           TestClusterMember leader = daemons.awaitLeader();
           JsonNode counts =
               status(daemons.members().indexOf(leader)).path("sessions").path("haproxy");
           boolean cleared = true;
           for (String table : (Iterable<String>) counts::fieldNames) {
-            if (!table.endsWith(suffix) && counts.path(table).asInt() > 0) {
+            if (selected.test(table) && counts.path(table).asInt() > 0) {
               ObjectNode request = newRequest("clear").put("kind", "haproxy").put("scope", table);
               cleared &= ControlSocketRequests.send(leader, request).exitCode() == 0;
             }

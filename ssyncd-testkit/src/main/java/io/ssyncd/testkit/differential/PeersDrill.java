@@ -39,20 +39,24 @@ public final class PeersDrill implements AutoCloseable {
    * Prepares a drill, and starts no process.
    *
    * @param directory receives all files; its path must be short enough for Unix sockets
+   * @param active whether clients use all balancers, with {@code haproxy.mode = active-active}
    * @param busyHost whether the members omit TLS and use a longer election timeout
    */
-  public PeersDrill(Path directory, boolean busyHost, PrintStream out) throws IOException {
+  public PeersDrill(Path directory, boolean active, boolean busyHost, PrintStream out)
+      throws IOException {
     this.directory = directory;
     this.busyHost = busyHost;
     this.out = out;
-    this.recipe = Recipe.readFrom(UnpackedDistribution.currentBuild());
+    this.recipe = Recipe.readFrom(UnpackedDistribution.currentBuild(), active);
   }
 
   public static void main(String[] args) throws IOException {
     long seed = ThreadLocalRandom.current().nextInt(1_000_000);
     boolean busyHost = false;
-    int rounds = Sites.ALL.size();
-    List<String> sites = Sites.ALL.stream().map(Site::name).toList();
+    boolean active = List.of(args).contains("--active");
+    List<String> sites =
+        (active ? Sites.ACTIVE_ACTIVE : Sites.ALL).stream().map(Site::name).toList();
+    int rounds = sites.size();
     try {
       for (Iterator<String> words = List.of(args).iterator(); words.hasNext(); ) {
         String word = words.next();
@@ -64,6 +68,7 @@ public final class PeersDrill implements AutoCloseable {
           case "--seed" -> seed = Long.parseLong(valueOf(word, words));
           case "--rounds" -> rounds = Integer.parseInt(valueOf(word, words));
           case "--site" -> sites = List.of(valueOf(word, words).split(",", -1));
+          case "--active" -> {}
           case "--busy-host" -> busyHost = true;
           default -> throw new IllegalArgumentException("There is no option " + word + ".");
         }
@@ -82,7 +87,7 @@ public final class PeersDrill implements AutoCloseable {
     }
     Path directory = Files.createTempDirectory("ssyncd-peers");
     List<String> failures;
-    try (PeersDrill drill = new PeersDrill(directory, busyHost, System.out)) {
+    try (PeersDrill drill = new PeersDrill(directory, active, busyHost, System.out)) {
       Runtime.getRuntime().addShutdownHook(new Thread(drill::close, "remove-testbed"));
       failures = drill.run(seed, rounds, sites);
     }
@@ -111,7 +116,7 @@ public final class PeersDrill implements AutoCloseable {
     List<String> failures = new ArrayList<>();
     for (long seed = firstSeed; seed < firstSeed + rounds; seed++) {
       Site site = Sites.named(sites.get(Math.floorMod(seed, sites.size())));
-      String failure = runRound(Scenario.generate(site, seed));
+      String failure = runRound(Scenario.generate(site, recipe.active(), seed));
       if (!failure.isEmpty()) {
         out.println(failure);
         failures.add(failure);
@@ -131,7 +136,10 @@ public final class PeersDrill implements AutoCloseable {
       testbed = current;
       current.machines.start();
     }
-    Round round = new Round(current, scenario, roundCount);
+    Round round =
+        scenario.active()
+            ? new ActiveRound(current, scenario, roundCount)
+            : new Round(current, scenario, roundCount);
     String problem;
     try {
       round.run();
@@ -195,11 +203,12 @@ public final class PeersDrill implements AutoCloseable {
   }
 
   private String replayCommand(Scenario scenario) {
-    return "SSYNCD_HAPROXY=%s scripts/peers-drill --site %s --seed %d --rounds 1%s --distribution %s"
+    return "SSYNCD_HAPROXY=%s scripts/peers-drill --site %s --seed %d --rounds 1%s%s --distribution %s"
         .formatted(
             HaproxyProcess.PROGRAM,
             scenario.site().name(),
             scenario.seed(),
+            scenario.active() ? " --active" : "",
             busyHost ? " --busy-host" : "",
             UnpackedDistribution.currentBuild().home());
   }

@@ -16,21 +16,32 @@ import java.util.stream.Collectors;
  * @param examples the directory from which the guide copies files to /etc/haproxy
  */
 record Recipe(
-    Path examples, String global, String peers, String httpHold, String tcpHold, String daemon) {
+    Path examples,
+    String global,
+    String peers,
+    String httpHold,
+    String tcpHold,
+    String daemon,
+    boolean active) {
   /** Replaces the hold's limit of a few seconds, which an overloaded host could exceed. */
   private static final long HOLD_LIMIT_MS = DaemonCluster.TIMEOUT.toMillis() / 3;
 
   private static final Pattern TCP_HOLD =
       Pattern.compile(" +tcp-request inspect-delay .*\n +tcp-request content lua\\..*\n");
 
-  static Recipe readFrom(UnpackedDistribution distribution) throws IOException {
+  static Recipe readFrom(UnpackedDistribution distribution, boolean active) throws IOException {
     Path examples = distribution.home().resolve("deploy/examples");
-    List<String> config = Files.readAllLines(examples.resolve("haproxy.cfg"));
+    List<String> config =
+        Files.readAllLines(examples.resolve(active ? "haproxy-active.cfg" : "haproxy.cfg"));
     String hold =
-        section(config, "frontend www").replaceAll("(?m)^ *(bind|default_backend) .*\n", "");
+        section(config, "frontend www")
+            .replaceAll("(?m)^ *(bind|default_backend) .*\n", "")
+            // The sites bring their own limits.
+            .replaceAll("(?m)^ *http-request (track-sc0|set-var\\(txn.others\\)|deny) .*\n", "");
     String tcpHold = hold.contains("tcp-request") ? hold : readTcpHold(distribution);
     String daemon =
-        Files.readAllLines(examples.resolve("haproxy-tables.conf")).stream()
+        Files.readAllLines(examples.resolve(active ? "haproxy-active.conf" : "haproxy-tables.conf"))
+            .stream()
             .dropWhile(line -> !line.strip().equals("haproxy {"))
             .takeWhile(line -> !line.strip().equals("}"))
             .collect(Collectors.joining("\n", "", "\n}"));
@@ -41,7 +52,12 @@ record Recipe(
         hold,
         tcpHold,
         // A release that requires a list of tables gets one that selects all of them.
-        daemon.strip().replaceAll("(?m)^ *tables = .*", "tables = [\"*\"]"));
+        daemon
+            .strip()
+            .replaceAll("(?m)^ *tables = .*", "tables = [\"*\"]")
+            .replaceAll(
+                "summed-tables = .*", "summed-tables = [\"*" + ConfigFiles.SUMMED_SUFFIX + "\"]"),
+        active);
   }
 
   private static String readTcpHold(UnpackedDistribution distribution) throws IOException {

@@ -14,15 +14,15 @@ import java.util.stream.Collectors;
  * Runs one scenario in both setups, step by step. The plain peers' VIP follows ssyncd's, so that
  * both setups always serve from the same version of the configuration.
  */
-final class Round {
-  private final Testbed testbed;
-  private final Members members;
+sealed class Round permits ActiveRound {
+  final Testbed testbed;
+  final Members members;
   private final Scenario scenario;
-  private final Site site;
-  private final ConfigFiles files;
-  private final Clients clients;
-  private final String markerTable;
-  private final List<Deployment> deployments;
+  final Site site;
+  final ConfigFiles files;
+  final Clients clients;
+  final String markerTable;
+  final List<Deployment> deployments;
   private final List<String> history = new ArrayList<>();
   private final long startNanos = System.nanoTime();
   private Members.Holder holder = new Members.Holder(0, 0);
@@ -37,7 +37,7 @@ final class Round {
     this.scenario = scenario;
     this.site = scenario.site();
     this.files = new ConfigFiles(site, "_" + number, testbed.machines, testbed.certificate);
-    this.clients = new Clients(testbed, site, files);
+    this.clients = new Clients(testbed, scenario, files);
     this.markerTable = files.name(ConfigFiles.MARKER_TABLE);
     this.deployments = new ArrayList<>(Collections.nCopies(Testbed.BALANCERS, scenario.initial()));
   }
@@ -59,7 +59,7 @@ final class Round {
     startBalancers();
     for (Step step : scenario.steps()) {
       followVip();
-      note("lb" + (holder.index() + 1) + " serves: " + step);
+      note("lb" + (holder.index() + 1) + (scenario.active() ? " leads: " : " serves: ") + step);
       int compared = comparisons().size();
       execute(step);
       long plainFailures =
@@ -95,16 +95,34 @@ final class Round {
         });
     members.startMissing();
     awaitCurrentServers();
-    members.clearTablesOfOtherRounds(files.name("@"));
+    members.clearTables(table -> !table.endsWith(files.name("@")));
     members.awaitHealthy();
-    holder = members.awaitHolder();
+    holder = awaitHolder();
     firstHolder = holder.index();
     awaitPlainPeers();
   }
 
-  private void execute(Step step) throws IOException {
+  Members.Holder awaitHolder() {
+    return members.awaitHolder();
+  }
+
+  boolean serves(int index) {
+    return index == holder.index();
+  }
+
+  void onUnplannedElection() {
+    clients.forgetUncommitted();
+  }
+
+  void execute(Step step) throws IOException {
     if (step instanceof Step.Traffic traffic) {
-      clients.visit(holder.index(), hasBlog(), new Random(traffic.seed()));
+      Random random = new Random(traffic.seed());
+      List<Integer> serving = List.of(holder.index());
+      clients.sendReturning(serving, hasBlog(), random);
+      clients.logIn(serving, hasBlog(), random);
+      if (site.limit() != null) {
+        clients.sendLimitedRequests(serving, random, () -> {});
+      }
       awaitReplication();
     } else if (step instanceof Step.Reload reload) {
       int index = (holder.index() + reload.offset()) % Testbed.BALANCERS;
@@ -120,7 +138,7 @@ final class Round {
       awaitCurrentServers();
     } else if (step instanceof Step.SetEntries set) {
       clients.awaitEndOfHold(holder.index());
-      clients.setEntries(holder.index(), new Random(set.seed()));
+      clients.setEntries(List.of(holder.index()), new Random(set.seed()));
       awaitReplication();
     } else if (step instanceof Step.ClearEntries clear) {
       clients.awaitEndOfHold(holder.index());
@@ -144,12 +162,12 @@ final class Round {
 
   /** Returns whether the leader is unchanged. An overloaded host can cause an election. */
   private boolean followVip() {
-    Members.Holder current = members.awaitHolder();
+    Members.Holder current = awaitHolder();
     if (current.equals(holder)) {
       return true;
     }
     note("Unplanned election: " + current);
-    clients.forgetUncommitted();
+    onUnplannedElection();
     holder = current;
     return false;
   }
@@ -169,7 +187,7 @@ final class Round {
             balancer.reload();
           }
         };
-    if (underTraffic && index == holder.index()) {
+    if (underTraffic && serves(index)) {
       Set<Integer> stableMachines =
           previous.machines().stream()
               .filter(machine -> next.machines().contains(machine))
@@ -190,18 +208,22 @@ final class Round {
     return balancers;
   }
 
-  private void clearSessions(Random random) throws IOException {
+  List<String> stickyTables(Balancer balancer) throws IOException {
     Site.Limit limit = site.limit();
+    return balancer.tables().stream()
+        .filter(table -> !table.equals(markerTable))
+        .filter(table -> limit == null || !table.equals(files.name(limit.table())))
+        .toList();
+  }
+
+  private void clearSessions(Random random) throws IOException {
     for (Balancer balancer : balancersToClear(false)) {
-      for (String table : balancer.tables()) {
-        if (!table.equals(markerTable)
-            && (limit == null || !table.equals(files.name(limit.table())))) {
-          balancer.run("clear table " + table);
-        }
+      for (String table : stickyTables(balancer)) {
+        balancer.run("clear table " + table);
       }
     }
     clients.forgetSessions();
-    clients.logIn(holder.index(), hasBlog(), random);
+    clients.logIn(List.of(holder.index()), hasBlog(), random);
     awaitReplication();
   }
 
@@ -233,7 +255,7 @@ final class Round {
     if (wholeHost) {
       testbed.onBothSetups(balancers -> balancers.get(holder.index()).close());
     }
-    holder = members.awaitHolder();
+    holder = awaitHolder();
   }
 
   private void boot() throws IOException {
@@ -252,7 +274,7 @@ final class Round {
     members.awaitAllJoined();
   }
 
-  private void awaitCurrentServers() throws IOException {
+  void awaitCurrentServers() throws IOException {
     boolean usesDns = site.has(Site.Trait.DNS);
     String dnsBackend = usesDns ? files.name(site.routes().get(0).backend()) : "";
     for (Balancer balancer : testbed.runningBalancers()) {
@@ -266,8 +288,12 @@ final class Round {
     }
   }
 
+  String nextMarker() {
+    return Integer.toString(++lastMarker);
+  }
+
   private String setMarker(Balancer balancer) throws IOException {
-    String key = Integer.toString(++lastMarker);
+    String key = nextMarker();
     balancer.run("set table " + markerTable + " key " + key + " data.gpt0 1");
     return key;
   }
@@ -283,7 +309,7 @@ final class Round {
    * HAProxy sends the updates of its tables in turns, so one marker can overtake earlier changes. A
    * second marker, set after the first has arrived, cannot.
    */
-  private void awaitPlainPeers() throws IOException {
+  void awaitPlainPeers() throws IOException {
     for (Balancer peer : testbed.plain) {
       Polling.until(
           "the resync of the plain peer " + peer.address(),
@@ -325,7 +351,7 @@ final class Round {
    * Waits until no change is too new to survive the loss of the leader's HAProxy. ssyncd collects
    * counters for a second, and finds deletions only in its periodic read.
    */
-  private void awaitEverythingCommitted() throws IOException {
+  void awaitEverythingCommitted() throws IOException {
     String marker = awaitMarkersCommitted();
     if (hasUncommittedDeletions) {
       testbed.ssyncd.get(holder.index()).clearEntry(markerTable, marker);

@@ -7,27 +7,30 @@ import java.util.List;
 import java.util.Random;
 import java.util.SplittableRandom;
 
-/** The steps of one round, which depend only on the site and the seed. */
-record Scenario(Site site, long seed, Deployment initial, List<Step> steps) {
+/** The steps of one round, which depend only on the site, the mode and the seed. */
+record Scenario(Site site, boolean active, long seed, Deployment initial, List<Step> steps) {
   private static final int EPISODES = 3;
 
-  static Scenario generate(Site site, long seed) {
+  static Scenario generate(Site site, boolean active, long seed) {
     // The first numbers of Random are similar for consecutive seeds.
     Random random = new Random(new SplittableRandom(seed).nextLong());
     Deployment initial = Deployment.initial(site, random.nextBoolean());
-    return new Scenario(site, seed, initial, new Generator(site, random, initial).generate());
+    return new Scenario(
+        site, active, seed, initial, new Generator(site, active, random, initial).generate());
   }
 
   private static final class Generator {
     private final Site site;
+    private final boolean active;
     private final Random random;
     private final List<Step> steps = new ArrayList<>();
     private Deployment deployment;
     private int downMachine;
     private boolean hasCrashed;
 
-    Generator(Site site, Random random, Deployment initial) {
+    Generator(Site site, boolean active, Random random, Deployment initial) {
       this.site = site;
+      this.active = active;
       this.random = random;
       this.deployment = initial;
     }
@@ -36,6 +39,9 @@ record Scenario(Site site, long seed, Deployment initial, List<Step> steps) {
     List<Step> generate() {
       addTraffic();
       for (int i = 0; i < EPISODES; i++) {
+        if (active) {
+          addRace();
+        }
         addOperatorCommand();
         switch (random.nextInt(10)) {
           case 0, 1, 2, 3 -> addRollout();
@@ -47,6 +53,22 @@ record Scenario(Site site, long seed, Deployment initial, List<Step> steps) {
       addOperatorCommand();
       addFailover();
       return List.copyOf(steps);
+    }
+
+    private void addRace() {
+      // Balancers fill a template's slots in different orders, so a name is not one machine.
+      if (site.has(Site.Trait.DNS)) {
+        return;
+      }
+      int choice = random.nextInt(4);
+      int machine = deployment.machines().get(random.nextInt(deployment.servers().size()));
+      if (choice == 0 && machine != downMachine) {
+        steps.add(new Step.ShortOutage(machine, random.nextLong()));
+      } else if (choice == 1 && !site.has(Site.Trait.DERIVED_KEY)) {
+        steps.add(new Step.Purge(random.nextLong()));
+      } else if (choice == 2) {
+        steps.add(new Step.Conflict(random.nextLong()));
+      }
     }
 
     private void addTraffic() {
@@ -68,7 +90,7 @@ record Scenario(Site site, long seed, Deployment initial, List<Step> steps) {
     private void addReload() {
       int offset = Math.max(0, random.nextInt(5) - 2);
       steps.add(new Step.Reload(offset, random.nextInt(3) == 0, chooseUnderTraffic()));
-      if (offset == 0) {
+      if (offset == 0 || active) {
         addTraffic();
       }
     }

@@ -1,6 +1,7 @@
 package io.ssyncd.testkit.differential;
 
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +34,9 @@ record Site(
     /** The servers come from DNS, so a new process cannot serve clients until it has resolved. */
     DNS,
     /** HAProxy checks the limit before the hold, so limited clients stay away during a reload. */
-    LIMIT_PRECEDES_HOLD
+    LIMIT_PRECEDES_HOLD,
+    /** The sticky table's key is neither the client's address nor its whole session key. */
+    DERIVED_KEY
   }
 
   /** A request for {@code host} must reach a server of {@code backend} on {@code port}. */
@@ -45,9 +48,24 @@ record Site(
    * @param fields the data that {@code set table} changes to ban or unban a client
    * @param countsRequests false if only {@code set table} changes the count
    * @param byAddress whether the key is the client's address instead of its session key
+   * @param summedSections replaces the site's sections on active-active balancers, and keeps the
+   *     count in {@link #summedTable}; empty if the limit's table stores only tags
    */
-  record Limit(String table, List<String> fields, boolean countsRequests, boolean byAddress) {
+  record Limit(
+      String table,
+      List<String> fields,
+      boolean countsRequests,
+      boolean byAddress,
+      String summedSections) {
     static final int ALLOWED = 5;
+
+    Limit(String table, List<String> fields, boolean countsRequests, boolean byAddress) {
+      this(table, fields, countsRequests, byAddress, "");
+    }
+
+    String summedTable() {
+      return table + ConfigFiles.SUMMED_SUFFIX;
+    }
   }
 
   /** Returns a site with four servers, 48 clients and the single backend {@code shop@}. */
@@ -67,6 +85,17 @@ record Site(
 
   Site withLimit(Limit newLimit) {
     return new Site(name, sections, routes, traits, servers, clients, keyLength, newLimit);
+  }
+
+  Site withSummedSections(String summedSections) {
+    Limit old = Objects.requireNonNull(limit);
+    return withLimit(
+        new Limit(
+            old.table(), old.fields(), old.countsRequests(), old.byAddress(), summedSections));
+  }
+
+  boolean hasSummedLimit() {
+    return limit != null && !limit.summedSections().isEmpty();
   }
 
   boolean has(Trait trait) {

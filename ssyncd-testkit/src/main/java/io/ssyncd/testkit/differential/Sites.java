@@ -1,5 +1,6 @@
 package io.ssyncd.testkit.differential;
 
+import static io.ssyncd.testkit.differential.Site.Trait.DERIVED_KEY;
 import static io.ssyncd.testkit.differential.Site.Trait.DNS;
 import static io.ssyncd.testkit.differential.Site.Trait.FOUR_THREADS;
 import static io.ssyncd.testkit.differential.Site.Trait.IPV6;
@@ -9,6 +10,7 @@ import static io.ssyncd.testkit.differential.Site.Trait.TCP;
 import static io.ssyncd.testkit.differential.Site.Trait.TLS;
 
 import java.util.List;
+import java.util.stream.Stream;
 
 /** The configurations under test. Each starts inside the peers section. */
 final class Sites {
@@ -55,11 +57,15 @@ final class Sites {
           sticky("tcp-source", "type ip $SIZE expire 8h", "stick on src", TCP),
           sticky("ipv6-source", "type ipv6 $SIZE expire 30m", "stick on src", IPV6),
           sticky(
-              "integer-tenant", "type integer $SIZE expire 1d", "stick on req.hdr_val(X-Tenant)"),
+              "integer-tenant",
+              "type integer $SIZE expire 1d",
+              "stick on req.hdr_val(X-Tenant)",
+              DERIVED_KEY),
           sticky(
               "binary-token-hash",
               "type binary len 20 $SIZE expire 2h",
-              "stick on req.hdr(X-Api-Key),sha1"),
+              "stick on req.hdr(X-Api-Key),sha1",
+              DERIVED_KEY),
           sticky("url-parameter-without-expire", "type string len 32 $SIZE", "stick on urlp(sid)"),
           sticky(
               "learned-cookie-nopurge",
@@ -68,7 +74,8 @@ final class Sites {
           sticky(
                   "truncated-keys-by-address",
                   "type string len 24 $SIZE expire 30m srvkey addr",
-                  "stick on req.cook(SID)")
+                  "stick on req.cook(SID)",
+                  DERIVED_KEY)
               .withScale(4, 48, 60),
           sharedTable("shared-table-same-names", "web"),
           sharedTable("shared-table-other-names", "tls"),
@@ -110,7 +117,16 @@ final class Sites {
                           stick-table type ip $SIZE expire 1h store http_req_rate(1h),conn_cur peers ssyncd
                       """
                       + COOKIE_BACKEND)
-              .withLimit(new Site.Limit("rates@", List.of("http_req_rate"), true, true)),
+              .withLimit(new Site.Limit("rates@", List.of("http_req_rate"), true, true))
+              .withSummedSections(
+                  FRONTEND
+                      + """
+                          http-request track-sc0 src table rates@-counters if { path_beg /search }
+                          http-request set-var(txn.others) src,table_http_req_rate(rates@-counters.others)
+                          http-request deny deny_status 429 if { sc_http_req_rate(0),add(txn.others) gt 5 }
+                      """
+                      + summed("rates@", "type ip $SIZE expire 1h store http_req_rate(1h),conn_cur")
+                      + COOKIE_BACKEND),
           Site.of(
                   "automatic-ban",
                   FRONTEND
@@ -124,7 +140,21 @@ final class Sites {
                       + COOKIE_BACKEND,
                   IPV6,
                   FOUR_THREADS)
-              .withLimit(new Site.Limit("abuse@", List.of("gpc0", "http_req_rate"), true, true)),
+              .withLimit(new Site.Limit("abuse@", List.of("gpc0", "http_req_rate"), true, true))
+              .withSummedSections(
+                  FRONTEND
+                      + """
+                          http-request track-sc0 src table abuse@-counters if { path_beg /search }
+                          http-request set-var(txn.bans) src,table_gpc0(abuse@-counters.others)
+                          http-request set-var(txn.others) src,table_http_req_rate(abuse@-counters.others)
+                          http-request deny if { sc_get_gpc0(0),add(txn.bans) gt 0 }
+                          http-request deny if { sc_http_req_rate(0),add(txn.others) gt 5 } { sc_inc_gpc0(0) gt 0 }
+                      """
+                      + summed(
+                          "abuse@",
+                          "type ipv6 $SIZE expire 1h store"
+                              + " gpc0,http_req_rate(1h),http_err_rate(10s),bytes_out_rate(1m)")
+                      + COOKIE_BACKEND),
           Site.of(
                   "ban-list-without-expire",
                   FRONTEND
@@ -146,7 +176,19 @@ final class Sites {
                           stick on req.hdr(X-Api-Key)
                           $SERVERS web 8080
                       """)
-              .withLimit(new Site.Limit("shop@", List.of("http_req_cnt"), true, false)),
+              .withLimit(new Site.Limit("shop@", List.of("http_req_cnt"), true, false))
+              .withSummedSections(
+                  FRONTEND
+                      + """
+                      backend shop@
+                          stick-table type string len 40 $SIZE expire 24h peers ssyncd
+                          http-request track-sc1 req.hdr(X-Api-Key) table shop@-counters if { path_beg /search }
+                          http-request set-var(txn.others) req.hdr(X-Api-Key),table_http_req_cnt(shop@-counters.others)
+                          http-request deny deny_status 429 if { sc_http_req_cnt(1),add(txn.others) gt 5 }
+                          stick on req.hdr(X-Api-Key)
+                          $SERVERS web 8080
+                      """
+                      + summed("shop@", "type string len 40 $SIZE expire 24h store http_req_cnt")),
           Site.of(
                   "tcp-ban-list",
                   FRONTEND
@@ -161,15 +203,56 @@ final class Sites {
                       """,
                   TCP,
                   LIMIT_PRECEDES_HOLD)
-              .withLimit(new Site.Limit("bans@", List.of("gpc0"), false, true)));
+              .withLimit(new Site.Limit("bans@", List.of("gpc0"), false, true))
+              .withSummedSections(
+                  FRONTEND
+                      + """
+                          tcp-request session reject if { src,table_gpc0(bans@-counters) gt 0 }
+                          tcp-request session reject if { src,table_gpc0(bans@-counters.others) gt 0 }
+                      backend shop@
+                          stick-table type ip $SIZE expire 30m peers ssyncd
+                          stick on src
+                          $SERVERS db 8080
+                      """
+                      + summed("bans@", "type ip $SIZE expire 1d store gpc0")));
+
+  /** In the further site, every request refreshes the entry that holds the client's ban. */
+  static final List<Site> ACTIVE_ACTIVE =
+      Stream.concat(
+              ALL.stream(),
+              Stream.of(
+                  Site.of(
+                          "tracked-ban-list",
+                          FRONTEND
+                              + """
+                                  http-request track-sc0 src table bans@ if { path_beg /search }
+                                  http-request deny if { sc_get_gpt0(0) gt 0 }
+                              backend bans@
+                                  stick-table type ip $SIZE expire 1h store gpt0 peers ssyncd
+                              """
+                              + COOKIE_BACKEND)
+                      .withLimit(new Site.Limit("bans@", List.of("gpt0"), false, true))))
+          .toList();
 
   private Sites() {}
 
   static Site named(String name) {
-    return ALL.stream()
+    return ACTIVE_ACTIVE.stream()
         .filter(site -> site.name().equals(name))
         .findFirst()
         .orElseThrow(() -> new IllegalArgumentException("There is no site named " + name + "."));
+  }
+
+  /** Declares a summed table, and the table for the other balancers' sums. */
+  static String summed(String table, String arguments) {
+    return """
+    backend %1$s
+        stick-table %2$s peers ssyncd
+    backend %1$s.others
+        stick-table %3$s peers ssyncd
+    """
+        .formatted(
+            table + ConfigFiles.SUMMED_SUFFIX, arguments, arguments.replace(",conn_cur", ""));
   }
 
   private static Site sticky(String name, String table, String rules, Site.Trait... traits) {

@@ -1,6 +1,9 @@
 package io.ssyncd.testkit.differential;
 
-/** One event of a scenario. {@code toString} is its line in the history of a failed round. */
+/**
+ * One event of a scenario. In active-active mode, the leader stands for the VIP's holder. {@code
+ * toString} is its line in the history of a failed round.
+ */
 sealed interface Step {
   /** All clients return. New clients log in, and some others log in again on another server. */
   record Traffic(long seed) implements Step {}
@@ -45,6 +48,15 @@ sealed interface Step {
 
   /** The operator clears the sticky tables, and all clients log in again. */
   record ClearSessions(long seed) implements Step {}
+
+  /** The operator purges some sticky clients while they send requests. Active-active only. */
+  record Purge(long seed) implements Step {}
+
+  /** Clients log in on all balancers at once, each time on another server. Active-active only. */
+  record Conflict(long seed) implements Step {}
+
+  /** A machine fails right after clients have logged in on it, and recovers. Active-active only. */
+  record ShortOutage(int machine, long seed) implements Step {}
 
   /** Moves the VIP to the standby at the given offset, as {@code ssyncdctl switch} does. */
   record Handover(int offset) implements Step {}

@@ -53,7 +53,7 @@ final class Testbed implements AutoCloseable {
           new Balancer(
               home,
               network + (FIRST_PLAIN_HOST + i),
-              new ConfigFiles.Setup(global, peers.toString(), "", "")));
+              new ConfigFiles.Setup(global, peers.toString(), "", "", /* sums= */ false)));
 
       Path chroot = directory.resolve("haproxy" + (i + 1));
       ssyncd.add(
@@ -64,7 +64,8 @@ final class Testbed implements AutoCloseable {
                   recipe.relocate(recipe.global(), chroot),
                   recipe.relocate(recipe.peers(), chroot),
                   recipe.httpHold(),
-                  recipe.tcpHold())));
+                  recipe.tcpHold(),
+                  recipe.active())));
       allowEveryoneToEnter(chroot);
       recipe.installHold(chroot);
       if (recipe.needsChrootLink()) {
@@ -72,7 +73,7 @@ final class Testbed implements AutoCloseable {
       }
       daemonSections.add(recipe.relocate(recipe.daemon(), chroot));
     }
-    members = new Members(directory, daemonSections, busyHost);
+    members = new Members(directory, daemonSections, recipe.active(), busyHost);
     Path tls = directory.resolve("tls");
     certificate =
         Files.writeString(

@@ -9,13 +9,16 @@ import org.junit.jupiter.api.Test;
 class ScenarioTest {
   private static final List<Scenario> HUNDRED_ROUNDS =
       IntStream.range(0, 100)
-          .mapToObj(seed -> Scenario.generate(Sites.ALL.get(seed % Sites.ALL.size()), seed))
+          .mapToObj(
+              seed ->
+                  Scenario.generate(Sites.ALL.get(seed % Sites.ALL.size()), seed % 2 == 0, seed))
           .toList();
 
   @Test
   void siteAndSeedDetermineTheScenario() {
     for (Scenario scenario : HUNDRED_ROUNDS) {
-      assertThat(Scenario.generate(scenario.site(), scenario.seed())).isEqualTo(scenario);
+      assertThat(Scenario.generate(scenario.site(), scenario.active(), scenario.seed()))
+          .isEqualTo(scenario);
     }
   }
 

@@ -18,22 +18,38 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A short run of {@code scripts/peers-drill}. Its seeds are fixed, so that CI is reproducible. */
-@Tag("share-21")
 @ExtendWith(ShowsLogsOnFailure.class)
 class PlainPeersComparisonTest {
   private static final List<String> SITES =
       List.of(
           "tls-host-routing", "shared-table-other-names", "200-servers-long-keys", "rate-limit");
 
+  private static final List<String> ACTIVE_SITES =
+      List.of("rate-limit", "tracked-ban-list", "shared-table-other-names");
+
   @Test
+  @Tag("share-21")
   @Timeout(360)
   void treatsNoClientWorseThanPlainPeers(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
+      throws IOException {
+    assertRoundsPass(directory, /* active= */ false, SITES);
+  }
+
+  @Test
+  @Tag("share-22")
+  @Timeout(360)
+  void treatsNoClientWorseThanPlainPeersWhileAllBalancersServe(
+      @TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory) throws IOException {
+    assertRoundsPass(directory, /* active= */ true, ACTIVE_SITES);
+  }
+
+  private static void assertRoundsPass(Path directory, boolean active, List<String> sites)
       throws IOException {
     assumeTrue(HaproxyProcess.isInstalled(), "HAProxy is not installed");
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "HAProxy's chroot needs root");
 
-    try (PeersDrill drill = new PeersDrill(directory, /* busyHost= */ false, System.out)) {
-      assertThat(drill.run(0, SITES.size(), SITES)).isEmpty();
+    try (PeersDrill drill = new PeersDrill(directory, active, /* busyHost= */ false, System.out)) {
+      assertThat(drill.run(0, sites.size(), sites)).isEmpty();
     }
   }
 }
