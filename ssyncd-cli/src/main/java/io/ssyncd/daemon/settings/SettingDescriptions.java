@@ -380,8 +380,8 @@ final class SettingDescriptions {
         "Sets how long a hook may run before ssyncd kills it and its child processes.");
     describeKey(
         "metrics.listen",
-        "Sets the address on which to serve Prometheus metrics and the status page. The value off"
-            + " disables both.");
+        "Sets the address on which to serve Prometheus metrics, the status page and /ready. The"
+            + " value off disables them.");
   }
 
   private static String describeWhenHookRuns(HookEvent event) {
