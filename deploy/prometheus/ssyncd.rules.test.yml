@@ -139,3 +139,49 @@ tests:
               description: >-
                 A failover to this member would lose all newer writes. Run `ssyncdctl status` on this member
                 and on the leader for the reason.
+
+  - name: a balancer is withdrawn
+    interval: 1m
+    input_series:
+      - { series: 'ssyncd_balancer_serving{job="ssyncd", instance="lb1", member="lb2"}', values: "1 0x9 1x5" }
+      - { series: 'ssyncd_balancer_serving{job="ssyncd", instance="lb2", member="lb2"}', values: "1 0x9 1x5" }
+      # Only lb3 has a stale view of lb1.
+      - { series: 'ssyncd_balancer_serving{job="ssyncd", instance="lb1", member="lb1"}', values: "1x16" }
+      - { series: 'ssyncd_balancer_serving{job="ssyncd", instance="lb3", member="lb1"}', values: "0x16" }
+    alert_rule_test:
+      - alertname: SsyncdBalancerWithdrawn
+        eval_time: 5m
+      - alertname: SsyncdBalancerWithdrawn
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: ssyncd, member: lb2 }
+            exp_annotations:
+              summary: "lb2: the balancer is withdrawn, so the others carry its clients"
+              description: >-
+                Run `ssyncdctl status` for the reason, or `ssyncdctl maintenance off` on that balancer.
+      - alertname: SsyncdBalancerWithdrawn
+        eval_time: 12m
+
+  - name: a balancer lags, and then the quorum is lost
+    interval: 30s
+    input_series:
+      - { series: 'ssyncd_quorum{job="ssyncd", instance="lb1"}', values: "1x9 0x10" }
+      - { series: 'ssyncd_balancer_lag_seconds{job="ssyncd", instance="lb1", member="lb2"}', values: "0 4x19" }
+      - { series: 'ssyncd_balancer_lag_seconds{job="ssyncd", instance="lb2", member="lb2"}', values: "0 3x19" }
+      # Only lb3 has a stale view of lb1.
+      - { series: 'ssyncd_balancer_lag_seconds{job="ssyncd", instance="lb1", member="lb1"}', values: "0x20" }
+      - { series: 'ssyncd_balancer_lag_seconds{job="ssyncd", instance="lb3", member="lb1"}', values: "9x20" }
+    alert_rule_test:
+      - alertname: SsyncdBalancerLags
+        eval_time: 1m
+      - alertname: SsyncdBalancerLags
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: ssyncd, member: lb2 }
+            exp_annotations:
+              summary: "lb2: the balancer lags by 3s"
+              description: >-
+                New clients that also use another balancer can reach different servers. Check this host's load and its
+                connection to the leader, or withdraw it with `ssyncdctl maintenance on`.
+      - alertname: SsyncdBalancerLags # SsyncdNoQuorum covers this case
+        eval_time: 8m
