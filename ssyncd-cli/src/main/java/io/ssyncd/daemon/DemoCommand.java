@@ -30,20 +30,23 @@ final class DemoCommand implements Callable<Integer> {
 
   @Parameters(
       arity = "0..1",
-      paramLabel = "pound|haproxy",
+      paramLabel = "pound|haproxy|active",
       description =
           "With haproxy, the demo uses real HAProxy processes, also restarts everything, and"
-              + " compares ssyncd with HAProxy's own peers.")
+              + " compares ssyncd with HAProxy's own peers. With active, all of them serve at once,"
+              + " and the demo compares rate limits and conflicts. That takes about 30 seconds.")
   private String proxy = "pound";
 
   @Override
   public Integer call() throws IOException, InterruptedException {
     return switch (proxy.toLowerCase(Locale.ROOT)) {
       case "pound" -> new Demo(System.out).run();
-      case "haproxy" -> new HaproxyDemo(System.out).run();
+      case "haproxy" -> new HaproxyDemo(System.out).runFailover();
+      case "active" -> new HaproxyDemo(System.out).runActiveActive();
       default ->
           throw new ParameterException(
-              Objects.requireNonNull(spec).commandLine(), "the demo supports pound and haproxy");
+              Objects.requireNonNull(spec).commandLine(),
+              "the demo supports pound, haproxy and active");
     };
   }
 }

@@ -33,22 +33,20 @@ final class DemoHaproxy {
    * @param directory is named after the balancer
    * @param port the frontend's port on 127.0.0.2; the member uses the same port on 127.0.0.1
    * @param otherPeers the peers' sockets by name
+   * @param rules the rest of the section {@code listen shop}, and any further sections
    */
-  DemoHaproxy(Path directory, int port, Map<String, Path> otherPeers, List<Integer> backendPorts)
+  DemoHaproxy(Path directory, int port, Map<String, Path> otherPeers, String rules)
       throws IOException {
     this.directory = Files.createDirectories(directory);
     this.frontend = new InetSocketAddress("127.0.0.2", port);
     StringBuilder peers = new StringBuilder();
     otherPeers.forEach(
         (name, socket) -> peers.append("  server %s '%s'\n".formatted(name, socket)));
-    StringBuilder servers = new StringBuilder();
-    backendPorts.forEach(
-        each -> servers.append("  server web%1$d 127.0.0.1:%1$d\n".formatted(each)));
     Files.writeString(
         directory.resolve("haproxy.cfg"),
         """
         global
-          maxconn 200
+          maxconn 400
           localpeer %1$s
           stats socket '%2$s/stats.sock' level admin
         defaults
@@ -68,7 +66,7 @@ final class DemoHaproxy {
         %6$s
         """
             .formatted(
-                directory.getFileName(), directory, peerSocket(directory), peers, port, servers));
+                directory.getFileName(), directory, peerSocket(directory), peers, port, rules));
   }
 
   static Path peerSocket(Path directory) {
@@ -111,17 +109,25 @@ final class DemoHaproxy {
 
   /** Sends one HTTP request with the client's cookie, and returns the backend that responded. */
   String request(int client) throws IOException {
+    return backendOf(get("/", "customer-" + client));
+  }
+
+  static String backendOf(String response) throws IOException {
+    return response
+        .lines()
+        .filter(line -> line.startsWith("backend:"))
+        .findFirst()
+        .orElseThrow(() -> new IOException("No backend responded: " + response));
+  }
+
+  /** Sends one HTTP request, and returns the whole response. Thread-safe. */
+  String get(String path, String cookie) throws IOException {
     try (Socket socket = new Socket()) {
       socket.connect(frontend, CLIENT_TIMEOUT_MS);
       socket.setSoTimeout(CLIENT_TIMEOUT_MS);
-      String request = "GET / HTTP/1.0\r\nCookie: SID=customer-" + client + "\r\n\r\n";
+      String request = "GET " + path + " HTTP/1.0\r\nCookie: SID=" + cookie + "\r\n\r\n";
       socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
-      String response = readAll(socket.getInputStream());
-      return response
-          .lines()
-          .filter(line -> line.startsWith("backend:"))
-          .findFirst()
-          .orElseThrow(() -> new IOException("No backend responded: " + response));
+      return readAll(socket.getInputStream());
     }
   }
 

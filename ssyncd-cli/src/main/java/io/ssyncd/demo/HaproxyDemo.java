@@ -19,9 +19,10 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** Counts the clients that change their backend after faults, with ssyncd and with plain peers. */
+/** Compares ssyncd with plain peers, using real HAProxy processes. */
 public final class HaproxyDemo {
   private static final int CLIENTS = 1200;
   private static final int BACKENDS = 3;
@@ -38,34 +39,74 @@ public final class HaproxyDemo {
     boolean holds(HaproxyDemoBalancer balancer) throws IOException;
   }
 
+  private interface Comparison {
+    /** Returns whether ssyncd behaved as promised. */
+    boolean runIn(Path directory) throws IOException, InterruptedException, LogRefusedException;
+  }
+
   public HaproxyDemo(PrintStream out) {
     this.out = out;
   }
 
-  /** Runs the demo, and returns 0 if no client moved with ssyncd, otherwise 1. */
-  public int run() throws IOException, InterruptedException {
+  /** Runs the failover demo, and returns 0 if no client moved with ssyncd, otherwise 1. */
+  public int runFailover() throws IOException, InterruptedException {
+    return run(this::compareFailovers);
+  }
+
+  /** Lets all balancers serve, and returns 0 if ssyncd shared the limit and settled conflicts. */
+  public int runActiveActive() throws IOException, InterruptedException {
+    return run(this::compareActiveActive);
+  }
+
+  private int run(Comparison comparison) throws IOException, InterruptedException {
     Path directory = Files.createTempDirectory("ssyncd-demo");
     Runtime.getRuntime()
         .addShutdownHook(Threads.newThread("ssyncd-demo-cleanup", () -> cleanUp(directory)));
     try {
-      startBackends();
-      out.println("Three HAProxy processes with plain peers:");
-      MovedClients plain =
-          injectFaults(createBalancers(directory.resolve("plain"), /* withSsyncd= */ false));
-      out.println("Three HAProxy processes with ssyncd:");
-      MovedClients ssyncd =
-          injectFaults(createBalancers(directory.resolve("ssyncd"), /* withSsyncd= */ true));
-      out.println();
-      printRow("Clients that moved, of %,d".formatted(CLIENTS), "plain peers", "ssyncd");
-      printRow("The serving balancer is killed", plain.afterFailover(), ssyncd.afterFailover());
-      printRow("Everything is restarted", plain.afterRestart(), ssyncd.afterRestart());
-      return ssyncd.afterFailover() + ssyncd.afterRestart() == 0 ? 0 : 1;
+      return comparison.runIn(directory) ? 0 : 1;
     } catch (IOException | LogRefusedException e) {
       out.println("The demo cannot continue. " + e.getMessage());
       return 1;
     } finally {
       cleanUp(directory);
     }
+  }
+
+  private boolean compareFailovers(Path directory)
+      throws IOException, InterruptedException, LogRefusedException {
+    startBackends();
+    MovedClients plain =
+        injectFaults(
+            createBalancers(directory, /* withSsyncd= */ false, /* activeActive= */ false));
+    MovedClients ssyncd =
+        injectFaults(createBalancers(directory, /* withSsyncd= */ true, /* activeActive= */ false));
+    out.println();
+    printRow("Clients that moved, of %,d".formatted(CLIENTS), "plain peers", "ssyncd");
+    printRow("The serving balancer is killed", plain.afterFailover(), ssyncd.afterFailover());
+    printRow("Everything is restarted", plain.afterRestart(), ssyncd.afterRestart());
+    return ssyncd.afterFailover() + ssyncd.afterRestart() == 0;
+  }
+
+  private boolean compareActiveActive(Path directory)
+      throws IOException, InterruptedException, LogRefusedException {
+    ActiveActiveTraffic.Result plain =
+        serveOnAll(createBalancers(directory, /* withSsyncd= */ false, /* activeActive= */ true));
+    ActiveActiveTraffic.Result ssyncd =
+        serveOnAll(createBalancers(directory, /* withSsyncd= */ true, /* activeActive= */ true));
+    ActiveActiveTraffic.printComparison(out, plain, ssyncd);
+    return ssyncd.sharesLimitAndSettles();
+  }
+
+  private ActiveActiveTraffic.Result serveOnAll(List<HaproxyDemoBalancer> balancers)
+      throws IOException, InterruptedException, LogRefusedException {
+    HaproxyDemoBalancer unused = startAll(balancers);
+    for (HaproxyDemoBalancer each : balancers) {
+      await(List.of(each), "started", its -> its.haproxy.entryCount() >= 0);
+    }
+    ActiveActiveTraffic.Result result =
+        new ActiveActiveTraffic(balancers.stream().map(each -> each.haproxy).toList()).measure(out);
+    balancers.forEach(HaproxyDemoBalancer::crash);
+    return result;
   }
 
   private void printRow(String event, Object plain, Object ssyncd) {
@@ -90,10 +131,14 @@ public final class HaproxyDemo {
     }
   }
 
-  private List<HaproxyDemoBalancer> createBalancers(Path directory, boolean withSsyncd)
-      throws IOException {
-    List<Integer> backendPorts =
-        backends.stream().map(each -> each.getAddress().getPort()).toList();
+  private List<HaproxyDemoBalancer> createBalancers(
+      Path parent, boolean withSsyncd, boolean activeActive) throws IOException {
+    out.printf("Three HAProxy processes with %s:%n", withSsyncd ? "ssyncd" : "plain peers");
+    Path directory = parent.resolve(withSsyncd ? "ssyncd" : "plain");
+    String servers =
+        backends.stream()
+            .map(each -> "  server web%1$s 127.0.0.1:%1$s\n".formatted(each.getAddress().getPort()))
+            .collect(Collectors.joining());
     SortedMap<String, LogConfig.MemberAddress> members = Demo.allocateMemberAddresses();
     List<HaproxyDemoBalancer> balancers = new ArrayList<>();
     for (Map.Entry<String, LogConfig.MemberAddress> member : members.entrySet()) {
@@ -103,8 +148,11 @@ public final class HaproxyDemo {
       }
       peers.remove(member.getKey());
       Path own = directory.resolve(member.getKey());
-      DemoHaproxy haproxy = new DemoHaproxy(own, member.getValue().port(), peers, backendPorts);
-      balancers.add(new HaproxyDemoBalancer(own, haproxy, withSsyncd ? members : new TreeMap<>()));
+      String rules = activeActive ? ActiveActiveTraffic.rules(own) : servers;
+      DemoHaproxy haproxy = new DemoHaproxy(own, member.getValue().port(), peers, rules);
+      balancers.add(
+          new HaproxyDemoBalancer(
+              own, haproxy, withSsyncd ? members : new TreeMap<>(), activeActive));
     }
     started.addAll(balancers);
     return balancers;

@@ -29,6 +29,7 @@ final class HaproxyDemoBalancer {
   final DemoHaproxy haproxy;
   private final Path directory;
   private final SortedMap<String, LogConfig.MemberAddress> members;
+  private final boolean activeActive;
   private @Nullable AtomixLog log;
   private @Nullable SyncNode node;
 
@@ -36,11 +37,15 @@ final class HaproxyDemoBalancer {
    * @param members the ssyncd cluster, or an empty map to run HAProxy alone
    */
   HaproxyDemoBalancer(
-      Path directory, DemoHaproxy haproxy, SortedMap<String, LogConfig.MemberAddress> members) {
+      Path directory,
+      DemoHaproxy haproxy,
+      SortedMap<String, LogConfig.MemberAddress> members,
+      boolean activeActive) {
     this.name = String.valueOf(directory.getFileName());
     this.directory = directory;
     this.haproxy = haproxy;
     this.members = members;
+    this.activeActive = activeActive;
   }
 
   synchronized void start() throws IOException, LogRefusedException {
@@ -57,8 +62,8 @@ final class HaproxyDemoBalancer {
             name,
             UnixDomainSocketAddress.of(haproxy.adminSocket()),
             new MapGlobs(List.of("*")),
-            /* summedTables= */ new MapGlobs(List.of()),
-            /* activeActive= */ false,
+            /* summedTables= */ new MapGlobs(activeActive ? List.of("rates") : List.of()),
+            activeActive,
             /* perHostAddresses= */ new MapGlobs(List.of()),
             Duration.ofSeconds(1),
             /* refreshPercent= */ 10,

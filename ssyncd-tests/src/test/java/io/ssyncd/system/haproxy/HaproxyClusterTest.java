@@ -154,4 +154,16 @@ class HaproxyClusterTest {
         .containsPattern("is killed +0 +0\n")
         .containsPattern("is restarted +[6-9]\\d\\d +0\n");
   }
+
+  @Test
+  @Tag("share-22")
+  void activeDemoSharesTheLimitAndSettlesConflicts() {
+    List<String> demo =
+        List.of(UnpackedDistribution.currentBuild().ssyncdPath().toString(), "demo", "active");
+
+    assertThat(ExternalCommand.run(dir, demo, Duration.ofMinutes(3)).assertSuccess().stdout())
+        .containsPattern("at 60 requests/s +\\d+ +1\\d\\d\n")
+        .containsPattern("alternate after 2 s +\\d+ +0\n")
+        .contains("Plain peers deliver an entry sooner");
+  }
 }
