@@ -16,16 +16,29 @@ public final class BalancerSummary {
   /** Returns a text such as {@code 2 of 3 balancers: lb1, lb2; lag < 1 s}. */
   public static String describeServing(ClusterView status, UnaryOperator<String> formatName) {
     List<MemberView> serving = status.members().stream().filter(MemberView::isServing).toList();
-    String count = serving.size() + " of " + countBalancers(status) + " balancers";
-    if (serving.isEmpty()) {
-      return count;
+    List<String> unknown =
+        status.members().stream()
+            .filter(member -> !member.isWitness() && !member.reachable())
+            .map(member -> formatName.apply(member.name()))
+            .toList();
+    StringBuilder text =
+        new StringBuilder(serving.size() + " of " + countBalancers(status) + " balancers");
+    if (!serving.isEmpty()) {
+      text.append(": ")
+          .append(
+              StatusSummary.joinNames(
+                  serving.stream().map(MemberView::name).map(formatName).toList()));
     }
-    long lagMs = serving.stream().mapToLong(each -> each.balancerLagMs().orElse(0)).max().orElse(0);
-    return count
-        + ": "
-        + StatusSummary.joinNames(serving.stream().map(MemberView::name).map(formatName).toList())
-        + "; lag "
-        + (status.hasQuorum() ? formatLag(lagMs) : "grows until the quorum returns");
+    if (!unknown.isEmpty()) {
+      text.append("; unknown: ").append(StatusSummary.joinNames(unknown));
+    }
+    if (status.hasQuorum()) {
+      serving.stream()
+          .mapToLong(each -> each.balancerLagMs().orElse(0))
+          .max()
+          .ifPresent(ms -> text.append("; lag ").append(formatLag(ms)));
+    }
+    return text.toString();
   }
 
   public static long countBalancers(ClusterView status) {
@@ -43,8 +56,11 @@ public final class BalancerSummary {
     return member.isServing() ? "serving" : "WITHDRAWN";
   }
 
-  public static String describeLag(MemberView member) {
-    return member.balancerLagMs().isPresent() ? formatLag(member.balancerLagMs().getAsLong()) : "-";
+  /** Without a quorum nothing is committed, so even an idle balancer is not up to date. */
+  public static String describeLag(ClusterView status, MemberView member) {
+    return status.hasQuorum() && member.balancerLagMs().isPresent()
+        ? formatLag(member.balancerLagMs().getAsLong())
+        : "-";
   }
 
   private static String formatLag(long ms) {

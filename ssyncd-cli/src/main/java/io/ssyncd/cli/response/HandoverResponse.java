@@ -52,4 +52,8 @@ public final class HandoverResponse extends JsonView {
   public long extraShutdownTimeoutSeconds() {
     return field("delaySeconds").asLong();
   }
+
+  public boolean isActiveActive() {
+    return field("activeActive").asBoolean();
+  }
 }

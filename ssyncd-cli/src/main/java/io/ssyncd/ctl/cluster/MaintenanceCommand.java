@@ -84,6 +84,9 @@ public final class MaintenanceCommand extends BaseCommand {
       context.printJson(response.result());
     } else if (to == TargetState.OFF) {
       context.printUtf8("Maintenance mode is off. This member can serve clients again.\n");
+    } else if (handover.isActiveActive()) {
+      context.printUtf8(
+          "This balancer's /ready returns 503 until you run ssyncdctl maintenance off.\n");
     } else {
       context.printUtf8(
           (successor.isEmpty() ? "" : TerminalEscaper.escape(successor) + " is serving. ")

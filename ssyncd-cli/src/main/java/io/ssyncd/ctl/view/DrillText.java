@@ -17,7 +17,7 @@ public final class DrillText {
             TextGrid.leftAlignedColumn(drill.isActiveActive() ? "LEADER" : "STANDBY", 24),
             TextGrid.leftAlignedColumn("RESULT", 8),
             TextGrid.rightAlignedColumn("PROBES", 6),
-            TextGrid.rightAlignedColumn(drill.isActiveActive() ? "LAG" : "INTERRUPTION", 13),
+            TextGrid.rightAlignedColumn(drill.isActiveActive() ? "CAUGHT UP" : "INTERRUPTION", 13),
             TextGrid.leftAlignedColumn(" SESSIONS", 11));
     StringBuilder notes = new StringBuilder(WordWrapper.wrap("", "", drill.summary()));
     for (StandbyResult standby : drill.standbys()) {

@@ -1,6 +1,7 @@
 package io.ssyncd.ctl.view;
 
 import io.ssyncd.cli.BalancerSummary;
+import io.ssyncd.cli.response.ClusterView;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.ctl.terminal.TextGrid;
 import java.util.List;
@@ -37,7 +38,8 @@ public final class MembersText {
   }
 
   /** Formats the members of an active-active cluster for {@code status} and {@code top}. */
-  static String formatBalancers(List<MemberView> members, int maxRows) {
+  static String formatBalancers(ClusterView status, int maxRows) {
+    List<MemberView> members = status.members();
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn("MEMBER", 14),
@@ -52,7 +54,7 @@ public final class MembersText {
           roleLabel(member),
           member.reachable() ? "yes" : "NO",
           BalancerSummary.describeClients(member),
-          BalancerSummary.describeLag(member),
+          BalancerSummary.describeLag(status, member),
           member.address());
     }
     if (members.size() > maxRows) {

@@ -66,7 +66,7 @@ public final class StatusText {
     }
     if (!status.members().isEmpty()) {
       if (status.isActiveActive()) {
-        text.out.append('\n').append(MembersText.formatBalancers(status.members(), maxRows));
+        text.out.append('\n').append(MembersText.formatBalancers(status, maxRows));
       } else {
         text.appendMemberTable();
       }

@@ -105,7 +105,7 @@ public final class TopScreenFormatter {
 
   private void appendMemberTable() {
     if (top.isActiveActive()) {
-      out.append(MembersText.formatBalancers(top.members(), MAX_MEMBERS));
+      out.append(MembersText.formatBalancers(top, MAX_MEMBERS));
       return;
     }
     TextGrid grid =

@@ -107,7 +107,7 @@ function servingBalancers() {
   const serving = balancers.filter(member => member.balancer?.serving);
   const lagMs = Math.max(0, ...serving.map(member => member.balancer.lagMs));
   return answer("Serving", `${serving.length} of ${balancers.length}`, serving.length === 0 ? "bad" : serving.length < balancers.length || lagMs >= 1000 ? "warn" : "",
-    names(serving), status.quorum ? `lag ${lagMs < 1000 ? "< 1 s" : lasting(lagMs)}` : "the lag grows until the quorum returns");
+    names(serving), ...balancers.some(isAway) ? [`unknown: ${names(balancers.filter(isAway))}`] : [], status.quorum ? `lag ${lagMs < 1000 ? "< 1 s" : lasting(lagMs)}` : "the lag grows until the quorum returns");
 }
 
 function failover() {

@@ -2,11 +2,13 @@ package io.ssyncd.daemon.settings;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.log.tls.Authority;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
+import io.ssyncd.sink.haproxy.HaproxyEndpoints;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,6 +28,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 class ExamplesTest {
   private static final Path EXAMPLES = Path.of("..", "deploy", "examples");
+  private static final Path ACTIVE = EXAMPLES.resolve("haproxy-active.conf");
   private static final Path PACKAGED = Path.of("..", "deploy", "ssyncd.conf");
 
   @TempDir static Path etc;
@@ -38,20 +41,23 @@ class ExamplesTest {
   private static Settings read(Path example) throws Exception {
     Path copy = etc.resolve(example.getFileName());
     String text = Files.readString(example);
-    assertThat(text).contains("certificate = /etc/ssyncd/", "vip = [\"10.0.0.100\"]");
+    assertThat(text).contains("certificate = /etc/ssyncd/");
     Files.writeString(copy, text.replace(" /etc/ssyncd/", " " + etc + "/"));
     return SettingsFile.read(copy);
   }
 
   static List<Path> examples() throws IOException {
     try (Stream<Path> files = Files.list(EXAMPLES)) {
-      return files.filter(file -> file.toString().endsWith(".conf")).toList();
+      return files
+          .filter(file -> file.toString().endsWith(".conf") && !file.equals(ACTIVE))
+          .toList();
     }
   }
 
   @ParameterizedTest
   @MethodSource("examples")
   void exampleConfigurationIsValid(Path example) throws Exception {
+    assertThat(example).content().contains("vip = [\"10.0.0.100\"]");
     Settings settings = read(example);
     assertThat(settings.node().log().members()).hasSize(3);
     NodeConfig.Promotion promotion = settings.node().promotion();
@@ -68,6 +74,37 @@ class ExamplesTest {
     assertThat(settings.node().feeds()).containsAll(feeds);
     assertThat(settings.node().promotion().vip()).hasSize(1);
     assertThat(settings.node().promotion().probes().list()).hasSize(1);
+  }
+
+  @Test
+  void activeActiveExampleHasNoVipThatFollowsTheLeader() throws Exception {
+    Settings settings = read(ACTIVE);
+    assertThat(settings.kind(HaproxyEndpoints.class).isActiveActive()).isTrue();
+    assertThat(settings.node().promotion().vip()).isEmpty();
+    assertThat(settings.warnings()).isEmpty();
+  }
+
+  private static Settings readActiveExampleWith(String line) throws Exception {
+    Path changed = Files.createTempDirectory(etc, "changed").resolve("changed.conf");
+    return read(Files.writeString(changed, Files.readString(ACTIVE) + "ssyncd." + line + "\n"));
+  }
+
+  @Test
+  void explainsThatOtherRecordKindsRemainActiveStandby() throws Exception {
+    assertThat(readActiveExampleWith("recent.enabled = true").warnings())
+        .anyMatch(warning -> warning.text().contains("xt_recent remain active-standby"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "mode = active, must be active-standby or active-active",
+    "materialise = on-promotion, must be continuous",
+    "materialise-interval = 1s, must be 0",
+    "summed-tables = [rates.others], must list NAME only"
+  })
+  void rejectsSettingsThatBreakActiveActiveMode(String line, String message) {
+    assertThatThrownBy(() -> readActiveExampleWith("haproxy." + line))
+        .hasMessageContaining(message);
   }
 
   /** Without the admin socket, the example's hold would always last until its time limit. */

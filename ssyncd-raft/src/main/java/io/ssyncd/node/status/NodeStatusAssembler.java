@@ -228,7 +228,9 @@ public final class NodeStatusAssembler {
           ClusterWarning.NO_QUORUM.createWarning(
               describeMissingQuorum(log, memberStatuses),
               WarningField.LAST_KNOWN.withValue(
-                  log.commitIndex() > 0 || (log.term() > 0 && !config.witness()))));
+                  // An active-active member restores its local replica by itself.
+                  feeds.activeActiveLagMs() == null
+                      && (log.commitIndex() > 0 || (log.term() > 0 && !config.witness())))));
     }
     raft.warnings().forEach(each -> warnings.add(new Warning(each.code(), each.text())));
     addWarningIfPromotionDeadlinePassed(promotionSnapshot, warnings);

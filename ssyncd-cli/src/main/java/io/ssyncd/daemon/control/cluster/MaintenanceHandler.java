@@ -57,20 +57,23 @@ public final class MaintenanceHandler implements ControlHandler {
     reply.sendResult(
         ExitCode.OK,
         buildResponseJson(maintenanceOn, successor, forced)
+            .put("activeActive", ActiveActiveDrill.appliesTo(node.status()))
             .put("verified", verified)
             .put("unchecked", unchecked));
   }
 
   /**
-   * An active-active follower can withdraw without a leader, as long as another balancer serves.
+   * An active-active follower withdraws at once, unless it is the last balancer that serves.
+   * Without a quorum, it cannot tell that, and no leader could take over.
    */
   private static boolean needsSuccessor(NodeStatus status) {
-    return !ActiveActiveDrill.appliesTo(status)
-        || (status.quorum() && status.node().equals(status.leader()))
-        || status.members().stream()
+    boolean anotherServes =
+        status.members().stream()
             .filter(member -> !member.name().equals(status.node()))
             .map(NodeStatus.MemberStatus::balancer)
-            .noneMatch(balancer -> balancer != null && balancer.withdrawalReason() == null);
+            .anyMatch(balancer -> balancer != null && balancer.withdrawalReason() == null);
+    return !ActiveActiveDrill.appliesTo(status)
+        || (status.quorum() && (status.node().equals(status.leader()) || !anotherServes));
   }
 
   private void saveMaintenanceMode(boolean maintenanceOn) throws LogUnavailableException {
