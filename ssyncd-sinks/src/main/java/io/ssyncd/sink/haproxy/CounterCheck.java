@@ -184,7 +184,8 @@ final class CounterCheck {
     if (!problems.isEmpty()) {
       findings.add(
           HaproxyWarning.HAPROXY_SUMS_INCOMPLETE,
-          "This balancer's sums lack requests, because %s.".formatted(Findings.list(problems)),
+          "Rate limits on this balancer omit other balancers' requests, because %s."
+              .formatted(Findings.list(problems)),
           Readiness.READY);
     }
   }

@@ -371,6 +371,11 @@ final class HaproxySink implements SessionSink, HaproxyLink.Listener {
         }
       }
       haproxy.flush();
+      // An update that crossed the reset has brought an old count back.
+      for (OpaqueKey key : counted) {
+        boolean unused = haproxy.resetCounters(key);
+      }
+      haproxy.flush();
     }
     return counted;
   }

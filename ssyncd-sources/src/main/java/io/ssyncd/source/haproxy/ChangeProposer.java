@@ -6,7 +6,9 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
+import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.Staleness;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -53,6 +55,8 @@ public final class ChangeProposer {
 
   private record Request(Map<OpaqueKey, Pending> changes, long queuedNanos) {}
 
+  private record KnownPurge(long purgedMs, long learnedMs) {}
+
   private final HaproxyConfig config;
   private final ScheduledExecutorService thread;
   private final DeadlineTimer timer;
@@ -70,6 +74,7 @@ public final class ChangeProposer {
   /** The last use of each record that this leader has found expired. */
   private final Map<OpaqueKey, Long> expired = new LinkedHashMap<>();
 
+  private final Map<Scope, KnownPurge> purges = new HashMap<>();
   private final List<Request> inFlight = new ArrayList<>();
   private volatile @Nullable ProposalChannel channel;
   private long deferredUntilNanos;
@@ -144,7 +149,8 @@ public final class ChangeProposer {
     StickEntry committed = committed(entry);
     StickEntry afterSent = apply(changes.sent, committed, entry);
     StickEntry current = apply(changes.unsent, afterSent, entry);
-    if (change.isPurged(state(), current)) {
+    if (change.isPurged(state(), current)
+        || (current == null && change.base() != null && precedesLatePurge(change))) {
       return null;
     }
     StickEntry next = change.applyTo(current);
@@ -255,7 +261,33 @@ public final class ChangeProposer {
 
   /** Returns whether an entry that the cluster lacks may be the remains of a purge or a clear. */
   boolean isPurged(StickEntry local) {
-    return StickChange.of(local, local).isPurged(state(), null);
+    StickChange change = StickChange.of(local, local);
+    return change.isPurged(state(), null) || precedesLatePurge(change);
+  }
+
+  /** A client can keep using a purged entry for as long as its balancer is cut off. */
+  private boolean precedesLatePurge(StickChange change) {
+    return notePurges(change.entry().key().scope())
+        >= change.basisMs() - StickChange.PURGE_DURATION_MS;
+  }
+
+  /**
+   * Returns when this member last learned of a purge or a clear of the table, or {@link
+   * Staleness#NEVER} if there was none since it caught up. Call regularly.
+   */
+  synchronized long notePurges(Scope table) {
+    if (!isCaughtUp()) {
+      return Staleness.NEVER;
+    }
+    long purgedMs = state().clearedOrPurgedAtMs(table).orElse(0);
+    KnownPurge known =
+        purges.computeIfAbsent(table, first -> new KnownPurge(purgedMs, Staleness.NEVER));
+    // The converted time varies slightly with the estimate of the clock offset.
+    if (purgedMs > known.purgedMs() + LocalEntry.TIME_TOLERANCE_MS) {
+      known = new KnownPurge(purgedMs, config.nowMs());
+      purges.put(table, known);
+    }
+    return known.learnedMs();
   }
 
   /** Proposes to delete an expired record, and returns false if the queue is full. */

@@ -78,6 +78,9 @@ final class ConflictResolver {
   private long barriersPassed;
   private long lastBarrierNeeded;
 
+  /** The barrier that confirms the last write for which there was no room in the histories. */
+  private long unrecordedBarrier;
+
   ConflictResolver(
       HaproxyConfig config,
       LocalTables tables,
@@ -107,14 +110,19 @@ final class ConflictResolver {
     boolean crossed =
         history != null
             && history.barrier > barriersPassed
-            && (current == null || !entry.hasSameDecisionsAs(current));
+            && (current == null || !entry.hasSameDataAs(current));
     StickEntry base = history != null && crossed ? history.reported : current;
     if (history != null) {
       history.reported = entry;
     }
-    // The first write to a process keeps no history, so its entries may have been crossed too.
-    boolean refilling = before != null && before.isWrittenBySsyncd() && !tables.isWritten();
-    if (base != null && (refilling || mayHaveBeenRecreated(entry, base))) {
+    // Any entry may have been crossed by a write that has no history. That is the first write to a
+    // process, and every write while the histories are full.
+    boolean unrecorded =
+        before != null
+            && (tables.isWritten()
+                ? history == null && unrecordedBarrier > barriersPassed
+                : before.isWrittenBySsyncd());
+    if (base != null && (unrecorded || mayHaveBeenRecreated(entry, base))) {
       base = null;
     }
     boolean moved = entry.hasServer() && !entry.server().equals(serverOf(current));
@@ -134,7 +142,10 @@ final class ConflictResolver {
             : base == null
                 ? addWithoutBase(accepted)
                 : proposer.add(StickChange.of(accepted, base));
-    if (wanted == null || crossed || !wanted.hasSameDecisionsAs(entry)) {
+    // After a crossing, HAProxy may have either version. A busy client's counters would cross every
+    // correction again, so only a decision is worth one.
+    boolean uncertain = crossed && (current == null || !entry.hasSameDecisionsAs(current));
+    if (wanted == null || uncertain || !wanted.hasSameDecisionsAs(entry)) {
       correct(entry, accepted, wanted, nowMs);
     } else {
       // The full read that follows an overflow proposes an unreported entry.
@@ -148,11 +159,12 @@ final class ConflictResolver {
    */
   private boolean mayHaveBeenRecreated(StickEntry entry, StickEntry base) {
     OpaqueKey key = entry.key();
+    boolean lostValue = entry.lacksValueOf(base);
+    boolean lostServer = base.hasServer() && !entry.server().equals(base.server());
     return (base.usedMs() != StickEntry.UNKNOWN_TIME && base.isExpiredAt(entry.usedMs()))
-        || (base.hasServer() && entry.server().length() == 0)
-        || (entry.lacksValueOf(base)
-            && (!entry.server().equals(base.server())
-                || tables.mayEvict(key.scope(), tables.mirror(key.scope()).size())));
+        || (lostServer && (lostValue || entry.server().length() == 0))
+        || ((lostServer || lostValue)
+            && tables.mayEvict(key.scope(), tables.mirror(key.scope()).size()));
   }
 
   /** Proposes an entry of unknown ancestry. It keeps its server only if the cluster's is down. */
@@ -186,12 +198,29 @@ final class ConflictResolver {
           || proposer.isPurged(local.wasUsedAtUnknownTime() ? dated : entry)) {
         return null;
       }
-      return local.hasTrustedServer() ? addWithoutBase(dated) : entry;
-    }
-    if (local.hasTrustedServer() && local.hasUnreportedUseSince(expected)) {
+      if (!local.hasTrustedServer()) {
+        return entry;
+      }
+      markAsReported(local, LocalEntry.Origin.LIVE);
       return addWithoutBase(dated);
     }
+    if (local.isUnreported() && local.hasTrustedServer()) {
+      markAsReported(local, LocalEntry.Origin.VERIFIED);
+      // The entry's ancestry is unknown. In doubt a ban stays, unless it may have been purged.
+      if (local.mayBeNewerThan(expected)
+          || (entry.hasServer() && !expected.hasServer())
+          || (expected.lacksValueOf(entry) && !proposer.isPurged(entry))) {
+        return addWithoutBase(dated);
+      }
+    }
     return expected.withUsedMs(Math.max(expected.usedMs(), entry.usedMs()));
+  }
+
+  /** Keeps an entry from being proposed again after another balancer has changed it. */
+  private void markAsReported(LocalEntry local, LocalEntry.Origin origin) {
+    if (!proposer.isFull()) {
+      store(local.entry(), origin);
+    }
   }
 
   /** Handles an entry of a full read, or a repeated update. */
@@ -211,10 +240,11 @@ final class ConflictResolver {
   void onWrite(
       OpaqueKey key, @Nullable LocalEntry before, @Nullable StickEntry after, long barrier) {
     StickEntry old = before == null ? null : before.entry();
-    if (old == null ? !tables.isWritten() : after != null && after.hasSameDecisionsAs(old)) {
+    if (old == null ? !tables.isWritten() : after != null && after.hasSameDataAs(old)) {
       return;
     }
     History history = historyOf(key);
+    unrecordedBarrier = histories.containsKey(key) ? unrecordedBarrier : barrier;
     if (history.barrier <= barriersPassed) {
       history.reported = old;
     }
@@ -315,6 +345,7 @@ final class ConflictResolver {
         .values()
         .removeIf(each -> each.keepUntilMs <= nowMs && each.barrier <= barriersPassed);
     historyCount = histories.size();
+    tables.scopes().forEach(proposer::notePurges);
     List<StickEntry> undoneMoves =
         histories.values().stream().map(each -> each.undoneMove).filter(Objects::nonNull).toList();
     for (StickEntry move : undoneMoves) {

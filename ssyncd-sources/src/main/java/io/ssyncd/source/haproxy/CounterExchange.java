@@ -138,7 +138,6 @@ public final class CounterExchange {
       }
       // A request that is in flight may still carry the old count to the other balancers.
       onOwnChange(key, /* repeatedUse= */ false);
-      store.changedSums.add(key);
       return true;
     }
   }

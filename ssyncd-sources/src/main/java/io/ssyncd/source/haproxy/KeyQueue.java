@@ -13,10 +13,10 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys of summed tables that one receiver must get. A full queue loses nothing, because it
- * falls back to a pass over all keys. Changed keys overtake such a pass, and keys that are counted
- * repeatedly overtake new ones, so that a flood of addresses does not delay a limit. Guarded by the
- * {@link CounterStore}'s monitor.
+ * The keys of summed tables that one receiver must get. A full queue falls back to a pass over all
+ * keys, which loses only removals; those entries then stay until they expire. Changed keys overtake
+ * such a pass, and keys that are counted repeatedly overtake new ones, so that a flood of addresses
+ * does not delay a limit. Guarded by the {@link CounterStore}'s monitor.
  */
 final class KeyQueue {
   static final int MAX_KEYS = 65_536;

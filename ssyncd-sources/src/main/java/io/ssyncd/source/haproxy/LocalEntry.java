@@ -109,15 +109,13 @@ public record LocalEntry(StickEntry entry, Origin origin) {
     return origin != Origin.MISNAMED && !entry.hasUnknownServer();
   }
 
-  /**
-   * Returns whether the entry has a later use than the other one, or its first server, unreported.
-   */
-  boolean hasUnreportedUseSince(StickEntry other) {
-    return wasUsedAtUnknownTime()
-        ? !entry.hasSameDataAs(other)
-        : (origin == Origin.READ || origin == Origin.UNREPORTED)
-            && (entry.usedMs() > other.usedMs() + TIME_TOLERANCE_MS
-                || (entry.hasServer() && !other.hasServer()));
+  /** Returns whether the entry may have changed without a live update. */
+  boolean isUnreported() {
+    return origin == Origin.READ || origin == Origin.UNREPORTED;
+  }
+
+  boolean mayBeNewerThan(StickEntry other) {
+    return wasUsedAtUnknownTime() || entry.usedMs() > other.usedMs() + TIME_TOLERANCE_MS;
   }
 
   boolean hasTime() {

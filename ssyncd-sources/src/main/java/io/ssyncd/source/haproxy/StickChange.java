@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record StickChange(StickEntry entry, @Nullable StickEntry base, long basisMs) {
   /** A purge commits its time first, and its deletions within this time. */
-  private static final long PURGE_DURATION_MS = 5000;
+  static final long PURGE_DURATION_MS = 5000;
 
   static StickChange of(StickEntry entry, @Nullable StickEntry base) {
     return new StickChange(entry, base, base == null ? entry.usedMs() : base.usedMs());

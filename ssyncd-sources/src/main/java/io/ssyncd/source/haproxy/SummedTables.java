@@ -244,7 +244,12 @@ public final class SummedTables {
       if (table != null && share != null && share.mark(key) >= 0) {
         to.blank(table, key);
       }
-      return exchange.reset(key);
+      boolean known = exchange.reset(key);
+      if (known) {
+        // The queue of sums would drop a removed key if it overflowed.
+        writeSum(key, to, config.nowMs());
+      }
+      return known;
     }
   }
 }
