@@ -32,6 +32,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterAll;
@@ -136,7 +137,7 @@ class ActiveGuideTest {
   }
 
   @Test
-  void findShowsEachBalancersCountAndPurgeResetsIt() throws Exception {
+  void findShowsEachBalancersCount() throws Exception {
     TestClusterMember follower = daemons.followers().get(0);
     String client = unusedClient();
     sendAndAwaitSums(Setup.L4_BALANCER, client, 30);
@@ -145,20 +146,29 @@ class ActiveGuideTest {
     ALL.forEach(name -> assertThat(text).contains("on " + name + ": http_req_rate(10000)=30,"));
     JsonNode counters = json(follower, "find", client).path("counters");
     assertThat(counters.findValuesAsText("member")).isEqualTo(ALL);
+  }
 
-    ctl(follower, 0, "purge", "--address", client, "--yes");
+  @Test
+  void purgeResetsAClientsCountsOnAllBalancers() throws Exception {
+    TestClusterMember follower = daemons.followers().get(0);
+    String control = unusedClient();
+    String client = unusedClient();
+    sendAndAwaitSums(Setup.L4_BALANCER, control, 30);
+    sendAndAwaitSums(Setup.L4_BALANCER, client, 30);
+
+    // The command can outlast the rates. The control client's older rates show that they have not
+    // simply decayed.
+    CompletableFuture<String> purge =
+        CompletableFuture.supplyAsync(
+            () -> ctl(follower, 0, "purge", "--address", client, "--yes"));
     for (TestClusterMember member : daemons.members()) {
-      // The rates would need more than 10 s to decay, so only the purge can have reset them.
       for (String table : List.of("rates", "rates.others")) {
-        await()
-            .atMost(Duration.ofSeconds(5))
-            .untilAsserted(
-                () ->
-                    assertThat(showEntry(member, table, client))
-                        .doesNotContainPattern("\\)=[1-9]"));
+        await().until(() -> !hasRate(member, table, client));
+        assertThat(hasRate(member, table, control)).as("%s on %s", table, member.name()).isTrue();
       }
     }
     assertThat(sendAndListAdmitting(Setup.L4_BALANCER, client, 90)).hasSize(90);
+    assertThat(purge.get()).contains("haproxy rates 1");
   }
 
   @Test
@@ -480,6 +490,11 @@ class ActiveGuideTest {
                   assertThat(showEntry(member, "rates.others", client))
                       .contains("http_req_rate(10000)=" + (total - perBalancer)));
     }
+  }
+
+  private boolean hasRate(TestClusterMember member, String table, String key) throws IOException {
+    String entry = showEntry(member, table, key);
+    return entry.contains("http_req_rate") && !entry.contains("http_req_rate(10000)=0");
   }
 
   private String showEntry(TestClusterMember member, String table, String key) throws IOException {
