@@ -192,7 +192,8 @@ public final class ActiveDrill {
 
   private List<ActiveBalancer> balancersWithLeaderFirst() throws IOException, InterruptedException {
     require(this::unhealthyMembers);
-    String leader = balancers.get(0).status().orElseThrow().result().path("leader").asText();
+    String leader =
+        balancers.get(0).status().map(reply -> reply.result().path("leader").asText()).orElse("");
     return balancers.stream()
         .sorted(Comparator.comparing(each -> !each.toString().equals(leader)))
         .toList();

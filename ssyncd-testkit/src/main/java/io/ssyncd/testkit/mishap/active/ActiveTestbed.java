@@ -100,15 +100,17 @@ final class ActiveTestbed implements AutoCloseable {
 
   private void setServerRunning(int index, boolean running)
       throws IOException, InterruptedException {
-    if (running && !servers.containsKey(index)) {
+    HttpServer current = servers.get(index);
+    if (running && current == null) {
       InetSocketAddress address = new InetSocketAddress(ExampleHaproxy.SERVERS.get(index), 8080);
       HttpServer server = serverHost().callInNamespace(() -> HttpServer.create(address, 512));
       server.setExecutor(serverThreads);
       server.createContext("/", exchange -> respond("web" + (index + 1), exchange));
       server.start();
       servers.put(index, server);
-    } else if (!running && servers.containsKey(index)) {
-      servers.remove(index).stop(0);
+    } else if (!running && current != null) {
+      current.stop(0);
+      servers.remove(index);
     }
   }
 
