@@ -260,8 +260,8 @@ public final class SettingsFile {
       warnings.add(
           HaproxyWarning.HAPROXY_ONLY_ACTIVE_ACTIVE.createWarning(
               ("haproxy.mode = active-active applies to HAProxy only. Pound, nftables maps and"
-                   + " xt_recent remain active-standby, so only the leader may serve the clients"
-                   + " of: %s.")
+                      + " xt_recent remain active-standby, so only the leader may serve the clients"
+                      + " of: %s.")
                   .formatted(String.join(", ", others))));
     }
   }

@@ -119,7 +119,7 @@ record MemberWarnings(
                             ? "It still replicates, but its /ready endpoint withdraws it."
                             : isLeader(known, members)
                                 ? "It is the leader only because no other member can lead, so no"
-                                      + " member serves clients."
+                                    + " member serves clients."
                                 : "It still replicates, but will not take over from the leader."),
                     WarningField.SUBJECT.withValue("maintenance"),
                     WarningField.MEMBER.withValue(known.member().name())));

@@ -376,7 +376,7 @@ public final class ChangeProposer {
 
   private synchronized void onResponse(
       Request request, @Nullable Boolean applied, @Nullable Throwable error) {
-    inFlight.removeIf(each -> each == request);
+    inFlight.remove(request);
     // A purge may have discarded a key's changes, and the key may have new ones.
     request.changes().entrySet().removeIf(each -> pending.get(each.getKey()) != each.getValue());
     if (Boolean.TRUE.equals(applied)) {

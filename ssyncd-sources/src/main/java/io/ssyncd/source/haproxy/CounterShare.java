@@ -88,7 +88,12 @@ final class CounterShare {
         position,
         /* maxSegments= */ 64,
         (from, at, length) -> {
-          long dueMs = ByteBuffer.wrap(from).getLong(at + 1 + (from[at] & 0xFF) + Integer.BYTES);
+          // This runs for whole segments ten times a second, so it allocates nothing.
+          int dueAt = at + 1 + (from[at] & 0xFF) + Integer.BYTES;
+          long dueMs = 0;
+          for (int i = dueAt; i < dueAt + Long.BYTES; i++) {
+            dueMs = (dueMs << Byte.SIZE) | (from[i] & 0xFF);
+          }
           if (dueMs > nowMs) {
             return dueMs;
           }

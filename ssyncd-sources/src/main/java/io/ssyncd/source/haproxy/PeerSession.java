@@ -220,7 +220,7 @@ final class PeerSession implements PeerDecoder.Listener {
       tables.resolveMissing(/* mayDelete= */ true);
     }
     lastReadNanos = System.nanoTime();
-    entriesInLastRead = tables.size() + tables.summed().size();
+    entriesInLastRead = (long) tables.size() + tables.summed().size();
   }
 
   @Override

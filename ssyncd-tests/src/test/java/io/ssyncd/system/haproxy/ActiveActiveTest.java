@@ -175,7 +175,7 @@ class ActiveActiveTest {
     List<Future<?>> senders = new ArrayList<>();
     for (int i = 0; i < 3 * proxies.size(); i++) {
       int balancer = i % proxies.size();
-      long pauseMs = 5 + 3 * i;
+      long pauseMs = 5L + 3 * i;
       senders.add(
           threads.submit(
               () -> {
