@@ -66,6 +66,8 @@ public final class IngestBatcher {
   private volatile boolean ended;
 
   private @Nullable InFlightBatch currentBatch;
+  private final ProposalQueue.Term proposalTerm =
+      new ProposalQueue.Term(this::isSupportedByAllMembers, this::proposeNextBatch);
   private @Nullable ProposalQueue proposals;
   private long sequence;
   private int roundRobinOffset;
@@ -160,7 +162,7 @@ public final class IngestBatcher {
     thread.execute(
         () -> {
           proposals = queue;
-          queue.open(this);
+          queue.open(proposalTerm);
         });
   }
 
@@ -223,13 +225,13 @@ public final class IngestBatcher {
         () -> {
           completeQueueDrainFutures();
           if (proposals != null) {
-            proposals.close(this);
+            proposals.close(proposalTerm);
           }
         });
   }
 
   /** Proposes a batch, unless one is in flight or the commit interval has not passed. */
-  void proposeNextBatch() {
+  private void proposeNextBatch() {
     batchScheduled.set(false);
     if (ended || currentBatch != null) {
       return;

@@ -5,7 +5,7 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.node.base.NodeLoop;
-import io.ssyncd.node.peer.ActiveActiveEndpoint;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
@@ -34,10 +34,18 @@ public final class ProposalQueue implements TableListener {
   /** Each of at most 31 members has a few requests in flight. A refused request is sent again. */
   private static final int MAX_REQUESTS = 256;
 
+  /** See {@link io.ssyncd.node.peer.ActiveActiveEndpoint#decide}. */
+  @FunctionalInterface
+  public interface Decider {
+    @Nullable Mutation decide(
+        SessionRecord proposal, @Nullable SessionRecord held, TableView state);
+  }
+
+  /** The batcher of one leader term. */
+  record Term(Predicate<Kind> isSupportedByAllMembers, Runnable proposeNextBatch) {}
+
   private record Request(
-      ActiveActiveEndpoint endpoint,
-      Deque<SessionRecord> undecided,
-      CompletableFuture<Boolean> done) {}
+      Decider decider, Deque<SessionRecord> undecided, CompletableFuture<Boolean> done) {}
 
   private final NodeLoop thread;
   private final TableView table;
@@ -53,7 +61,7 @@ public final class ProposalQueue implements TableListener {
   private final Deque<SessionKey> keysToDeleteAgain = new ArrayDeque<>();
 
   private int undecidedCount;
-  private @Nullable IngestBatcher batcher;
+  private @Nullable Term term;
 
   /**
    * @param thread the ingest thread
@@ -71,31 +79,31 @@ public final class ProposalQueue implements TableListener {
    *     or the queue is full
    */
   public CompletableFuture<Boolean> submit(
-      ActiveActiveEndpoint endpoint, List<SessionRecord> proposals) {
+      Kind kind, Decider decider, List<SessionRecord> proposals) {
     CompletableFuture<Boolean> done = new CompletableFuture<>();
     thread.execute(
         () -> {
-          IngestBatcher current = batcher;
+          Term current = term;
           if (current == null
               || requests.size() >= MAX_REQUESTS
-              || !current.isSupportedByAllMembers(endpoint.source().feed().kind())) {
+              || !current.isSupportedByAllMembers().test(kind)) {
             done.complete(false);
           } else {
-            requests.add(new Request(endpoint, new ArrayDeque<>(proposals), done));
+            requests.add(new Request(decider, new ArrayDeque<>(proposals), done));
             undecidedCount += proposals.size();
-            current.proposeNextBatch();
+            current.proposeNextBatch().run();
           }
         });
     return done;
   }
 
-  void open(IngestBatcher newBatcher) {
-    batcher = newBatcher;
+  void open(Term newTerm) {
+    term = newTerm;
   }
 
-  void close(IngestBatcher endedBatcher) {
-    if (endedBatcher.equals(batcher)) {
-      batcher = null;
+  void close(Term endedTerm) {
+    if (endedTerm.equals(term)) {
+      term = null;
       decided.addAll(requests);
       requests.clear();
       undecidedCount = 0;
@@ -128,7 +136,7 @@ public final class ProposalQueue implements TableListener {
             earlier == null
                 ? table.get(key)
                 : earlier instanceof Mutation.Put put ? put.session() : null;
-        Mutation decision = request.endpoint().decide(proposal, held, table);
+        Mutation decision = request.decider().decide(proposal, held, table);
         if (decision != null && limits.admitIfWithinRecordLimit(decision)) {
           if (!batch.add(decision)) {
             return;

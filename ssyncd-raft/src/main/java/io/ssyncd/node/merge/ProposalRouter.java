@@ -152,7 +152,7 @@ public final class ProposalRouter implements ProposalChannel {
       return CompletableFuture.completedFuture(RETRY);
     }
     return queue
-        .submit(endpoint, proposals)
+        .submit(endpoint.sink().feed().kind(), endpoint::decide, proposals)
         .thenApply(
             applied ->
                 applied

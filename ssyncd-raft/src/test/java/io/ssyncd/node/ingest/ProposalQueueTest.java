@@ -1,0 +1,116 @@
+package io.ssyncd.node.ingest;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.log.BatchBuilder;
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.OpaqueRecord;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.SessionTable;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Plays the batcher. Each proposal adds 1 to the held record's time, so that none can be lost. */
+class ProposalQueueTest {
+  private static final OpaqueKey KEY =
+      new OpaqueKey(new Scope(Kind.HAPROXY, "shop"), Bytes.utf8("client"));
+
+  private final NodeLoop thread = new NodeLoop("ingest");
+  private final SessionTable table = new SessionTable();
+  private final ProposalQueue queue = new ProposalQueue(thread, table);
+  private final ProposalQueue.Term term = new ProposalQueue.Term(kind -> true, () -> {});
+  private long sequence;
+
+  @BeforeEach
+  void becomeLeader() {
+    table.onApplied(queue);
+    apply(EntryCodec.encode(new Entry.Open("lb1", new UUID(0, 1))));
+    run(() -> queue.open(term));
+  }
+
+  @AfterEach
+  void stopThread() {
+    thread.close();
+  }
+
+  private void run(Runnable task) {
+    CompletableFuture.runAsync(task, thread).join();
+  }
+
+  private void apply(byte[] entry) {
+    table.apply(table.appliedIndex() + 1, entry);
+  }
+
+  private CompletableFuture<Boolean> submit(int proposals) {
+    SessionRecord proposal = new OpaqueRecord(KEY, 1, Bytes.EMPTY);
+    return queue.submit(
+        Kind.HAPROXY,
+        (each, held, state) -> new Mutation.Put(held == null ? each : held.later(1)),
+        Collections.nCopies(proposals, proposal));
+  }
+
+  private byte[] buildBatch() {
+    BatchBuilder batch = new BatchBuilder();
+    RecordLimiter limits = new RecordLimiter(NodeConfig.Limits.of(Map.of()), Long.MAX_VALUE, table);
+    run(() -> queue.drainInto(batch, limits));
+    return batch.encode("lb1", 1, ++sequence);
+  }
+
+  private void commit(byte[] batch) {
+    apply(batch);
+    run(queue::onBatchCommitted);
+  }
+
+  @Test
+  void eachProposalSeesTheEarlierOnesAndARequestEndsWithItsLastBatch() {
+    CompletableFuture<Boolean> small = submit(2);
+    CompletableFuture<Boolean> large = submit(EntryCodec.MAX_MUTATIONS);
+    commit(buildBatch());
+    assertThat(small).isCompletedWithValue(true);
+    assertThat(large).isNotDone();
+    commit(buildBatch());
+    assertThat(large).isCompletedWithValue(true);
+    assertThat(table.get(KEY).usedMs()).isEqualTo(2 + EntryCodec.MAX_MUTATIONS);
+  }
+
+  @Test
+  void aPurgeOrAClearThatOvertakesABatchIsRepeated() {
+    for (Entry command :
+        List.of(
+            new Entry.Command(new UUID(0, 2), new Entry.Operation.Clear(Kind.HAPROXY, null)),
+            new Entry.Purge(List.of(new Mutation.Delete(KEY)), 0, false))) {
+      var unused = submit(1);
+      commit(buildBatch());
+      unused = submit(1);
+      byte[] overtaken = buildBatch();
+      apply(EntryCodec.encode(command));
+      commit(overtaken);
+      assertThat(table.get(KEY)).isNotNull();
+      commit(buildBatch());
+      assertThat(table.get(KEY)).isNull();
+    }
+  }
+
+  @Test
+  void theEndOfTheTermMakesAllSendersRetry() {
+    CompletableFuture<Boolean> inFlight = submit(1);
+    buildBatch();
+    CompletableFuture<Boolean> queued = submit(1);
+    run(() -> queue.close(term));
+    assertThat(List.of(inFlight.join(), queued.join(), submit(1).join())).containsOnly(false);
+  }
+}
