@@ -56,6 +56,7 @@ class FaultReportTest {
             null,
             FaultReport.of(FaultReport.faultsAmong(raisedBy("lb2", warnings))),
             false,
+            null,
             null));
   }
 

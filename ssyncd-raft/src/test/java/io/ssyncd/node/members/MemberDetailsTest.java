@@ -43,7 +43,8 @@ class MemberDetailsTest {
             "1.1.0",
             FaultReport.NONE,
             /* hasRecords= */ false,
-            /* lastServedMs= */ null);
+            /* lastServedMs= */ null,
+            /* activeActiveLagMs= */ null);
     ClockOffset clock = new ClockOffset(Duration.ofHours(1), Duration.ZERO);
     LogMember member =
         new LogMember(
