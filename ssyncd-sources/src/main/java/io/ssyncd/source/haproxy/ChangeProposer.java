@@ -1,5 +1,6 @@
 package io.ssyncd.source.haproxy;
 
+import java.util.concurrent.CompletableFuture;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.node.NodeStatus;
@@ -98,7 +99,7 @@ public final class ChangeProposer {
       Runnable onCapacityAvailable) {
     this.config = config;
     this.thread = thread;
-    this.timer = DeadlineTimer.on(thread, this::sendIfDue);
+    this.timer = DeadlineTimer.on(thread, () -> logFailure(this::sendIfDue));
     this.onOutdated = onOutdated;
     this.onCapacityAvailable = onCapacityAvailable;
   }
@@ -312,9 +313,19 @@ public final class ChangeProposer {
     Request request = current == null ? null : takeNextRequest(records);
     if (current != null && request != null) {
       var unused =
-          current
-              .propose(records)
-              .whenCompleteAsync((applied, error) -> onResponse(request, applied, error), thread);
+          CompletableFuture.completedFuture(records)
+              .thenCompose(current::propose)
+              .whenCompleteAsync(
+                  (applied, error) -> logFailure(() -> onResponse(request, applied, error)), thread);
+    }
+  }
+
+  /** The executor would discard the exception. */
+  private static void logFailure(Runnable task) {
+    try {
+      task.run();
+    } catch (RuntimeException e) {
+      log.error("HAProxy's changes could not be proposed because of an internal error.", e);
     }
   }
 

@@ -1,5 +1,6 @@
 package io.ssyncd.source.haproxy;
 
+import java.util.concurrent.CompletableFuture;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.peer.PeerEndpoints;
@@ -144,9 +145,17 @@ public final class CounterExchange {
 
   private void run() {
     PeerEndpoints endpoints = cluster;
-    if (endpoints == null) {
-      return;
+    try {
+      if (endpoints != null) {
+        sweepAndSend(endpoints);
+      }
+    } catch (RuntimeException e) {
+      log.error("Summed counters could not be sent because of an internal error.", e);
+      timer.runBy(System.nanoTime() + HEARTBEAT_NANOS);
     }
+  }
+
+  private void sweepAndSend(PeerEndpoints endpoints) {
     long now = System.nanoTime();
     if (now - nextSweepNanos >= 0) {
       nextSweepNanos = now + SWEEP_NANOS;
@@ -160,8 +169,8 @@ public final class CounterExchange {
       if (request.length > 0) {
         bytesSent.addAndGet(request.length);
         var unused =
-            endpoints
-                .request(member, request)
+            CompletableFuture.completedFuture(request)
+                .thenCompose(bytes -> endpoints.request(member, bytes))
                 .whenComplete((response, error) -> onResponse(member, keys, response, error));
       }
     }

@@ -19,6 +19,10 @@ final class PeerSession implements PeerDecoder.Listener {
   private static final long READ_INTERVAL_NANOS_PER_ENTRY = 250_000;
 
   private static final int EARLY_READ_DIVISOR = 10;
+
+  /** HAProxy holds back new entries during a read, and active-active clients notice that. */
+  private static final int ACTIVE_ACTIVE_READ_FACTOR = 10;
+
   private static final long RELOAD_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
   /**
@@ -85,6 +89,9 @@ final class PeerSession implements PeerDecoder.Listener {
   long nanosUntilNextRead(long nowNanos) {
     long perEntry =
         READ_INTERVAL_NANOS_PER_ENTRY / (tables.isNearlyFull() ? EARLY_READ_DIVISOR : 1);
+    if (tables.conflicts != null && !shouldScan()) {
+      perEntry *= ACTIVE_ACTIVE_READ_FACTOR;
+    }
     long interval = MIN_READ_INTERVAL_NANOS + (mayBeReloading ? 0 : entriesInLastRead * perEntry);
     boolean urgent = !ready || tables.hasChangesToRelease() || recovery.needsRead();
     return lastReadNanos + (urgent ? RELOAD_POLL_NANOS : interval) - nowNanos;
