@@ -423,12 +423,8 @@ public final class LocalFeedRegistry implements HostRecords {
         .findFirst();
   }
 
-  /** Returns the lag of this member's changes, or null unless it is active-active. */
-  public @Nullable Long activeActiveLagMs() {
-    return findActiveActiveEndpoint()
-        .filter(ActiveActiveEndpoint::isActiveActive)
-        .map(endpoint -> endpoint.lag().toMillis())
-        .orElse(null);
+  public boolean isActiveActive() {
+    return allFeeds().stream().anyMatch(LocalFeed::isActiveActive);
   }
 
   /** See {@link ActiveActiveEndpoint#visitCounters}. */

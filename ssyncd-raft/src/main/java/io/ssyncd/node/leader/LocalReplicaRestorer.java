@@ -33,8 +33,8 @@ import org.slf4j.LoggerFactory;
  * that time, because its gate opens at the deadline. That write leaves the member's VRRP priority
  * low, so that it cannot take the VIP from a balancer with newer sessions.
  *
- * <p>An active-active proxy always serves, so it counts as a VIP holder's until the first quorum.
- * Standby sync keeps it filled afterwards.
+ * <p>An active-active proxy always serves, so it is restored even without the VIP. Standby sync
+ * takes over once the member has caught up.
  */
 public final class LocalReplicaRestorer {
   /** The backoff stays short, because clients may already be using this host. */
@@ -123,7 +123,7 @@ public final class LocalReplicaRestorer {
   }
 
   /** Starts the writes that are due. Call several times a second while there is no quorum. */
-  public void tick(boolean holdsVip) {
+  public void tick(boolean holdsVip, boolean caughtUp) {
     Outage current = outage == null ? new Outage() : outage;
     outage = current;
     long now = System.nanoTime();
@@ -133,7 +133,7 @@ public final class LocalReplicaRestorer {
     }
     boolean mayHoldVip = holdsVip || hasStrictGate;
     List<Kind> kinds = mayHoldVip ? writtenKinds : activeActiveKinds();
-    if (!(mayHoldVip || (!hadQuorum && !kinds.isEmpty()))
+    if (!(mayHoldVip || (!caughtUp && !kinds.isEmpty()))
         || writesInFlight > 0
         || now - current.startNanos < (mayHoldVip ? delayNanos : minOutageNanos)) {
       return;

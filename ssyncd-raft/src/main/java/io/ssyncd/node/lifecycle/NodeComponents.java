@@ -276,7 +276,7 @@ public final class NodeComponents {
                     vipMonitor.vipWatch().isVipLocationKnown()
                         ? vipMonitor.vipWatch().holdsVip()
                         : promotion.snapshot().leads(),
-                () -> feeds.activeActiveLagMs() != null,
+                feeds::isActiveActive,
                 probed -> feeds.allFeeds().forEach(feed -> feed.setBeingProbed(probed)),
                 cause -> {
                   if (config.promotion().verifiesHandovers()) {
@@ -483,11 +483,10 @@ public final class NodeComponents {
       return Optional.of(
           "the member is " + (config.witness() ? "a witness" : "in maintenance mode"));
     }
-    Optional<ActiveActiveEndpoint> endpoint = feeds.findActiveActiveEndpoint();
     return Withdrawal.findReason(
         readiness.localReadiness().without(MemberReadiness.MAINTENANCE),
-        endpoint.filter(ActiveActiveEndpoint::isActiveActive).isPresent(),
-        endpoint.filter(ActiveActiveEndpoint::isRefilling).isPresent(),
+        feeds.isActiveActive(),
+        feeds.findActiveActiveEndpoint().filter(ActiveActiveEndpoint::isRefilling).isPresent(),
         members.readinessOfOtherBalancers(config.name()));
   }
 

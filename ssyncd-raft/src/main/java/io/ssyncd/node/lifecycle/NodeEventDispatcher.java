@@ -331,7 +331,7 @@ public final class NodeEventDispatcher {
     if (now.quorum() || components.config.witness() || components.maintenanceMode.isEnabled()) {
       components.restorer.reset();
     } else if (!closing) {
-      components.restorer.tick(vip.holdsVip());
+      components.restorer.tick(vip.holdsVip(), components.clears.canDetectReplayedClearCommands());
     }
   }
 

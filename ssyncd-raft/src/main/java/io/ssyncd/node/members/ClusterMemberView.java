@@ -354,18 +354,18 @@ public final class ClusterMemberView {
   private NodeStatus.@Nullable BalancerStatus describeBalancer(
       MemberInfo member, @Nullable Long applyLagMs) {
     MemberStatusMessage message = member.statusMessage();
-    if (message == null || message.activeActiveLagMs() == null) {
+    MemberStatusMessage.ActiveActive active = message == null ? null : message.activeActive();
+    if (active == null) {
       return null;
     }
     Optional<String> reason =
         Withdrawal.findReason(
             member.readiness(),
             /* activeActive= */ true,
-            /* refilling= */ false,
+            active.refilling(),
             readinessOfOtherBalancers(member.name()));
     return new NodeStatus.BalancerStatus(
-        reason.orElse(null),
-        Math.max(message.activeActiveLagMs(), applyLagMs == null ? 0 : applyLagMs));
+        reason.orElse(null), Math.max(active.lagMs(), applyLagMs == null ? 0 : applyLagMs));
   }
 
   /** Returns the readiness of the reachable balancers, except for the named one. */

@@ -71,7 +71,7 @@ public final class MemberStatusCodec {
   private static final int PROBES = 19;
 
   private static final int LAST_SERVED = 24;
-  private static final int ACTIVE_ACTIVE_LAG = 29;
+  private static final int ACTIVE_ACTIVE = 29;
 
   /** The tag of the number of faults (u32). It precedes every field that may not fit. */
   private static final int FAULT_COUNT = 27;
@@ -117,8 +117,11 @@ public final class MemberStatusCodec {
     if (message.lastServedMs() != null) {
       putFieldHeader(to, LAST_SERVED, 8).putLong(message.lastServedMs());
     }
-    if (message.activeActiveLagMs() != null) {
-      putFieldHeader(to, ACTIVE_ACTIVE_LAG, 8).putLong(message.activeActiveLagMs());
+    MemberStatusMessage.ActiveActive active = message.activeActive();
+    if (active != null) {
+      putFieldHeader(to, ACTIVE_ACTIVE, 9)
+          .putLong(active.lagMs())
+          .put((byte) (active.refilling() ? 1 : 0));
     }
     if (message.faults().total() > 0) {
       putFieldHeader(to, FAULT_COUNT, 4).putInt(message.faults().total());
@@ -297,7 +300,7 @@ public final class MemberStatusCodec {
     int faultCount = 0;
     boolean hasRecords = false;
     Long lastServed = null;
-    Long activeActiveLag = null;
+    MemberStatusMessage.ActiveActive activeActive = null;
     while (from.hasRemaining()) {
       int tag = from.get() & 0xff;
       int length = from.getShort() & 0xffff;
@@ -342,7 +345,8 @@ public final class MemberStatusCodec {
                 new FaultReport.Fault(
                     readName(body), readName(body), readName(body), readName(body)));
         case HAS_RECORDS -> hasRecords = true;
-        case ACTIVE_ACTIVE_LAG -> activeActiveLag = body.getLong();
+        case ACTIVE_ACTIVE ->
+            activeActive = new MemberStatusMessage.ActiveActive(body.getLong(), body.get() != 0);
         case LAST_SERVED -> lastServed = body.getLong();
         default -> {
           // Skip a field with an unknown tag, which a newer release may send.
@@ -376,7 +380,7 @@ public final class MemberStatusCodec {
         new FaultReport(faults, faultCount),
         hasRecords,
         lastServed,
-        activeActiveLag);
+        activeActive);
   }
 
   /** Reads the digest of one farm, table or map, and skips it if its record kind is unknown. */

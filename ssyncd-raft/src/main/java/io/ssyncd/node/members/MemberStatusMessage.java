@@ -43,8 +43,7 @@ import org.jspecify.annotations.Nullable;
  *     it
  * @param lastServedMs when the member last served successfully, in Unix milliseconds, or 0; null
  *     before release 1.2.0, which also does not verify handovers
- * @param activeActiveLagMs how long the member's oldest change has waited for its commit; null
- *     unless the member is active-active
+ * @param activeActive null unless the member is active-active
  * @param faults the warnings that make the member's {@code status} fail; releases before 1.2.0
  *     report none
  */
@@ -69,7 +68,7 @@ public record MemberStatusMessage(
     FaultReport faults,
     boolean hasRecords,
     @Nullable Long lastServedMs,
-    @Nullable Long activeActiveLagMs) {
+    @Nullable ActiveActive activeActive) {
 
   /**
    * Creates the status message of a member that runs ssyncd 1.0.0. That release reports no
@@ -109,7 +108,7 @@ public record MemberStatusMessage(
         FaultReport.NONE,
         /* hasRecords= */ false,
         /* lastServedMs= */ null,
-        /* activeActiveLagMs= */ null);
+        /* activeActive= */ null);
   }
 
   public MemberStatusMessage {
@@ -139,4 +138,12 @@ public record MemberStatusMessage(
       scopes = Collections.unmodifiableSortedMap(new TreeMap<>(scopes));
     }
   }
+
+  /**
+   * The state of an active-active balancer.
+   *
+   * @param lagMs how long its oldest change has waited for its commit
+   * @param refilling whether its HAProxy has restarted and still lacks its entries
+   */
+  public record ActiveActive(long lagMs, boolean refilling) {}
 }

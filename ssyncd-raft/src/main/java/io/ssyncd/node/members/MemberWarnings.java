@@ -127,7 +127,7 @@ record MemberWarnings(
 
   private static boolean isActiveActive(ClusterMemberView.MemberInfo member) {
     MemberStatusMessage message = member.statusMessage();
-    return message != null && message.activeActiveLagMs() != null;
+    return message != null && message.activeActive() != null;
   }
 
   private static boolean isLeader(

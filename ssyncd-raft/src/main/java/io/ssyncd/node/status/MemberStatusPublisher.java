@@ -14,6 +14,7 @@ import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.RollingUpgradeGate;
+import io.ssyncd.node.peer.ActiveActiveEndpoint;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.session.Bytes;
@@ -107,7 +108,14 @@ public final class MemberStatusPublisher {
             faults.report(),
             leadership.localFacts().hasRecords(),
             monitor.lastServedMs(),
-            feeds.activeActiveLagMs()));
+            feeds
+                .findActiveActiveEndpoint()
+                .filter(ActiveActiveEndpoint::isActiveActive)
+                .map(
+                    endpoint ->
+                        new MemberStatusMessage.ActiveActive(
+                            endpoint.lag().toMillis(), endpoint.isRefilling()))
+                .orElse(null)));
   }
 
   /**
@@ -146,7 +154,7 @@ public final class MemberStatusPublisher {
             faults.report(),
             message.hasRecords(),
             message.lastServedMs(),
-            message.activeActiveLagMs()));
+            message.activeActive()));
   }
 
   private synchronized void publish(MemberStatusMessage message) {

@@ -229,7 +229,7 @@ public final class NodeStatusAssembler {
               describeMissingQuorum(log, memberStatuses),
               WarningField.LAST_KNOWN.withValue(
                   // An active-active member restores its local replica by itself.
-                  feeds.activeActiveLagMs() == null
+                  !feeds.isActiveActive()
                       && (log.commitIndex() > 0 || (log.term() > 0 && !config.witness())))));
     }
     raft.warnings().forEach(each -> warnings.add(new Warning(each.code(), each.text())));

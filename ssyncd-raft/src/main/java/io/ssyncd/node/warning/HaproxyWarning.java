@@ -142,7 +142,8 @@ public enum HaproxyWarning implements WarningType {
       "The balancers have different modes",
       "Set the same haproxy.mode on all balancers.",
       "`haproxy.mode` is `active-active` on only some balancers. The others do not settle"
-          + " conflicts, and an active-standby leader does not receive the new entries.",
+          + " conflicts, and an active-standby leader does not write the others' new entries to its"
+          + " HAProxy.",
       "Set the same mode everywhere, and run `ssyncdctl reload`. Send clients to one balancer"
           + " until then."),
   HAPROXY_ONLY_ACTIVE_ACTIVE(

@@ -44,7 +44,7 @@ class MemberDetailsTest {
             FaultReport.NONE,
             /* hasRecords= */ false,
             /* lastServedMs= */ null,
-            /* activeActiveLagMs= */ null);
+            /* activeActive= */ null);
     ClockOffset clock = new ClockOffset(Duration.ofHours(1), Duration.ZERO);
     LogMember member =
         new LogMember(

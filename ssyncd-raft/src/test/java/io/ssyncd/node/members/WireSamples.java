@@ -184,7 +184,7 @@ public final class WireSamples {
         FaultReport.NONE,
         /* hasRecords= */ false,
         /* lastServedMs= */ null,
-        /* activeActiveLagMs= */ null);
+        /* activeActive= */ null);
   }
 
   private static MemberStatusMessage minimalNotice(NodeState state) {

@@ -1,6 +1,5 @@
 package io.ssyncd.source.haproxy;
 
-import java.util.concurrent.CompletableFuture;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.node.NodeStatus;
@@ -21,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -186,6 +186,10 @@ public final class ChangeProposer {
       overflows++;
       return false;
     }
+    if (pending.isEmpty()) {
+      // The changes of an earlier failure are gone, so they no longer count as lag.
+      failingSinceNanos = null;
+    }
     pending.put(key, changes);
     return true;
   }
@@ -316,7 +320,8 @@ public final class ChangeProposer {
           CompletableFuture.completedFuture(records)
               .thenCompose(current::propose)
               .whenCompleteAsync(
-                  (applied, error) -> logFailure(() -> onResponse(request, applied, error)), thread);
+                  (applied, error) -> logFailure(() -> onResponse(request, applied, error)),
+                  thread);
     }
   }
 

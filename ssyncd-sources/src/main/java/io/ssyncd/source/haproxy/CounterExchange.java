@@ -1,6 +1,5 @@
 package io.ssyncd.source.haproxy;
 
-import java.util.concurrent.CompletableFuture;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.peer.PeerEndpoints;
@@ -19,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;

@@ -95,7 +95,7 @@ class MetricsPageTest {
     String manual = Files.readString(TOP.resolve("docs/reference/metrics.md"));
 
     assertThat(Pattern.compile("alert: (\\w+)").matcher(rules).results().map(a -> a.group(1)))
-        .hasSize(7)
+        .hasSize(9)
         .allSatisfy(alert -> assertThat(manual).contains("| `" + alert + "` |"));
   }
 

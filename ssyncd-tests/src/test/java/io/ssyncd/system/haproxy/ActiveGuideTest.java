@@ -286,7 +286,7 @@ class ActiveGuideTest {
     site.setClusterPortBlocked(true);
     try {
       for (TestClusterMember member : daemons.members()) {
-        await().until(() -> site.getFromDaemon(member, "/ready?quorum").status() == 503);
+        await().until(() -> check(member, "/ready?quorum").status() == 503);
       }
       assertAllKeepServing();
       assertThat(ctl(follower, 2, "status")).contains("keeps its server");

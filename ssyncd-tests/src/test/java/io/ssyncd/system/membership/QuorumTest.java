@@ -98,7 +98,7 @@ class QuorumTest {
       assertThat(found.stderr()).contains("may be behind");
       assertThat(JSON.readTree(found.stdout()).fieldNames())
           .toIterable()
-          .containsExactly("version", "matches", "more", "log");
+          .containsExactly("version", "matches", "log", "counters", "more");
       assertThat(leader.runCtl("status").exitCode()).isEqualTo(2);
     }
   }

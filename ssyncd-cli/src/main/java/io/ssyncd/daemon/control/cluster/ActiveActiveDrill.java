@@ -26,7 +26,10 @@ import java.util.concurrent.TimeUnit;
  * applied the new leader's entries, and has had its own changes committed.
  */
 final class ActiveActiveDrill {
-  private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
+
+  /** A balancer reports uncommitted changes only after a delay, so each leader stays this long. */
+  private static final Duration OBSERVATION = Readiness.MAX_DELAY.plusMillis(750);
 
   private final SyncNode node;
   private final PlannedHandover handover;
@@ -74,7 +77,8 @@ final class ActiveActiveDrill {
     String text =
         failure
             .map(cause -> "The drill failed, because " + cause + ". Run ssyncdctl status.")
-            .orElse("Each balancer has led, and all of them caught up. No VIP was moved.");
+            .orElse(
+                "Each balancer in service has led, and all of them caught up. No VIP was moved.");
     result.put("result", failure.isEmpty() ? "passed" : "failed").put("text", text);
     reply.sendResult(
         failure.isEmpty() ? ExitCode.OK : ExitCode.DEGRADED,
@@ -92,19 +96,25 @@ final class ActiveActiveDrill {
     } catch (LogUnavailableException e) {
       return Optional.of(name + " could not become the leader: " + e.getMessage());
     }
+    Long caughtUpNanos = null;
     while (true) {
       NodeStatus status = node.status();
       Optional<String> pending = findFault(status).or(() -> findDelay(status, name));
       long elapsedNanos = System.nanoTime() - startNanos;
-      if (pending.isEmpty()) {
-        row.put("lagMs", TimeUnit.NANOSECONDS.toMillis(elapsedNanos)).put("sessionsComplete", true);
+      if (pending.isPresent()) {
+        caughtUpNanos = null;
+        if (findFault(status).isPresent() || elapsedNanos >= timeout.toNanos()) {
+          return pending;
+        }
+      } else if (caughtUpNanos == null) {
+        caughtUpNanos = elapsedNanos;
+      } else if (elapsedNanos - caughtUpNanos >= OBSERVATION.toNanos()) {
+        row.put("lagMs", TimeUnit.NANOSECONDS.toMillis(caughtUpNanos))
+            .put("sessionsComplete", true);
         row.put("probes", countPassingProbes(status, name));
         return pending;
       }
-      if (findFault(status).isPresent() || elapsedNanos >= timeout.toNanos()) {
-        return pending;
-      }
-      reply.sendProgress(pending.get());
+      reply.sendProgress(pending.orElse("watching the balancers while " + name + " leads"));
       TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL.toMillis());
     }
   }

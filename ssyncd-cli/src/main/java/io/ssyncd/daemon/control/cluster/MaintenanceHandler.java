@@ -42,6 +42,7 @@ public final class MaintenanceHandler implements ControlHandler {
     if (maintenanceOn && !node.isOutOfService() && needsSuccessor(node.status())) {
       PlannedHandover handOver = new PlannedHandover(node, extraHandoverTime, request);
       try {
+        requireAnotherServingBalancer(node.status());
         successor = handOver.handOverAndAwaitSuccessor(reply);
         forced = handOver.reasonSuccessorWasNotReady();
         verified = handOver.wasVerified();
@@ -62,18 +63,22 @@ public final class MaintenanceHandler implements ControlHandler {
             .put("unchecked", unchecked));
   }
 
-  /**
-   * An active-active follower withdraws at once, unless it is the last balancer that serves.
-   * Without a quorum, it cannot tell that, and no leader could take over.
-   */
+  /** Without a quorum, an active-active member withdraws at once, because none could take over. */
   private static boolean needsSuccessor(NodeStatus status) {
-    boolean anotherServes =
-        status.members().stream()
+    return !ActiveActiveDrill.appliesTo(status) || status.quorum();
+  }
+
+  private static void requireAnotherServingBalancer(NodeStatus status)
+      throws LogUnavailableException {
+    if (ActiveActiveDrill.appliesTo(status)
+        && status.members().stream()
             .filter(member -> !member.name().equals(status.node()))
             .map(NodeStatus.MemberStatus::balancer)
-            .anyMatch(balancer -> balancer != null && balancer.withdrawalReason() == null);
-    return !ActiveActiveDrill.appliesTo(status)
-        || (status.quorum() && (status.node().equals(status.leader()) || !anotherServes));
+            .noneMatch(balancer -> balancer != null && balancer.withdrawalReason() == null)) {
+      throw new LogUnavailableException(
+          "no other balancer is known to serve clients, so this one was not withdrawn. Use --force"
+              + " to withdraw it anyway.");
+    }
   }
 
   private void saveMaintenanceMode(boolean maintenanceOn) throws LogUnavailableException {
