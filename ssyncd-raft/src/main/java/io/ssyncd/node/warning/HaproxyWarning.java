@@ -150,7 +150,7 @@ public enum HaproxyWarning implements WarningType {
       Severity.NOTICE,
       WarningPrivacy.PUBLIC,
       "Only HAProxy is active-active",
-      "Send the clients of Pound, nftables and xt_recent farms to the leader's VIP only.",
+      "Send the clients of Pound, nftables and xt_recent to the leader only.",
       "`haproxy.mode` is `active-active`, and the member also replicates Pound sessions, nftables"
           + " maps or xt_recent tables. Those remain active-standby.",
       "Give those farms one VIP that follows the leader. See"
@@ -179,7 +179,7 @@ public enum HaproxyWarning implements WarningType {
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "A summed table stores servers or tags",
-      "Keep counters in a summed table, and servers and tags in a replicated one.",
+      "Keep counters in a summed table, and servers and tags in another.",
       "A summed table is not replicated, so its servers and tags stay on one balancer.",
       "Add the tables from the message, point the tracking rules at them, and correct"
           + " `haproxy.summed-tables`."),

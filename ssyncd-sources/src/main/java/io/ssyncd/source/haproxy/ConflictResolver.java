@@ -260,7 +260,10 @@ final class ConflictResolver {
     }
     History history = historyOf(key);
     boolean assigned = after != null && after.hasServer();
-    history.settledMs = assigned ? nowMs + SETTLE_MS : 0;
+    // An assignment that arrives late is protected only briefly, because its server may have died.
+    long delayMs =
+        after == null ? 0 : Math.max(0, Math.min(nowMs - after.usedMs(), SETTLE_MS * 3 / 4));
+    history.settledMs = assigned ? nowMs - delayMs + SETTLE_MS : 0;
     history.keepUntilMs = Math.max(history.keepUntilMs, history.settledMs);
     history.undoneMove = null;
     if (before != null && before.hasServer()) {

@@ -483,7 +483,10 @@ public final class LocalTables {
     }
     put(mirror, now);
     if (conflicts != null) {
-      conflicts.onRead(now);
+      // The log's changes keep a written entry current, and HAProxy holds back clients meanwhile.
+      if (!now.isWrittenBySsyncd()) {
+        conflicts.onRead(now);
+      }
     } else if (!withhold(entry) && publisher.onRead(now, releasingChanges)) {
       diverged = true;
     }

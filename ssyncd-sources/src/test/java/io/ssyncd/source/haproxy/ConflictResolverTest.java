@@ -127,6 +127,16 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
   }
 
   @Test
+  void anAssignmentThatArrivesLateDoesNotKeepAClientOnItsServerForLonger() {
+    StickEntry assigned = entry("a", 0, 0);
+    pass(900);
+    write(assigned);
+    pass(300);
+    use("b", 0, 0);
+    assertThat(committed()).startsWith("server=b");
+  }
+
+  @Test
   void anUndoneMoveIsRepeatedOnceTheServerIsKnownToBeDown() {
     write(entry("a", 0, 0));
     pass(100);
@@ -200,7 +210,7 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
     tables.onReadEntry(banned);
     assertThat(committed()).isEqualTo("server=a gpt0=1 gpc0=0");
     commitElsewhere(entry("a", 0, 0));
-    tables.onReadEntry(banned);
+    assertThat(tables.conflicts.resolve(tables.get(KEY)).describeData()).contains("gpt0=0");
     assertThat(committed()).isEqualTo("server=a gpt0=0 gpc0=0");
   }
 
