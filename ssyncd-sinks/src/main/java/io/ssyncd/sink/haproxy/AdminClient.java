@@ -4,6 +4,7 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.haproxy.AdminSocket;
 import io.ssyncd.source.haproxy.HaproxyConfig;
+import io.ssyncd.source.haproxy.HaproxyRelease;
 import io.ssyncd.source.haproxy.LocalTables;
 import java.io.IOException;
 import java.net.SocketAddress;
@@ -45,6 +46,7 @@ final class AdminClient {
   private volatile @Nullable List<Server> servers;
   private volatile boolean hasPlainPeers;
   private volatile List<String> unsharedTables = List.of();
+  private volatile @Nullable HaproxyRelease haproxyRelease;
   private volatile @Nullable StickRules rules;
   private volatile @Nullable String whyRulesAreUnknown;
   private volatile @Nullable String problem;
@@ -67,6 +69,11 @@ final class AdminClient {
   /** Returns the stick tables that do not use ssyncd's {@code peers} section. */
   List<String> unsharedTables() {
     return unsharedTables;
+  }
+
+  /** Returns the running HAProxy's release, or null if it is unknown. */
+  @Nullable HaproxyRelease haproxyRelease() {
+    return servers == null ? null : haproxyRelease;
   }
 
   /** Returns the stick rules as last read, or null if they are unknown. */
@@ -117,6 +124,7 @@ final class AdminClient {
                 release(socket, tables);
               }
               if (rulesAreDue) {
+                haproxyRelease = socket.release();
                 readRules(socket);
               }
             });

@@ -8,6 +8,7 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.haproxy.HaproxyLink;
+import io.ssyncd.source.haproxy.HaproxyRelease;
 import io.ssyncd.source.haproxy.LocalTables;
 import io.ssyncd.source.haproxy.StickEntry;
 import io.ssyncd.source.haproxy.StickEntryCodec;
@@ -174,6 +175,7 @@ final class BalancerMonitor {
     }
     compareRules(others, found);
     compareModes(others, found);
+    checkRelease(found);
     CounterCheck counters = new CounterCheck(config, tables, found);
     counters.checkLocalTables(admin.hasPlainPeers());
     counters.checkOtherBalancers(
@@ -182,6 +184,18 @@ final class BalancerMonitor {
         link.counters().hasOverflowed());
     reportWhatIsNotChecked(others, found);
     return found;
+  }
+
+  /** Only active-active balancers routinely change entries that ssyncd has written. */
+  private void checkRelease(Findings to) {
+    HaproxyRelease release = admin.haproxyRelease();
+    if (release != null && release.withholdsUpdates() && config.activeActive()) {
+      to.add(
+          HaproxyWarning.HAPROXY_RELEASE_FAULTY,
+          "HAProxy %s of %s does not report some changes to its peers, so a move or a ban can reach the other balancers late. Install the newest %s release."
+              .formatted(release.branch(), release.date(), release.branch()),
+          Readiness.READY);
+    }
   }
 
   private void compareModes(OtherBalancers others, Findings to) {

@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.Readiness;
 import io.ssyncd.session.Kind;
+import io.ssyncd.source.haproxy.AdminSocket;
+import io.ssyncd.source.haproxy.HaproxyRelease;
+import java.net.UnixDomainSocketAddress;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -108,5 +111,22 @@ class CounterCheckTest extends HaproxyFixture {
         "haproxy-counters-unsummed",
         "\"backend shop-counters.others\", \"stick-table type ip size 1000 expire 30m peers ssyncd"
             + " store conn_rate(3s)\"");
+  }
+
+  /** With SSYNCD_HAPROXY set to a faulty release, this also checks the warning. */
+  @Test
+  void readsTheReleaseAndWarnsOfAFaultyOne() throws Exception {
+    activeActive = true;
+    Balancer balancer = start(STICKY);
+    HaproxyRelease release;
+    try (AdminSocket socket =
+        AdminSocket.open(UnixDomainSocketAddress.of(balancer.haproxy.adminSocket()))) {
+      release = socket.release();
+    }
+    assertThat(release).isNotNull();
+    assertThat(balancer.haproxy.command("show info")).contains("Version: " + release.branch());
+    if (release.withholdsUpdates()) {
+      awaitWarning(balancer, "haproxy-release-faulty", release.date());
+    }
   }
 }

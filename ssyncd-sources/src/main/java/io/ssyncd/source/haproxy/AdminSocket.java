@@ -11,6 +11,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An interactive connection to HAProxy's {@code stats socket}. All its commands reach the same
@@ -93,6 +94,11 @@ public final class AdminSocket implements Closeable {
       throw new IOException("the output of \"show info\" lacks Uptime_sec");
     }
     return Duration.ofSeconds(Long.parseLong(seconds.group(1)));
+  }
+
+  /** Returns null if the version cannot be parsed. */
+  public @Nullable HaproxyRelease release() throws IOException, InterruptedException {
+    return HaproxyRelease.parse(run("show info"));
   }
 
   /** Returns the system time just before this process read its configuration. */
