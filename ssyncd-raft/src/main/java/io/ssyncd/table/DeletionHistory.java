@@ -3,6 +3,7 @@ package io.ssyncd.table;
 import io.ssyncd.log.Entry;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -31,10 +32,16 @@ final class DeletionHistory {
   /** The time at which an operator last cleared each farm. The empty name stands for all farms. */
   private final Map<String, Long> clearedAtMsByFarm = new LinkedHashMap<>();
 
+  /** No deletion of a record other than a Pound session is missing after this time. */
+  private long completeSinceMs = NEVER;
+
   /**
    * Records the deletions in an applied log entry, using the time at which the entry was proposed.
    */
-  void onEntryApplied(Entry entry, long proposedAtMs) {
+  synchronized void onEntryApplied(Entry entry, long proposedAtMs) {
+    if (completeSinceMs == NEVER || deletesUnnamedRecords(entry)) {
+      completeSinceMs = Math.max(completeSinceMs, proposedAtMs);
+    }
     if (entry instanceof Entry.Batch batch) {
       recordDeletions(batch.mutations(), DeletionOrigin.SOURCE, proposedAtMs);
     } else if (entry instanceof Entry.Purge purge) {
@@ -49,6 +56,23 @@ final class DeletionHistory {
     }
   }
 
+  private static boolean deletesUnnamedRecords(Entry entry) {
+    return entry instanceof Entry.Restore
+        || (entry instanceof Entry.Command command
+            && command.operation() instanceof Entry.Operation.Clear clear
+            && !clear.kind().isProxy());
+  }
+
+  /** A snapshot does not name the records that the skipped entries deleted. */
+  synchronized void onSnapshotRestored() {
+    completeSinceMs = NEVER;
+  }
+
+  /** Implements {@link TableView#deletionsKnownSinceMs}. */
+  synchronized OptionalLong completeSinceMs() {
+    return completeSinceMs == NEVER ? OptionalLong.empty() : OptionalLong.of(completeSinceMs);
+  }
+
   private void recordDeletions(
       List<Mutation> mutations, DeletionOrigin deletedBy, long proposedAtMs) {
     for (Mutation mutation : mutations) {
@@ -59,11 +83,13 @@ final class DeletionHistory {
     }
   }
 
-  private synchronized <K> void recordDeletion(Map<K, Long> times, K key, long proposedAtMs) {
+  private <K> void recordDeletion(Map<K, Long> times, K key, long proposedAtMs) {
     times.remove(key);
     times.put(key, proposedAtMs);
     if (times.size() > MAX_DELETIONS) {
-      times.remove(times.keySet().iterator().next());
+      Iterator<Long> oldest = times.values().iterator();
+      completeSinceMs = Math.max(completeSinceMs, oldest.next());
+      oldest.remove();
     }
   }
 

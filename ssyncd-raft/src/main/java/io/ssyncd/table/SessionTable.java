@@ -221,6 +221,7 @@ public final class SessionTable implements TableView, StateMachine {
       lock.writeLock().lock();
       try {
         state = read;
+        deletionHistory.onSnapshotRestored();
       } finally {
         lock.writeLock().unlock();
       }
@@ -354,6 +355,11 @@ public final class SessionTable implements TableView, StateMachine {
   @Override
   public OptionalLong droppedAtMs(SessionKey key) {
     return deletionHistory.lastDeletedAtMs(key);
+  }
+
+  @Override
+  public OptionalLong deletionsKnownSinceMs() {
+    return deletionHistory.completeSinceMs();
   }
 
   @Override

@@ -38,6 +38,15 @@ public interface TableView {
   }
 
   /**
+   * Returns the time after which {@link #droppedAtMs} misses no deletion, or empty if there is
+   * none. A restart, a snapshot from the leader, a {@code clear}, a restore and a forgotten
+   * deletion each advance it. It does not apply to Pound sessions.
+   */
+  default OptionalLong deletionsKnownSinceMs() {
+    return OptionalLong.empty();
+  }
+
+  /**
    * Returns when an operator last cleared the farm, table or map, or purged one of its records.
    * Returns empty if neither has happened. A time that is more than a minute in the future is
    * ignored.

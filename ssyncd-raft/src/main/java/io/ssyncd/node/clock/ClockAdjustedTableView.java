@@ -73,6 +73,12 @@ public final class ClockAdjustedTableView implements TableView {
   }
 
   @Override
+  public OptionalLong deletionsKnownSinceMs() {
+    OptionalLong at = table.get().deletionsKnownSinceMs();
+    return at.isEmpty() ? at : OptionalLong.of(at.getAsLong() - aheadMs.getAsLong());
+  }
+
+  @Override
   public OptionalLong clearedOrPurgedAtMs(Scope scope) {
     OptionalLong at = table.get().clearedOrPurgedAtMs(scope);
     return at.isEmpty() || scope.kind().isProxy()

@@ -116,7 +116,8 @@ record MemberWarnings(
                     known.member().name()
                         + " is in maintenance mode. "
                         + (isActiveActive(known)
-                            ? "It still replicates, but its /ready endpoint withdraws it."
+                            ? "While its daemon runs, it replicates, and its /ready endpoint"
+                                + " withdraws it."
                             : isLeader(known, members)
                                 ? "It is the leader only because no other member can lead, so no"
                                     + " member serves clients."

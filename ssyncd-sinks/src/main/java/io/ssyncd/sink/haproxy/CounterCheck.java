@@ -116,19 +116,29 @@ final class CounterCheck {
   }
 
   private void reportUnsummedCounters(Scope scope, TableLayout layout) {
-    String name = scope.name();
     findings.add(
         HaproxyWarning.HAPROXY_COUNTERS_UNSUMMED,
         "Stick table %s stores %s, but is not summed, so a limit admits more requests than it should. %s"
             .formatted(
-                name,
-                String.join(",", layout.counters()),
-                layout.decisions().isEmpty()
-                    ? "Add it to haproxy.summed-tables, and add these lines to haproxy.cfg: "
-                        + declaration(name + HaproxyConfig.OTHERS_SUFFIX, layout, scope)
-                    : "Move the counters to a new table in haproxy.summed-tables: "
-                        + newTables(scope, layout)),
+                scope.name(), String.join(",", layout.counters()), adviseSumming(scope, layout)),
         Readiness.READY);
+  }
+
+  private String adviseSumming(Scope scope, TableLayout layout) {
+    String name = scope.name();
+    String suffix = HaproxyConfig.OTHERS_SUFFIX;
+    if (name.endsWith(suffix)) {
+      return "Add %s to haproxy.summed-tables."
+          .formatted(name.substring(0, name.length() - suffix.length()));
+    }
+    if (!layout.decisions().isEmpty()) {
+      return "Move the counters to a new table in haproxy.summed-tables: "
+          + newTables(scope, layout);
+    }
+    return tables.sharedNames().contains(name + suffix)
+        ? "Add it to haproxy.summed-tables."
+        : "Add it to haproxy.summed-tables, and add these lines to haproxy.cfg: "
+            + declaration(name + suffix, layout, scope);
   }
 
   private String newTables(Scope scope, TableLayout layout) {

@@ -113,6 +113,16 @@ class CounterCheckTest extends HaproxyFixture {
             + " store conn_rate(3s)\"");
   }
 
+  @Test
+  void suggestsOnlyTheSettingIfBothTablesExist() throws Exception {
+    activeActive = true;
+    summedTables = List.of();
+    Balancer balancer =
+        start(STICKY + table("shop-rates", RATES) + table("shop-rates.others", RATES));
+    awaitWarning(balancer, "haproxy-counters-unsummed", "Add it to haproxy.summed-tables.");
+    awaitWarning(balancer, "haproxy-counters-unsummed", "Add shop-rates to haproxy.summed-tables.");
+  }
+
   /** With SSYNCD_HAPROXY set to a faulty release, this also checks the warning. */
   @Test
   void readsTheReleaseAndWarnsOfAFaultyOne() throws Exception {

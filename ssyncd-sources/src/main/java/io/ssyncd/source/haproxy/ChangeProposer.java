@@ -270,6 +270,21 @@ public final class ChangeProposer {
     return change.isPurged(state(), null) || precedesLatePurge(change);
   }
 
+  /**
+   * Lets the leader decide an entry for which {@link #isPurged} is true. This member may know of
+   * the purge only from a snapshot, whereas the leader may know which keys it deleted.
+   */
+  synchronized void referToLeader(StickEntry local) {
+    StickChange change = StickChange.of(local, local);
+    Pending changes = new Pending();
+    if (change.mayPrecedePurge(state())
+        && !pending.containsKey(local.key())
+        && admit(local.key(), changes)) {
+      changes.unsent = change;
+      schedule(local.key(), changes, /* urgent= */ true);
+    }
+  }
+
   /** A client can keep using a purged entry for as long as its balancer is cut off. */
   private boolean precedesLatePurge(StickChange change) {
     return notePurges(change.entry().key().scope())

@@ -194,8 +194,15 @@ final class ConflictResolver {
       if (dated.isExpiredAt(nowMs) || !local.isErasable()) {
         return entry;
       }
-      if (local.isWrittenBySsyncd()
-          || proposer.isPurged(local.wasUsedAtUnknownTime() ? dated : entry)) {
+      if (local.isWrittenBySsyncd()) {
+        return null;
+      }
+      if (proposer.isPurged(local.wasUsedAtUnknownTime() ? dated : entry)) {
+        if (local.isUnreported() && local.hasTime() && local.hasTrustedServer()) {
+          // The entry is written again if the leader accepts it.
+          markAsReported(local, LocalEntry.Origin.LIVE);
+          proposer.referToLeader(entry);
+        }
         return null;
       }
       if (!local.hasTrustedServer()) {

@@ -4,6 +4,7 @@ import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
+import io.ssyncd.table.Staleness;
 import io.ssyncd.table.TableView;
 import java.nio.ByteBuffer;
 import java.util.OptionalLong;
@@ -73,16 +74,29 @@ public record StickChange(StickEntry entry, @Nullable StickEntry base, long basi
    * @param held the current version, which may have been created after the purge
    */
   boolean isPurged(TableView state, @Nullable StickEntry held) {
-    OptionalLong purgedMs = state.clearedOrPurgedAtMs(entry.key().scope());
-    if (purgedMs.isEmpty() || purgedMs.getAsLong() < basisMs - PURGE_DURATION_MS) {
+    if (!mayPrecedePurge(state)) {
       return false;
     }
-    if (state.droppedAtMs(entry.key()).orElse(Long.MIN_VALUE) >= basisMs) {
+    OptionalLong droppedMs = state.droppedAtMs(entry.key());
+    if (droppedMs.orElse(Long.MIN_VALUE) >= basisMs) {
       return held == null || held.usedMs() > basisMs;
     }
+    if (droppedMs.isEmpty()
+        && state.deletionsKnownSinceMs().orElse(Long.MAX_VALUE) < basisMs - PURGE_DURATION_MS) {
+      // Only other clients were purged.
+      return false;
+    }
     // The cluster may have forgotten the key, and it keeps no keys of a clear.
-    return held == null
-        && (base != null || purgedMs.getAsLong() > entry.usedMs() + PURGE_DURATION_MS);
+    return held == null && (base != null || purgedMs(state) > entry.usedMs() + PURGE_DURATION_MS);
+  }
+
+  /** Returns whether the table has had a purge or a clear since the basis, of whatever keys. */
+  boolean mayPrecedePurge(TableView state) {
+    return purgedMs(state) != Staleness.NEVER && purgedMs(state) >= basisMs - PURGE_DURATION_MS;
+  }
+
+  private long purgedMs(TableView state) {
+    return state.clearedOrPurgedAtMs(entry.key().scope()).orElse(Staleness.NEVER);
   }
 
   OpaqueRecord encode() {

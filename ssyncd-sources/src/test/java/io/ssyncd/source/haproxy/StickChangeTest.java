@@ -5,13 +5,18 @@ import static io.ssyncd.source.haproxy.TestEntries.KEY;
 import static io.ssyncd.source.haproxy.TestEntries.SCOPE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 /** Passes encoded changes through the leader's decision. */
@@ -90,6 +95,25 @@ class StickChangeTest {
     propose(first, null);
     cluster.recordClearOrPurgeTime(SCOPE, System.currentTimeMillis());
     assertThat(propose(at(1, "b", 0, 0), first)).startsWith("server=b");
+  }
+
+  @Test
+  void anUnreplicatedBanSurvivesAPurgeOfAnotherClientButNotAClear() {
+    cluster.offer(new Mutation.Delete(new OpaqueKey(SCOPE, Bytes.of(new byte[] {1}))));
+    // The ban dates from a time that the history of deletions covers.
+    StickEntry banned = at(40_000, "a", 1, 0);
+    cluster.recordClearOrPurgeTime(SCOPE, startMs + 60_000);
+    StickChange change = StickChange.of(banned, banned);
+    assertThat(change.isPurged(cluster.table(), null)).isFalse();
+    StickEntry older = at(0, "a", 1, 0);
+    assertThat(StickChange.of(older, older).isPurged(cluster.table(), null)).isTrue();
+
+    Entry clear =
+        new Entry.Command(UUID.randomUUID(), new Entry.Operation.Clear(SCOPE.kind(), SCOPE));
+    cluster
+        .table()
+        .apply(cluster.table().appliedIndex() + 1, startMs + 60_000, EntryCodec.encode(clear));
+    assertThat(change.isPurged(cluster.table(), null)).isTrue();
   }
 
   @Test

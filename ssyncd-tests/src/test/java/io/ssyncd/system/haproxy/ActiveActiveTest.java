@@ -279,6 +279,25 @@ class ActiveActiveTest {
   }
 
   @Test
+  void aPurgeWhileADaemonIsDownSparesThatBalancersOtherBans() throws Exception {
+    int away = cluster.daemons().members().indexOf(cluster.daemons().followers().get(0));
+    proxies.get(away).command("set table shop key pardoned data.gpt0 7");
+    // The leader must have seen every deletion since five seconds before the new ban.
+    holds(
+        Duration.ofSeconds(6),
+        () -> assertThat(everywhere("shop", "pardoned", "gpt0")).containsOnly("7"));
+    member(away).kill();
+    proxies.get(away).command("set table shop key bystander data.gpt0 9");
+    assertThat(member((away + 1) % 3).runCtl("purge", "--key", "pardoned").stdout())
+        .contains("purged 1 record");
+    member(away).start();
+    awaitEverywhere("bystander", "gpt0", "9");
+    holds(
+        Duration.ofSeconds(1),
+        () -> assertThat(everywhere("shop", "pardoned", "gpt0")).doesNotContain("7"));
+  }
+
+  @Test
   void aUseThatIsTooEarlyToBeReplicatedStillRenewsTheEntryEverywhere() throws Exception {
     int follower = cluster.daemons().members().indexOf(cluster.daemons().followers().get(0));
     HaproxyProcess other = proxies.get((follower + 1) % 3);

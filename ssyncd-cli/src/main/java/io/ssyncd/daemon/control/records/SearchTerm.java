@@ -102,7 +102,8 @@ final class SearchTerm {
     if (name != null && name.equals(redactor.nonRedactingConverter().keyAlias(key))) {
       return true;
     }
-    boolean equal = text.equals(utf8) || text.equals(latin1);
+    // An IPv6 key has several spellings, and HAProxy prints another one than ssyncd.
+    boolean equal = text.equals(utf8) || text.equals(latin1) || text.equals(address);
     // Pound's secret keys are Base64 credentials, which an IP address can never match. A search
     // for an address therefore needs no permission there. Other secret keys can be any text.
     return address != null && key.kind().isProxy()

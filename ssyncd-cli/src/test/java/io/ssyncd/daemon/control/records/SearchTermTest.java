@@ -30,6 +30,13 @@ class SearchTermTest {
   }
 
   @Test
+  void matchesAnIpv6KeyInItsShortForm() {
+    HttpKey key = http(text("2001:db8:0:0:0:0:0:1a"));
+    assertThat(searchTerm("2001:db8::1a").matchesKeyOrAlias(key)).isTrue();
+    assertThat(searchTerm("2001:db8::1b").matchesKeyOrAlias(key)).isFalse();
+  }
+
+  @Test
   void matchesSessionByHashOfItsKey() {
     HttpKey key = http(text("client"));
 
