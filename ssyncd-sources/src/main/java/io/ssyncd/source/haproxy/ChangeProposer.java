@@ -141,8 +141,8 @@ public final class ChangeProposer {
     }
   }
 
-  private synchronized @Nullable StickEntry add(StickChange change, boolean renew) {
-    StickEntry entry = change.entry();
+  private synchronized @Nullable StickEntry add(StickChange proposed, boolean renew) {
+    StickEntry entry = proposed.entry();
     if (channel == null || isUnfit(entry)) {
       return entry;
     }
@@ -150,6 +150,7 @@ public final class ChangeProposer {
     StickEntry committed = committed(entry);
     StickEntry afterSent = apply(changes.sent, committed, entry);
     StickEntry current = apply(changes.unsent, afterSent, entry);
+    StickChange change = proposed.withBasisFrom(current);
     if (change.isPurged(state(), current)
         || (current == null && change.base() != null && precedesLatePurge(change))) {
       return null;

@@ -30,6 +30,19 @@ public record StickChange(StickEntry entry, @Nullable StickEntry base, long basi
   }
 
   /**
+   * Dates the base by the held entry if it is a copy of it without a time. A reload leaves such
+   * copies in a table without expiry, and they would seem to precede every purge.
+   */
+  StickChange withBasisFrom(@Nullable StickEntry held) {
+    return basisMs == StickEntry.UNKNOWN_TIME
+            && base != null
+            && held != null
+            && base.hasSameDecisionsAs(held)
+        ? new StickChange(entry, base, held.usedMs())
+        : this;
+  }
+
+  /**
    * Returns the result of this change on the held entry, which must have the same layout. What this
    * balancer has not changed keeps its held value, so a refresh never lifts a ban. A move succeeds
    * only from the held server, so the first committed assignment wins. Idempotent.

@@ -203,6 +203,21 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
   }
 
   @Test
+  void aClientThatWasOncePurgedCanMoveAfterAReloadThatLostTheTimes() {
+    cluster.recordClearOrPurgeTime(SCOPE, System.currentTimeMillis());
+    cluster.offer(new Mutation.Delete(KEY));
+    pass(70_000);
+    StickEntry recreated = entry("a", 0, 0);
+    commitElsewhere(recreated);
+    tables.put(
+        tables.mirror(SCOPE),
+        new LocalEntry(recreated.withUsedMs(StickEntry.UNKNOWN_TIME), LocalEntry.Origin.READ));
+    pass(2000);
+    use("b", 0, 0);
+    assertThat(List.of(local(), committed())).containsOnly("server=b gpt0=0 gpc0=0");
+  }
+
+  @Test
   void aBanFromWhileTheDaemonWasDownIsProposedOnlyOnce() {
     StickEntry banned = entry("a", 1, 0);
     pass(5000);
