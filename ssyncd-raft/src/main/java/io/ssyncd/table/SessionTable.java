@@ -157,13 +157,14 @@ public final class SessionTable implements TableView, StateMachine {
               ? Outcome.MALFORMED
               : state.apply(index, atMs, entry, EntryCodec.forms(bytes));
       state.appliedIndex = index;
+      // A reader that misses a record must also find its deletion.
+      if (entry != null && outcome == Outcome.APPLIED) {
+        deletionHistory.onEntryApplied(entry, atMs);
+      }
     } finally {
       lock.writeLock().unlock();
     }
     outcomes.incrementAndGet(outcome.ordinal());
-    if (entry != null && outcome == Outcome.APPLIED) {
-      deletionHistory.onEntryApplied(entry, atMs);
-    }
     if (entry instanceof Entry.Batch batch && outcome == Outcome.APPLIED) {
       mutations.addAndGet(batch.mutations().size());
     }

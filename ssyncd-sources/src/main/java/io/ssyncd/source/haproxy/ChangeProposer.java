@@ -279,6 +279,7 @@ public final class ChangeProposer {
     StickChange change = StickChange.of(local, local);
     Pending changes = new Pending();
     if (change.mayPrecedePurge(state())
+        && !precedesLatePurge(change)
         && !pending.containsKey(local.key())
         && admit(local.key(), changes)) {
       changes.unsent = change;

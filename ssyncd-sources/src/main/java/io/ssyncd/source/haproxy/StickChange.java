@@ -7,7 +7,6 @@ import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.table.Staleness;
 import io.ssyncd.table.TableView;
 import java.nio.ByteBuffer;
-import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -90,13 +89,13 @@ public record StickChange(StickEntry entry, @Nullable StickEntry base, long basi
     if (!mayPrecedePurge(state)) {
       return false;
     }
-    OptionalLong droppedMs = state.droppedAtMs(entry.key());
-    if (droppedMs.orElse(Long.MIN_VALUE) >= basisMs) {
+    long droppedMs = state.droppedAtMs(entry.key()).orElse(Long.MIN_VALUE);
+    if (droppedMs >= basisMs) {
       return held == null || held.usedMs() > basisMs;
     }
-    if (droppedMs.isEmpty()
-        && state.deletionsKnownSinceMs().orElse(Long.MAX_VALUE) < basisMs - PURGE_DURATION_MS) {
-      // Only other clients were purged.
+    long knownSinceMs = state.deletionsKnownSinceMs().orElse(Long.MAX_VALUE);
+    if (Math.max(droppedMs, knownSinceMs) < basisMs - PURGE_DURATION_MS) {
+      // Only other clients were purged since the basis.
       return false;
     }
     // The cluster may have forgotten the key, and it keeps no keys of a clear.

@@ -7,9 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
-import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Mutation;
-import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.util.ArrayList;
@@ -99,8 +97,8 @@ class StickChangeTest {
 
   @Test
   void anUnreplicatedBanSurvivesAPurgeOfAnotherClientButNotAClear() {
-    cluster.offer(new Mutation.Delete(new OpaqueKey(SCOPE, Bytes.of(new byte[] {1}))));
-    // The ban dates from a time that the history of deletions covers.
+    // An earlier entry of this client has expired, and the history of deletions covers the ban.
+    cluster.offer(new Mutation.Delete(KEY));
     StickEntry banned = at(40_000, "a", 1, 0);
     cluster.recordClearOrPurgeTime(SCOPE, startMs + 60_000);
     StickChange change = StickChange.of(banned, banned);
