@@ -105,6 +105,13 @@ final class ConflictResolver {
       store(entry, LocalEntry.Origin.LIVE);
       return;
     }
+    if (entry.hasUnknownServer()
+        && current != null
+        && entry.serverId() != 0
+        && entry.serverId() != current.serverId()) {
+      // The client has moved. A later read names its server, and reports the move as a change.
+      return;
+    }
     long nowMs = config.nowMs();
     History history = histories.get(entry.key());
     boolean crossed =

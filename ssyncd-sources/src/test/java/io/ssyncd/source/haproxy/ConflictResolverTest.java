@@ -218,6 +218,20 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
   }
 
   @Test
+  void aMoveToAServerWhoseNameIsWithheldWaitsForTheName() {
+    write(entry("a", 0, 0).withServerId(1));
+    pass(2000);
+    StickEntry moved = entry("b", 0, 0).withServerId(2);
+    tables.onLiveEntry(
+        new StickEntry(KEY, LAYOUT, moved.usedMs(), PeerProtocol.UNKNOWN_SERVER, moved.values)
+            .withServerId(2),
+        false);
+    assertThat(tables.conflicts.writeCorrections(new PeerEncoder(), ++barrier, false)).isFalse();
+    tables.onReadEntry(moved);
+    assertThat(List.of(local(), committed())).containsOnly("server=b gpt0=0 gpc0=0");
+  }
+
+  @Test
   void aBanFromWhileTheDaemonWasDownIsProposedOnlyOnce() {
     StickEntry banned = entry("a", 1, 0);
     pass(5000);
