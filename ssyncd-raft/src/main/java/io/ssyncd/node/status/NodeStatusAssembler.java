@@ -228,7 +228,7 @@ public final class NodeStatusAssembler {
           ClusterWarning.NO_QUORUM.createWarning(
               describeMissingQuorum(log, memberStatuses),
               WarningField.LAST_KNOWN.withValue(
-                  // An active-active member restores its local replica by itself.
+                  // An active-active member restores its local replica automatically.
                   !feeds.isActiveActive()
                       && (log.commitIndex() > 0 || (log.term() > 0 && !config.witness())))));
     }

@@ -126,7 +126,7 @@ public final class CounterStore {
     return entries;
   }
 
-  /** Drops expired entries, and queues the sums that HAProxy cannot continue by itself. */
+  /** Drops expired entries, and queues the sums that must be written to HAProxy again. */
   void sweep() {
     for (CounterShare share : shares(member -> true)) {
       for (int position = 0; position >= 0; ) {

@@ -64,7 +64,7 @@ public record HaproxyConfig(
     return !summedTables.isEmpty();
   }
 
-  /** Returns whether an entry's last use has advanced enough to be replicated by itself. */
+  /** Returns whether a use is late enough to be replicated although no data has changed. */
   boolean needsRefresh(StickEntry entry, StickEntry replicated) {
     long expireMs = entry.layout().expireMs();
     return entry.usedMs() - replicated.usedMs()
