@@ -80,6 +80,11 @@ public enum Kind {
     return this == HAPROXY;
   }
 
+  /** Returns whether the proxy of this kind can serve clients on all balancers at once. */
+  public boolean supportsActiveActive() {
+    return this == HAPROXY;
+  }
+
   /** Returns whether standbys write each change as it commits, unless an interval is set. */
   public boolean isWrittenOnCommit() {
     return this == HAPROXY;

@@ -42,7 +42,10 @@ public final class Withdrawal {
     boolean filledElsewhere =
         others.stream()
             .filter(other -> canServe(other, activeActive))
-            .anyMatch(other -> !other.readinessFor(Kind.HAPROXY.word()).isProblem());
+            .anyMatch(
+                other ->
+                    kindsOnClientPath(/* activeActive= */ true)
+                        .noneMatch(kind -> other.readinessFor(kind).isProblem()));
     return refilling && filledElsewhere
         ? Optional.of("HAProxy has restarted, and its tables are being filled")
         : Optional.empty();
@@ -63,7 +66,12 @@ public final class Withdrawal {
   /** A subject starts with its record kind, or with the word "probe". */
   private static boolean isOnClientPath(String subject, boolean activeActive) {
     String firstWord = subject.split(" ", 2)[0];
-    Stream<Kind> kinds = activeActive ? Stream.of(Kind.HAPROXY) : Arrays.stream(Kind.values());
-    return firstWord.equals("probe") || kinds.map(Kind::word).anyMatch(firstWord::equals);
+    return firstWord.equals("probe") || kindsOnClientPath(activeActive).anyMatch(firstWord::equals);
+  }
+
+  private static Stream<String> kindsOnClientPath(boolean activeActive) {
+    return Arrays.stream(Kind.values())
+        .filter(kind -> !activeActive || kind.supportsActiveActive())
+        .map(Kind::word);
   }
 }
