@@ -20,7 +20,11 @@ public enum Kind {
    */
   CUSTOM(127),
   /** Entries of HAProxy's stick tables, grouped by table. */
-  HAPROXY(4);
+  HAPROXY(4),
+  /** States and weights that operators have given HAProxy's servers, grouped by backend. */
+  HAPROXY_SERVER(5),
+  /** Run-time changes to HAProxy's maps and ACLs, grouped by file. */
+  HAPROXY_MAP(6);
 
   private final int code;
 
@@ -85,6 +89,20 @@ public enum Kind {
     return this == HAPROXY;
   }
 
+  /**
+   * Returns whether these records are overrides: differences from a proxy's configuration files
+   * that an operator has made. Overrides never expire. The commands that delete or restore records
+   * leave them alone unless the operator names their kind.
+   */
+  public boolean isOverride() {
+    return this == HAPROXY_SERVER || this == HAPROXY_MAP;
+  }
+
+  /** Returns whether the keys and the values of all records of this kind are secrets. */
+  public boolean hasSecretContents() {
+    return this == HAPROXY_MAP;
+  }
+
   /** Returns whether standbys write each change as it commits, unless an interval is set. */
   public boolean isWrittenOnCommit() {
     return this == HAPROXY;
@@ -100,7 +118,7 @@ public enum Kind {
 
   /** Returns the lower-case name that operators see and type, such as {@code http}. */
   public String word() {
-    return name().toLowerCase(Locale.ROOT);
+    return name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
   /** Returns whether {@code code} is the code of a known record kind. */
