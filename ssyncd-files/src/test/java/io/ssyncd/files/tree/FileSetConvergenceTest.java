@@ -1,6 +1,7 @@
 package io.ssyncd.files.tree;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.Hash;
@@ -18,6 +19,8 @@ import java.time.Duration;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -28,43 +31,86 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class FileSetConvergenceTest {
   /**
-   * Shorter than the periodic scan interval, so that the test passes only if inotify events trigger
-   * the scans.
+   * The longest wait for a scan to become due. It is shorter than the periodic scan interval, so
+   * that the test passes only if inotify events trigger the scans.
    */
-  private static final Duration TIMEOUT = Duration.ofSeconds(50);
+  private static final Duration EVENT_TIMEOUT = Duration.ofSeconds(30);
+
+  /** The number of scans in which the hosts must converge after the last change. */
+  private static final int MAX_SCANS = 10;
+
+  private final long seed = Long.getLong("ssyncd.seed", System.nanoTime());
+  private final String seedHint = "-Dssyncd.seed=" + seed;
+  private final SplittableRandom random = new SplittableRandom(seed);
 
   @TempDir Path dir;
+  private TestHost one;
+  private TestHost two;
+  private long version;
+
+  @BeforeEach
+  void createHosts() throws Exception {
+    System.out.println(seedHint);
+    one = new TestHost(dir.resolve("one"));
+    two = new TestHost(dir.resolve("two"));
+    // The first scan starts the inotify watch.
+    publish();
+  }
+
+  @AfterEach
+  void closeHosts() {
+    one.close();
+    two.close();
+  }
 
   @Test
   void twoDirectoriesConvergeAfter200RandomChanges() throws Exception {
-    assertConvergesAfter(200);
+    publishDuringRandomChanges(200);
+
+    assertConverges();
   }
 
   @Test
   @Tag("long")
   void twoDirectoriesConvergeAfterEnoughChangesToOverflowInotify() throws Exception {
-    assertConvergesAfter(20_000);
+    publishDuringRandomChanges(10_000);
+    assertConverges();
+    long overflows = one.tree().fileEventQueueOverflowCount();
+
+    // The watcher reads no events meanwhile. These 20,000 events exceed the JDK's queue (512) and
+    // the kernel's default queue (16,384) together, so the overflow does not depend on the seed.
+    for (int i = 0; i < 10_000; i++) {
+      Files.delete(Files.createFile(one.etc.resolve("flood")));
+    }
+    applyRandomChanges(one.etc, random, 10_000);
+
+    assertConverges();
+    assertThat(one.tree().fileEventQueueOverflowCount()).as(seedHint).isGreaterThan(overflows);
   }
 
-  private void assertConvergesAfter(int changes) throws Exception {
-    long seed = Long.getLong("ssyncd.seed", System.nanoTime());
-    String seedHint = "-Dssyncd.seed=" + seed;
-    try (TestHost one = new TestHost(dir.resolve("one"));
-        TestHost two = new TestHost(dir.resolve("two"))) {
-      CompletableFuture<Void> writer =
-          CompletableFuture.runAsync(
-              () -> applyRandomChanges(one.etc, new SplittableRandom(seed), changes));
-      long version = 0;
-      long began = System.nanoTime();
-      while (!writer.isDone() || !digest(one).equals(digest(two))) {
-        assertThat(System.nanoTime() - began).as(seedHint).isLessThan(TIMEOUT.toNanos());
-        if (one.tree().isScanDue()) {
-          version = publish(one, two, version + 1);
-        }
-        LockSupport.parkNanos(1_000_000);
-      }
-      writer.join();
+  /** Publishes without waiting for a quiet period, so that the scans race with the changes. */
+  private void publishDuringRandomChanges(int changes) throws Exception {
+    CompletableFuture<Void> writer =
+        CompletableFuture.runAsync(() -> applyRandomChanges(one.etc, random, changes));
+    while (!writer.isDone()) {
+      publish();
+      LockSupport.parkNanos(1_000_000);
     }
+    writer.join();
+  }
+
+  /** Limits the number of scans but not their duration, which depends on the host's load. */
+  private void assertConverges() throws Exception {
+    Hash expected = digest(one);
+    for (int scans = 0; !digest(two).equals(expected); scans++) {
+      assertThat(scans).as("scans without convergence, %s", seedHint).isLessThan(MAX_SCANS);
+      await("a scan is due, " + seedHint)
+          .pollInSameThread()
+          .atMost(EVENT_TIMEOUT)
+          .until(one.tree()::isScanDue);
+      publish();
+    }
+    assertThat(digest(one)).as("the source is unchanged, %s", seedHint).isEqualTo(expected);
   }
 
   /**
@@ -78,14 +124,15 @@ class FileSetConvergenceTest {
         reader.scan(ScanDepth.ALL_FILES, InstalledVersionMarker.NONE).manifest());
   }
 
-  private static long publish(TestHost one, TestHost two, long version) throws Exception {
+  private void publish() throws Exception {
     try {
+      // Only this call updates the inotify watches and resets isScanDue().
+      Manifest unused = one.tree().scan(ScanDepth.CHANGED_FILES);
       Manifest next = one.tree().prepareFilesForPublishing(Manifest.EMPTY, true);
-      two.applyVersion(version, next, one);
-      return version;
+      two.applyVersion(version + 1, next, one);
+      version++;
     } catch (FileSetRefusedException e) {
       assertThat(e.reason()).isEqualTo(FileSetRefusedException.RefusalReason.BUSY);
-      return version - 1;
     }
   }
 
