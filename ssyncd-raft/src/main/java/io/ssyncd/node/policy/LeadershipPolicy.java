@@ -681,6 +681,10 @@ public final class LeadershipPolicy {
           if (!peer.witness() && peer.stage() == null) {
             return peer.name() + " has never been reachable from here, and may be serving clients";
           }
+          // A starting member's first status arrives before it has responded to a probe.
+          if (peer.unreplicated() && !peer.reachable()) {
+            return peer.name() + " has served clients, but is not reachable from here";
+          }
         }
       }
       return null;

@@ -74,6 +74,10 @@ final class Script {
         cluster.blocked[one][other] = true;
         cluster.blocked[other][one] = true;
       }
+      case "deliver-status" -> {
+        SimulatedMember sender = cluster.member(words[1]);
+        cluster.member(words[2]).daemon.peers[sender.index].status = sender.daemon.published;
+      }
       case "promotion-time" -> cluster.member(words[1]).promotionTime = millis(words[2]);
       case "fault", "fault-as-leader", "repair" -> changeFaults(cluster.member(words[1]), words);
       case "switch" -> transfer(cluster.member(words[1]), words[1], words.length > 2);
