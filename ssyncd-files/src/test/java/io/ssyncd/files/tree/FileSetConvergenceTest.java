@@ -99,10 +99,14 @@ class FileSetConvergenceTest {
     writer.join();
   }
 
-  /** Limits the number of scans but not their duration, which depends on the host's load. */
+  /**
+   * Publishes until the hosts are equal and no scan is pending, so that only an inotify event can
+   * reveal the next change. Limits the number of scans but not their duration, which depends on the
+   * host's load.
+   */
   private void assertConverges() throws Exception {
     Hash expected = digest(one);
-    for (int scans = 0; !digest(two).equals(expected); scans++) {
+    for (int scans = 0; isScanPending() || !digest(two).equals(expected); scans++) {
       assertThat(scans).as("scans without convergence, %s", seedHint).isLessThan(MAX_SCANS);
       await("a scan is due, " + seedHint)
           .pollInSameThread()
@@ -111,6 +115,10 @@ class FileSetConvergenceTest {
       publish();
     }
     assertThat(digest(one)).as("the source is unchanged, %s", seedHint).isEqualTo(expected);
+  }
+
+  private boolean isScanPending() {
+    return one.tree().isScanDue() || one.tree().millisUntilScanDue() < EVENT_TIMEOUT.toMillis() / 2;
   }
 
   /**
