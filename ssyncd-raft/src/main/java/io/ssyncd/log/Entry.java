@@ -6,6 +6,7 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -109,8 +110,27 @@ public sealed interface Entry {
      * @param parts the expected number of parts
      * @param records the expected number of records in all parts
      * @param digest the expected checksum of the backup's records
+     * @param includedOverrides the {@linkplain Kind#isOverride override kinds} that are restored
      */
-    record End(int parts, long records, long digest) implements RestoreStep {}
+    record End(int parts, long records, long digest, Set<Kind> includedOverrides)
+        implements RestoreStep {
+      public End {
+        includedOverrides = Set.copyOf(includedOverrides);
+        if (!includedOverrides.stream().allMatch(Kind::isOverride)) {
+          throw new IllegalArgumentException("only override kinds can be included in a restore");
+        }
+      }
+
+      /** Creates a step that leaves all overrides as they are. */
+      public End(int parts, long records, long digest) {
+        this(parts, records, digest, Set.of());
+      }
+
+      /** Returns whether this step replaces the records of a kind. */
+      public boolean replaces(Kind kind) {
+        return !kind.isOverride() || includedOverrides.contains(kind);
+      }
+    }
 
     /**
      * Cancels the backup restore. The backup records received so far are discarded, and the

@@ -49,7 +49,8 @@ import java.util.UUID;
  *       {@code kind u8 | hasScope u8}, then the scope name if the flag is 1
  *   <li>step: code 1 (begin) with {@code savedAtMs i64}; code 2 (part) with {@code number u32 | s
  *       u16 | m u16 | scope[s] | mutation[m]}, puts only; code 3 (end) with {@code parts u32 |
- *       records i64 | digest u64}; code 4 (abandon)
+ *       records i64 | digest u64}; code 4 (abandon). The forms of an end step name the override
+ *       kinds that it restores.
  * </ul>
  *
  * <p>Every length is checked against its limit and the remaining bytes before memory is allocated.
@@ -269,9 +270,13 @@ public final class EntryCodec {
       }
       return builder.encodePart(restore.request(), part.number());
     }
+    Set<Integer> forms = new TreeSet<>();
+    if (step instanceof Entry.RestoreStep.End end) {
+      end.includedOverrides().forEach(kind -> forms.add(kind.code()));
+    }
     ByteBuffer to =
         putUuid(
-            allocateEntryBufferWithHeader(RESTORE, 16 + 1 + restoreStepBodySize(step)),
+            allocateEntryBufferWithHeader(forms, RESTORE, 16 + 1 + restoreStepBodySize(step)),
             restore.request());
     if (step instanceof Entry.RestoreStep.Begin begin) {
       to.put((byte) RESTORE_BEGIN).putLong(begin.savedAtMs());

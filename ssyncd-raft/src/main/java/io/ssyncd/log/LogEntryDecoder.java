@@ -8,6 +8,7 @@ import io.ssyncd.session.Scope;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Decodes one log entry from the binary format that {@link EntryCodec} documents. */
@@ -172,7 +173,14 @@ final class LogEntryDecoder {
       case EntryCodec.RESTORE_END:
         int parts = (int) reader.readU32("number of parts");
         return new Entry.RestoreStep.End(
-            parts, reader.readI64("number of records"), reader.readI64("digest of the records"));
+            parts,
+            reader.readI64("number of records"),
+            reader.readI64("digest of the records"),
+            forms.stream()
+                .filter(Kind::isCode)
+                .map(Kind::ofCode)
+                .filter(Kind::isOverride)
+                .collect(Collectors.toSet()));
       case EntryCodec.RESTORE_ABANDON:
         return new Entry.RestoreStep.Abandon();
       default:

@@ -8,6 +8,6 @@ import io.ssyncd.table.SavedTable;
  * @param saved the header of the restored snapshot file
  * @param index the index of the log entry that replaced the replicated state
  * @param kept the number of records that changed after the snapshot was saved and were therefore
- *     kept
+ *     kept, without the overrides that the restore left alone
  */
 public record RestoreReport(SavedTable saved, long index, long kept) {}

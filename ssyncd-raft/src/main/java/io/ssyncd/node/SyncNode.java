@@ -37,6 +37,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -320,6 +321,27 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
+   * Polls the local proxy for new {@linkplain Kind#isOverride overrides}, and waits briefly until
+   * they are committed. Returns normally if the proxy or the quorum is unreachable.
+   */
+  public void commitLocalOverrides() throws InterruptedException {
+    requireStartedComponents().overrides.commitLocalChanges();
+  }
+
+  /**
+   * Deletes overrides, so that all balancers return to the configured values. Calls {@link
+   * #commitLocalOverrides} first. Unlike {@link #purge}, it leaves the Raft log as it is. Blocks.
+   *
+   * @param dryRun whether to only count the matching overrides
+   * @return the number of matching overrides in each backend or file
+   * @throws LogUnavailableException if the outcome is unknown; repeat the reset
+   */
+  public SortedMap<Scope, Integer> resetOverrides(Predicate<SessionKey> keyFilter, boolean dryRun)
+      throws LogUnavailableException, InterruptedException {
+    return requireStartedComponents().overrides.reset(keyFilter, dryRun);
+  }
+
+  /**
    * Saves a consistent snapshot of the records and the cluster services' state. First blocks until
    * this member has applied every log entry that was committed before the call.
    *
@@ -359,7 +381,7 @@ public final class SyncNode implements AutoCloseable {
   /**
    * Replaces the records on all members with those in a saved snapshot, keeping records that
    * changed after the save. The replacement is atomic. Blocks until the whole stream is committed;
-   * only one restore runs at a time.
+   * only one restore runs at a time. {@linkplain Kind#isOverride Overrides} stay as they are.
    *
    * @param otherCluster whether to accept a snapshot from a cluster with a different name
    * @throws io.ssyncd.table.UnusableSnapshotException if the snapshot is damaged
@@ -368,7 +390,13 @@ public final class SyncNode implements AutoCloseable {
    */
   public RestoreReport restore(InputStream from, boolean otherCluster)
       throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
-    return requireStartedComponents().snapshots.restore(from, otherCluster);
+    return restore(from, otherCluster, Set.of());
+  }
+
+  /** Like {@link #restore(InputStream, boolean)}, but also restores the given override kinds. */
+  public RestoreReport restore(InputStream from, boolean otherCluster, Set<Kind> includedOverrides)
+      throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
+    return requireStartedComponents().snapshots.restore(from, otherCluster, includedOverrides);
   }
 
   /**

@@ -2,9 +2,11 @@ package io.ssyncd.table;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.UUID;
 
 /**
@@ -56,10 +58,17 @@ final class RestoreStagingArea {
 
   /**
    * Returns the restored records, merged with the live records that were used after the backup was
-   * saved. Those live records win because they belong to active clients.
+   * saved. Those live records win because they belong to active clients. The kinds that {@code end}
+   * does not replace keep exactly their live records.
    */
-  ReplicatedRecordStore mergeNewerLiveRecords(ReplicatedRecordStore live) {
-    live.records().forEach(records -> records.forEach(this::addLiveRecordIfNewerThanBackup));
+  ReplicatedRecordStore mergeLiveRecords(ReplicatedRecordStore live, Entry.RestoreStep.End end) {
+    Arrays.stream(Kind.values()).filter(kind -> !end.replaces(kind)).forEach(scopes::clear);
+    for (PackedRecordList records : live.records()) {
+      records.forEach(
+          end.replaces(records.scope().kind())
+              ? this::addLiveRecordIfNewerThanBackup
+              : scopes::put);
+    }
     return scopes;
   }
 

@@ -28,6 +28,7 @@ public final class SavedTableReader {
   private final Interner interner = new Interner();
   private final SavedTable header;
   private final Map<Kind, Long> recordsReadByKind = new EnumMap<>(Kind.class);
+  private final Map<Kind, Long> hashSumsByKind = new EnumMap<>(Kind.class);
   private final SortedMap<Integer, Long> serviceDigests = new TreeMap<>();
   private final boolean hasWholeState;
   private long hashSum;
@@ -151,6 +152,7 @@ public final class SavedTableReader {
     if (count == 0 || count > SavedTable.MAX_BLOCK_RECORDS) {
       throw from.corruptionError("a block has an invalid record count of " + count);
     }
+    long hashSumBefore = hashSum;
     List<SessionRecord> records = new ArrayList<>();
     for (int i = 0; i < count; i++) {
       int length = from.readU16("length of a record of " + scope);
@@ -162,6 +164,7 @@ public final class SavedTableReader {
       }
       hashSum += TableDigest.hash(seed, bytes, length);
     }
+    hashSumsByKind.merge(kind, hashSum - hashSumBefore, Long::sum);
     recordsReadByKind.merge(kind, (long) count, Long::sum);
     return records;
   }
@@ -188,6 +191,11 @@ public final class SavedTableReader {
               + header.digest());
     }
     ended = true;
+  }
+
+  /** Returns the share of the digest that the records of one kind have contributed so far. */
+  public long digestOf(Kind kind) {
+    return hashSumsByKind.getOrDefault(kind, 0L);
   }
 
   /** Returns the number of bytes read so far. */

@@ -56,7 +56,8 @@ import org.slf4j.LoggerFactory;
  *   <li>A command is applied once per request ID (Raft paper, section 8). The last {@value
  *       AppliedRequests#MAX_REQUESTS} IDs of OPEN entries and commands are remembered.
  *   <li>The parts of a restore are staged. The END step replaces all records, except those used
- *       after the backup was saved, and ends the epoch.
+ *       after the backup was saved and the override kinds that it does not name, and ends the
+ *       epoch.
  *   <li>A purge step deletes its records in any epoch and is not deduplicated.
  *   <li>A mark entry saves the current digest as a checkpoint. The last {@value
  *       TableState#MAX_DIGEST_CHECKPOINTS} checkpoints are kept.

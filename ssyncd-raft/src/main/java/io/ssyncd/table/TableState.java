@@ -175,7 +175,7 @@ final class TableState {
       if (!staged.matchesExpectedCountsAndDigest(end)) {
         return Outcome.GAP;
       }
-      scopes = staged.mergeNewerLiveRecords(scopes);
+      scopes = staged.mergeLiveRecords(scopes, end);
       // Reject the leader's changes that are still in flight, so that they cannot overwrite the
       // restored records. Changing the epoch does this: each batch of changes carries an epoch
       // number, and is applied only if that number is current.

@@ -10,11 +10,14 @@ import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.Scope;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
@@ -94,6 +97,18 @@ class RestoreTest {
         .containsExactlyInAnyOrder(
             session("same", SAVED + 1), older, session("new", SAVED + 2), gone);
     assertThat(fixture.table.records(Scope.table("T"))).containsExactly(entry(1, 5, SAVED + 1, 7));
+  }
+
+  @Test
+  void replacesOnlyTheOverrideKindsThatTheEndStepNames() {
+    for (Kind kind : List.of(Kind.HAPROXY_SERVER, Kind.HAPROXY_MAP)) {
+      OpaqueKey key = new OpaqueKey(new Scope(kind, "web"), Bytes.utf8("k"));
+      fixture.apply(new Mutation.Put(new OpaqueRecord(key, SAVED - 1, Bytes.EMPTY)));
+    }
+    applyStep(new RestoreStep.Begin(SAVED));
+    assertThat(applyStep(new RestoreStep.End(0, 0, 0, Set.of(Kind.HAPROXY_MAP))))
+        .isEqualTo(Outcome.APPLIED);
+    assertThat(fixture.table.counts()).containsOnlyKeys(new Scope(Kind.HAPROXY_SERVER, "web"));
   }
 
   @Test

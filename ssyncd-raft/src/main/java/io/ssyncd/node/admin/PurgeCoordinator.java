@@ -22,6 +22,7 @@ import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableCopy;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -178,18 +179,8 @@ public final class PurgeCoordinator {
    */
   private long commitDeletionsAndRollLogSegment(SortedMap<Scope, List<Mutation>> deletionsByScope)
       throws LogUnavailableException, InterruptedException {
+    commitDeletes(proposer, deletionsByScope.values());
     BatchBuilder step = new BatchBuilder();
-    for (List<Mutation> deletes : deletionsByScope.values()) {
-      for (Mutation delete : deletes) {
-        if (!step.add(delete)) {
-          commitDeletes(step);
-          boolean unused = step.add(delete);
-        }
-      }
-    }
-    if (!step.isEmpty()) {
-      commitDeletes(step);
-    }
     long steps = raft.fileBytes() / PADDING_BYTES + EXTRA_PADDING_ENTRIES;
     for (long i = 1; i < steps; i++) {
       var unused =
@@ -200,7 +191,24 @@ public final class PurgeCoordinator {
         .index();
   }
 
-  private void commitDeletes(BatchBuilder batch)
+  /** Commits deletions in as few entries as possible. Any member may propose them. */
+  static void commitDeletes(Proposer proposer, Collection<List<Mutation>> deletesOfEachScope)
+      throws LogUnavailableException, InterruptedException {
+    BatchBuilder step = new BatchBuilder();
+    for (List<Mutation> deletes : deletesOfEachScope) {
+      for (Mutation delete : deletes) {
+        if (!step.add(delete)) {
+          commitBatch(proposer, step);
+          boolean unused = step.add(delete);
+        }
+      }
+    }
+    if (!step.isEmpty()) {
+      commitBatch(proposer, step);
+    }
+  }
+
+  private static void commitBatch(Proposer proposer, BatchBuilder batch)
       throws LogUnavailableException, InterruptedException {
     var unused = proposer.commit(batch.encodePurge(0, /* last= */ false), COMMIT_TIMEOUT);
     batch.clear();

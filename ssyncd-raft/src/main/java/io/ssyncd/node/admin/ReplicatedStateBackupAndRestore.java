@@ -39,17 +39,19 @@ import java.io.OutputStream;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -152,22 +154,25 @@ public final class ReplicatedStateBackupAndRestore {
    * Replaces the records with those in a saved snapshot.
    *
    * @param allowOtherCluster whether to accept a snapshot from a cluster with a different name
+   * @param included the override kinds to restore
    */
-  public RestoreReport restore(InputStream from, boolean allowOtherCluster)
+  public RestoreReport restore(InputStream from, boolean allowOtherCluster, Set<Kind> included)
       throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
     if (!busy.compareAndSet(false, true)) {
       throw new LogUnavailableException("Another snapshot restore is in progress on this member.");
     }
     try {
       SavedTableReader reader = new SavedTableReader(from);
-      checkRestorable(reader.header(), allowOtherCluster);
-      return new RestoreOperation(reader).run();
+      Set<Kind> kinds = EnumSet.allOf(Kind.class);
+      kinds.removeIf(kind -> kind.isOverride() && !included.contains(kind));
+      checkRestorable(reader.header(), allowOtherCluster, kinds);
+      return new RestoreOperation(reader, kinds).run();
     } finally {
       busy.set(false);
     }
   }
 
-  private void checkRestorable(SavedTable saved, boolean allowOtherCluster)
+  private void checkRestorable(SavedTable saved, boolean allowOtherCluster, Set<Kind> kinds)
       throws RestoreRefusedException {
     if (!saved.cluster().equals(config.log().cluster()) && !allowOtherCluster) {
       throw new RestoreRefusedException(
@@ -179,7 +184,7 @@ public final class ReplicatedStateBackupAndRestore {
               + config.log().audience().choose("use --force", "pass otherCluster = true")
               + " to restore it anyway)");
     }
-    for (Kind kind : Kind.values()) {
+    for (Kind kind : kinds) {
       long maxRecords = limits.countLimit(kind).max();
       if (saved.count(kind) > maxRecords) {
         throw new RestoreRefusedException(
@@ -230,11 +235,13 @@ public final class ReplicatedStateBackupAndRestore {
 
   private final class RestoreOperation {
     private final SavedTableReader reader;
+    private final Set<Kind> kinds;
     private final UUID request = UUID.randomUUID();
     private final BatchBuilder part = new BatchBuilder();
     private int partCount;
 
-    RestoreOperation(SavedTableReader reader) {
+    RestoreOperation(SavedTableReader reader, Set<Kind> kinds) {
+      this.kinds = kinds;
       this.reader = reader;
     }
 
@@ -242,25 +249,24 @@ public final class ReplicatedStateBackupAndRestore {
         throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
       boolean done = false;
       SavedTable saved = reader.header();
+      long records = kinds.stream().mapToLong(saved::count).sum();
       log.info(
           "Restoring {} records from a snapshot that was saved at log index {}.",
-          saved.records(),
+          records,
           saved.index());
       try {
         requireRestoreStepApplied(
             commitRestoreStep(request, new RestoreStep.Begin(saved.savedAtMs())));
         commitAllRecordBatches();
-        long digest = Long.parseUnsignedLong(saved.digest(), 16);
+        long digest = kinds.stream().mapToLong(reader::digestOf).sum();
+        Set<Kind> overrides = kinds.stream().filter(Kind::isOverride).collect(Collectors.toSet());
         Committed end =
-            commitRestoreStep(request, new RestoreStep.End(partCount, saved.records(), digest));
+            commitRestoreStep(request, new RestoreStep.End(partCount, records, digest, overrides));
         requireRestoreStepApplied(end);
         done = true;
-        long holds = Arrays.stream(Kind.values()).mapToLong(table::count).sum();
-        log.info(
-            "Restored {} records from the snapshot, at log entry {}.",
-            saved.records(),
-            end.index());
-        return new RestoreReport(saved, end.index(), Math.max(0, holds - saved.records()));
+        long holds = kinds.stream().mapToLong(table::count).sum();
+        log.info("Restored {} records from the snapshot, at log entry {}.", records, end.index());
+        return new RestoreReport(saved, end.index(), Math.max(0, holds - records));
       } finally {
         if (!done) {
           discardStagedRecordsAfterFailure();
@@ -276,7 +282,7 @@ public final class ReplicatedStateBackupAndRestore {
           some = StateBackup.nextRecords(reader, times::add)) {
         for (SessionRecord record : some) {
           Mutation put = new Mutation.Put(record);
-          if (!part.add(put)) {
+          if (kinds.contains(record.key().kind()) && !part.add(put)) {
             commitRecordBatch();
             boolean unused = part.add(put);
           }
@@ -285,6 +291,10 @@ public final class ReplicatedStateBackupAndRestore {
       if (!part.isEmpty()) {
         commitRecordBatch();
       }
+      times.removeIf(
+          time ->
+              Kind.isCode(time.target().kindCode())
+                  && !kinds.contains(Kind.ofCode(time.target().kindCode())));
       // The times precede the END step, so that no failure leaves the records without them.
       for (ClearOrPurgeWatermark time : times) {
         // A time in the future would displace the current one, and then be ignored.

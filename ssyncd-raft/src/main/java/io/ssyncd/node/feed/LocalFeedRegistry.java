@@ -179,7 +179,8 @@ public final class LocalFeedRegistry implements HostRecords {
    * not know count as secret.
    */
   public boolean mayContainSecret(SessionKey key) {
-    return queryEndpoint(key, its -> its.isSecret(key), key.kind().isHeldByProcess());
+    return key.kind().hasSecretContents()
+        || queryEndpoint(key, its -> its.isSecret(key), key.kind().isHeldByProcess());
   }
 
   @Override

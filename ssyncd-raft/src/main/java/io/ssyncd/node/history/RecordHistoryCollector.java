@@ -178,8 +178,8 @@ final class RecordHistoryCollector {
       return;
     }
     restoring = null;
-    if (step instanceof Entry.RestoreStep.End) {
-      addSnapshotRestoreToHistories(index, atMs, restoredRecords);
+    if (step instanceof Entry.RestoreStep.End end) {
+      addSnapshotRestoreToHistories(index, atMs, end, restoredRecords);
     }
   }
 
@@ -189,13 +189,16 @@ final class RecordHistoryCollector {
    * not show which records those were.
    */
   private void addSnapshotRestoreToHistories(
-      long index, long atMs, Map<SessionKey, SessionRecord> restoredRecords) {
+      long index,
+      long atMs,
+      Entry.RestoreStep.End end,
+      Map<SessionKey, SessionRecord> restoredRecords) {
     replayFilter.startNewEpoch(index, null);
     restoredRecords.values().forEach(saved -> getOrCreateHistory(saved.key()));
     histories.forEach(
         (key, history) -> {
           SessionRecord saved = restoredRecords.get(key);
-          if (saved != null || history.currentValue() != null) {
+          if (end.replaces(key.kind()) && (saved != null || history.currentValue() != null)) {
             history.addClearOrRestoreEvent(
                 new RecordChange(index, atMs, RecordChange.What.RESTORED, saved));
           }

@@ -15,6 +15,7 @@ import io.ssyncd.node.admin.FarmNameValidator;
 import io.ssyncd.node.admin.LocalClearCommandExecutor;
 import io.ssyncd.node.admin.OperatorCommandExecutor;
 import io.ssyncd.node.admin.OperatorCommands;
+import io.ssyncd.node.admin.OverrideCommands;
 import io.ssyncd.node.admin.PostPurgeLogCompactor;
 import io.ssyncd.node.admin.PurgeCoordinator;
 import io.ssyncd.node.admin.RecordImportFactory;
@@ -138,6 +139,7 @@ public final class NodeComponents {
   public final LocalClearCommandExecutor clears;
   final PostPurgeLogCompactor purgeCompactor;
   public final PurgeCoordinator purges;
+  public final OverrideCommands overrides;
   final ReplicaFreshness freshness;
   public final WriteCommandExecutor writes;
   final FollowerTrafficDetector followerTraffic = new FollowerTrafficDetector();
@@ -212,6 +214,7 @@ public final class NodeComponents {
     TableView toWrite =
         new ClockAdjustedTableView(table, leaderClockOffset::leaderClockAheadOfLocalMs);
     this.purgeCompactor = new PostPurgeLogCompactor(raft);
+    this.overrides = new OverrideCommands(table, proposer, feeds);
     this.purges =
         new PurgeCoordinator(config, raft, table, proposer, members, purgeCompactor, feeds);
     this.digests =
