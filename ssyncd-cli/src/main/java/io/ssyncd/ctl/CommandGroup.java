@@ -14,6 +14,7 @@ import io.ssyncd.ctl.records.CountCommand;
 import io.ssyncd.ctl.records.FindCommand;
 import io.ssyncd.ctl.records.HistoryCommand;
 import io.ssyncd.ctl.records.ImportCommand;
+import io.ssyncd.ctl.records.OverridesCommand;
 import io.ssyncd.ctl.records.PurgeCommand;
 import io.ssyncd.ctl.records.ShowCommand;
 import io.ssyncd.ctl.records.StartCommand;
@@ -64,6 +65,7 @@ enum CommandGroup {
       ReloadCommand.class,
       DrainCommand.class,
       QuitCommand.class),
+  OVERRIDES("Manage HAProxy's run-time changes", OverridesCommand.class),
   FILES("Manage file sets", FilesCommand.class),
   DATA("Manage datasets", DataCommand.class),
   SELECT_REPLICATION("Choose what is replicated", StartCommand.class, StopCommand.class),

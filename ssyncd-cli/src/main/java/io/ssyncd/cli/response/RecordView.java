@@ -167,7 +167,9 @@ public class RecordView extends FarmOrTableView {
   }
 
   public String formattedValue() {
-    return stringField(TEXT);
+    // The text of a map's override omits the value, which is present only if it was revealed.
+    String value = json().has("setting") ? "" : stringField("value", "");
+    return stringField(TEXT) + (value.isEmpty() ? "" : "; value: " + value);
   }
 
   /**

@@ -39,6 +39,11 @@ public final class SnapshotResponse extends JsonView {
     return field("kept").asLong();
   }
 
+  /** Returns how many overrides in the file {@code snapshot restore} skipped. */
+  public long skippedOverrideCount() {
+    return field("skipped").asLong();
+  }
+
   /**
    * Returns whether {@code snapshot abandon} found and discarded the partial data of an interrupted
    * restore.

@@ -11,8 +11,8 @@ import java.util.Optional;
  */
 public final class FarmOrTableArgument {
   public static final String DESCRIPTION =
-      "Limit the command to this farm, table or map. The legacy form \"recent table NAME\" also"
-          + " works.";
+      "Limit the command to this farm, table, map or backend. The legacy form \"recent table NAME\""
+          + " also works.";
 
   /** An nftables map is identified by three words: family, table and map name. */
   private static final int MAP_WORDS = 3;

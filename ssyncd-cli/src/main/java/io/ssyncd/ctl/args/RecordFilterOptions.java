@@ -11,10 +11,10 @@ import picocli.CommandLine.Option;
 public final class RecordFilterOptions {
   @Option(
       names = "--kind",
-      paramLabel = "http|recent|nft|haproxy",
+      paramLabel = "KIND",
       converter = RecordKindArgument.class,
       completionCandidates = RecordKindArgument.class,
-      description = "Match only records of this kind.")
+      description = "Match only records of this kind: " + RecordKindArgument.DESCRIPTION)
   private @Nullable String kind;
 
   @Option(

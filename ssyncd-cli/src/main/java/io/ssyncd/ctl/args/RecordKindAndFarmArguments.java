@@ -20,10 +20,10 @@ public final class RecordKindAndFarmArguments {
 
   @Parameters(
       index = "0",
-      paramLabel = "http|recent|nft|haproxy",
+      paramLabel = "KIND",
       converter = RecordKindArgument.class,
       completionCandidates = RecordKindArgument.class,
-      description = "The record kind.")
+      description = "The record kind: " + RecordKindArgument.DESCRIPTION)
   private String kind = RecordKindArgument.HTTP;
 
   @Parameters(

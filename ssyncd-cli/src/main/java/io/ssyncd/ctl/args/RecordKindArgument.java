@@ -26,6 +26,12 @@ public class RecordKindArgument implements ITypeConverter<String>, Iterable<Stri
   /** The record kind of nftables map elements. */
   public static final String NFT = "nft";
 
+  /** Lists the built-in kinds for the help of an argument. */
+  public static final String DESCRIPTION =
+      "http (Pound sessions), recent (xt_recent entries), nft (nftables map elements), haproxy"
+          + " (stick-table entries), haproxy-server (overrides of server states and weights) or"
+          + " haproxy-map (overrides of maps and ACLs).";
+
   private final List<String> completions;
 
   RecordKindArgument() {

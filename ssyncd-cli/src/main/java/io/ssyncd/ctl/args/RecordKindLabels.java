@@ -3,7 +3,7 @@ package io.ssyncd.ctl.args;
 /**
  * The wording that messages use for one record kind.
  *
- * @param containerNoun the noun for what holds the records: "farm", "table" or "map"
+ * @param containerNoun the noun for what holds the records: "farm", "table", "map" or "backend"
  * @param recordsNoun the plural noun for the records, such as "HTTP sessions"
  * @param clearResultPhrase the phrase that {@code ssyncdctl clear} prints after the number of
  *     removed records
@@ -18,6 +18,10 @@ public record RecordKindLabels(String containerNoun, String recordsNoun, String 
               "table", "recent entries", "entries removed from this host's kernel");
       case RecordKindArgument.NFT ->
           new RecordKindLabels("map", "nft elements", "elements removed from this host's kernel");
+      case "haproxy-server" ->
+          new RecordKindLabels("backend", "server overrides", "overrides reset on this host");
+      case "haproxy-map" ->
+          new RecordKindLabels("map", "map overrides", "overrides reset on this host");
       default -> new RecordKindLabels("table", kind + " entries", "records removed from this host");
     };
   }

@@ -23,9 +23,10 @@ import picocli.CommandLine.Parameters;
     description = {
       "Deletes the replicated records of one kind, farm, table or map.",
       "Forms: clear http [FARM], clear recent [TABLE], clear nft [FAMILY TABLE MAP], clear haproxy"
-          + " [TABLE].",
+          + " [TABLE], clear haproxy-server [BACKEND], clear haproxy-map [FILE].",
       "Stick tables, kernel tables and maps are emptied on every running member. Pound keeps its"
-          + " own sessions. On a terminal, the command asks for confirmation first."
+          + " own sessions. Clearing overrides restores the configured values. On a terminal, the"
+          + " command asks for confirmation first."
     },
     footer = {
       "",
@@ -41,12 +42,10 @@ public final class ClearCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
-      paramLabel = "http|recent|nft|haproxy",
+      paramLabel = "KIND",
       converter = RecordKindArgument.class,
       completionCandidates = RecordKindArgument.class,
-      description =
-          "What to delete: Pound sessions (http), xt_recent entries (recent), nftables map"
-              + " elements (nft) or stick-table entries (haproxy).")
+      description = "What to delete: " + RecordKindArgument.DESCRIPTION)
   private String kind = RecordKindArgument.HTTP;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = FarmOrTableArgument.DESCRIPTION)

@@ -18,7 +18,7 @@ import picocli.CommandLine.Parameters;
     description = {
       "Counts the replicated records by service, table or map.",
       "Forms: count http [FARM], count recent [TABLE], count nft [FAMILY TABLE MAP], count haproxy"
-          + " [TABLE]."
+          + " [TABLE], count haproxy-server [BACKEND], count haproxy-map [FILE]."
     },
     footer = {
       "",
@@ -35,12 +35,10 @@ public final class CountCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
-      paramLabel = "http|recent|nft|haproxy",
+      paramLabel = "KIND",
       converter = RecordKindArgument.class,
       completionCandidates = RecordKindArgument.class,
-      description =
-          "What to count: Pound sessions (http), xt_recent entries (recent), nftables map"
-              + " elements (nft) or stick-table entries (haproxy).")
+      description = "What to count: " + RecordKindArgument.DESCRIPTION)
   private String kind = RecordKindArgument.HTTP;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = FarmOrTableArgument.DESCRIPTION)

@@ -32,7 +32,8 @@ import picocli.CommandLine.Option;
           + " Raft log and snapshots until no file contains them, which takes a few seconds.",
       "Pound cannot delete a session. A purged session stays in Pound until it expires, and is"
           + " replicated again if its client sends another request. Backups made with ssyncdctl"
-          + " snapshot save keep the purged records."
+          + " snapshot save keep the purged records.",
+      "Overrides are purged only if --kind names haproxy-server or haproxy-map."
     },
     footer = {
       "",
@@ -93,7 +94,9 @@ public final class PurgeCommand extends BaseCommand {
           context.sendLongRunningRequest(request.deepCopy().put("dryRun", true), "searching");
       context.warnIfSecretSessionKeysSkipped(found.result());
       String question =
-          "Purge " + formatRecordCounts(new PurgeResponse(found.result())) + " from all members?";
+          "Purge "
+              + formatRecordCounts(new PurgeResponse(found.result()), "record")
+              + " from all members?";
       if (!context.confirm(question, "Cancelled. No records were purged.")) {
         return 0;
       }
@@ -128,7 +131,7 @@ public final class PurgeCommand extends BaseCommand {
   static String formatResult(PurgeResponse result) {
     boolean dry = result.purgeOutcome().equals("dry-run");
     StringBuilder out = new StringBuilder(dry ? "would purge " : "purged ");
-    out.append(formatRecordCounts(result)).append('\n');
+    out.append(formatRecordCounts(result, "record")).append('\n');
     ErasureProgress members = result.diskErasureProgress();
     appendListIfNotEmpty(out, members.membersFinishedErasing(), "Erased from disk on: ");
     appendListIfNotEmpty(
@@ -146,7 +149,7 @@ public final class PurgeCommand extends BaseCommand {
     return out.toString();
   }
 
-  private static String formatRecordCounts(PurgeResponse result) {
+  static String formatRecordCounts(PurgeResponse result, String noun) {
     long sum = 0;
     StringBuilder countsByScope = new StringBuilder();
     for (FarmOrTableRecordCount scope : result.purgedRecordCounts()) {
@@ -156,7 +159,7 @@ public final class PurgeCommand extends BaseCommand {
       countsByScope.append(TerminalEscaper.escape(scope.farmOrTableName()));
       countsByScope.append(' ').append(scope.recordCount());
     }
-    return sum + (sum == 1 ? " record" : " records") + countsByScope;
+    return sum + " " + noun + (sum == 1 ? "" : "s") + countsByScope;
   }
 
   private static void appendListIfNotEmpty(StringBuilder out, List<String> names, String label) {

@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
     description = {
       "Lists the replicated records, or this member's role.",
       "Forms: show http [FARM], show recent [TABLE], show nft [FAMILY TABLE MAP], show haproxy"
-          + " [TABLE], show mode."
+          + " [TABLE], show haproxy-server [BACKEND], show haproxy-map [FILE], show mode."
     },
     footer = {
       "",
@@ -47,12 +47,14 @@ public final class ShowCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
-      paramLabel = "http|recent|nft|haproxy|mode",
+      paramLabel = "KIND|mode",
       converter = RecordKindArgument.ShowCommandArgument.class,
       completionCandidates = RecordKindArgument.ShowCommandArgument.class,
       description =
-          "The record kind to list. With the argument mode, the command prints this member's role"
-              + " instead: master or backup.")
+          "What to list: "
+              + RecordKindArgument.DESCRIPTION
+              + " With the argument mode, the command prints this member's role instead: master or"
+              + " backup.")
   private String kindOrMode = RecordKindArgument.ShowCommandArgument.MODE;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = FarmOrTableArgument.DESCRIPTION)
@@ -61,8 +63,8 @@ public final class ShowCommand extends BaseCommand {
   @Option(
       names = "--reveal",
       description =
-          "Also print secret session keys. Only root, the daemon's user and the group in"
-              + " control.secrets may do this. The daemon logs each use.")
+          "Also print secret session keys and the contents of maps. Only root, the daemon's user"
+              + " and the group in control.secrets may do this. The daemon logs each use.")
   private boolean reveal;
 
   @Override

@@ -17,7 +17,8 @@ import picocli.CommandLine.Mixin;
     name = "stop",
     description = {
       "Stops replicating a farm, or all tables or maps of one kind.",
-      "Forms: stop http FARM, stop recent, stop nft, stop haproxy.",
+      "Forms: stop http FARM, stop recent, stop nft, stop haproxy, stop haproxy-server, stop"
+          + " haproxy-map.",
       "The cluster keeps the records that it has already replicated.",
       "Until the farm is shut down, status exits with 1."
     },

@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
       "Restores the replicated records into this host's proxies and kernel.",
       "The command then reads the records back to verify them.",
       "Forms: write http [FARM], write recent [TABLE], write nft [FAMILY TABLE MAP], write haproxy"
-          + " [TABLE], write all."
+          + " [TABLE], write haproxy-server [BACKEND], write haproxy-map [FILE], write all."
     },
     footer = {
       "",
@@ -43,12 +43,10 @@ public final class WriteCommand extends BaseCommand {
 
   @Parameters(
       index = "0",
-      paramLabel = "http|recent|nft|haproxy|all",
+      paramLabel = "KIND|all",
       converter = RecordKindArgument.RecordKindFilterArgument.class,
       completionCandidates = RecordKindArgument.RecordKindFilterArgument.class,
-      description =
-          "What to restore on this host: Pound sessions (http), xt_recent entries (recent),"
-              + " nftables map elements (nft), stick-table entries (haproxy), or all of them.")
+      description = "What to restore on this host: all, " + RecordKindArgument.DESCRIPTION)
   private String kindOrAll = RecordKindArgument.RecordKindFilterArgument.ALL;
 
   @Parameters(index = "1..*", paramLabel = "SCOPE", description = FarmOrTableArgument.DESCRIPTION)

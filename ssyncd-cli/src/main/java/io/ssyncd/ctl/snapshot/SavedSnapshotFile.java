@@ -21,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
 /**
  * A verified file that {@code ssyncdctl snapshot save} wrote.
@@ -84,9 +85,13 @@ record SavedSnapshotFile(SavedTable header, List<String> services) {
   }
 
   static String summarizeSnapshot(SnapshotResponse saved) {
+    return summarizeSnapshot(saved, kind -> true);
+  }
+
+  static String summarizeSnapshot(SnapshotResponse saved, Predicate<Kind> listed) {
     StringBuilder others = new StringBuilder();
     for (Kind kind : Kind.values()) {
-      if (!kind.isReadByAll() && saved.hasRecordCountForKind(kind.word())) {
+      if (!kind.isReadByAll() && listed.test(kind) && saved.hasRecordCountForKind(kind.word())) {
         others.append(", ").append(saved.recordCount(kind.word())).append(' ').append(kind.word());
       }
     }

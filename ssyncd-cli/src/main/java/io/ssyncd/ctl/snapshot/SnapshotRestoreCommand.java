@@ -6,9 +6,13 @@ import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.daemon.control.json.SavedSnapshotJson;
+import io.ssyncd.session.Kind;
 import io.ssyncd.table.SavedTable;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.Arrays;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -25,6 +29,8 @@ import picocli.CommandLine.Parameters;
       "Sessions that were used after the file was saved are kept. The leader writes the restored"
           + " records to its proxy and kernel before it resumes replication. On a terminal, the"
           + " command asks for confirmation first.",
+      "The overrides of HAProxy's servers and maps stay as they are, unless --include names their"
+          + " kind.",
       "With --new-cluster, the command instead prepares this host's stopped daemon to form a new"
           + " cluster from the whole file. Run it with the same file on a majority of the"
           + " configured members, then start their daemons."
@@ -55,6 +61,13 @@ final class SnapshotRestoreCommand extends BaseCommand {
       description = "Restore even if the file comes from a cluster with a different name.")
   private boolean force;
 
+  @Option(
+      names = "--include",
+      paramLabel = "KIND",
+      split = ",",
+      description = "Also restore these overrides: haproxy-server, haproxy-map or both.")
+  private List<String> include = List.of();
+
   @Option(names = "--yes", description = "Skip the confirmation prompt.")
   private boolean yes;
 
@@ -74,26 +87,30 @@ final class SnapshotRestoreCommand extends BaseCommand {
     if (config != null && !newCluster) {
       throw usageError("--config requires --new-cluster");
     }
+    List<Kind> included = include.stream().map(this::parseOverrideKind).toList();
     SavedSnapshotFile verified = SavedSnapshotFile.read(file, record -> {});
     if (newCluster) {
       return new NewClusterRestore(file, verified, config == null ? Path.of(CONFIG) : config)
           .run(context, force, yes);
     }
     SavedTable saved = verified.header();
+    long records = saved.records() - SavedSnapshotJson.countSkippedOverrides(saved, included);
     String question =
         "Replace all records in the cluster with the "
-            + saved.records()
+            + records
             + " records saved at "
             + Instant.ofEpochMilli(saved.savedAtMs())
             + " from cluster "
             + saved.cluster()
-            + "?";
+            + (included.isEmpty()
+                ? ", but keep the current overrides?"
+                : ", including " + String.join(" and ", include) + " overrides?");
     if (!yes && !context.confirm(question, "Cancelled. Nothing was restored.")) {
       return 0;
     }
     ObjectNode request = CliContext.newRequest("snapshot-restore").put("otherCluster", force);
-    DaemonResponse response =
-        context.upload(request, file, "restoring " + saved.records() + " records");
+    included.forEach(kind -> request.withArray("include").add(kind.word()));
+    DaemonResponse response = context.upload(request, file, "restoring " + records + " records");
     if (context.isJsonOutput()) {
       context.printJson(response.result());
     } else {
@@ -102,10 +119,27 @@ final class SnapshotRestoreCommand extends BaseCommand {
           .err()
           .println(
               "restored "
-                  + SavedSnapshotFile.summarizeSnapshot(restored)
+                  + SavedSnapshotFile.summarizeSnapshot(
+                      restored, kind -> !kind.isOverride() || included.contains(kind))
                   + "; records kept because they are newer than the file: "
                   + restored.retainedNewerRecordCount());
+      if (restored.skippedOverrideCount() > 0) {
+        context
+            .err()
+            .println(
+                "overrides in the file that were skipped because --include does not name their"
+                    + " kind: "
+                    + restored.skippedOverrideCount());
+      }
     }
     return response.exitCode();
+  }
+
+  private Kind parseOverrideKind(String word) {
+    return Arrays.stream(Kind.values())
+        .filter(kind -> kind.isOverride() && kind.word().equalsIgnoreCase(word))
+        .findFirst()
+        .orElseThrow(
+            () -> usageError("--include takes haproxy-server or haproxy-map, not " + word));
   }
 }

@@ -92,7 +92,7 @@ final class SnapshotShowCommand extends BaseCommand {
   private static String formatSummary(SnapshotResponse saved) {
     TextGrid grid =
         TextGrid.of(
-            TextGrid.leftAlignedColumn("KIND", 8),
+            TextGrid.leftAlignedColumn("KIND", 14),
             TextGrid.leftAlignedColumn(FarmAndTableStatusText.HEADING, 48),
             TextGrid.rightAlignedColumn("RECORDS", 12));
     for (FarmOrTableRecordCount each : saved.recordCountsPerFarmOrTable()) {

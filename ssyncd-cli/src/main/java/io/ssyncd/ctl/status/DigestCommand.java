@@ -36,7 +36,7 @@ import picocli.CommandLine.Command;
       "quorum, or a member cannot be compared now."
     })
 public final class DigestCommand extends BaseCommand {
-  private static final String ROW = "%-8s %-26s %9s  %-16s  %s";
+  private static final String ROW = "%-14s %-26s %9s  %-16s  %s";
 
   @Override
   protected int run(CliContext context) throws ControlException {

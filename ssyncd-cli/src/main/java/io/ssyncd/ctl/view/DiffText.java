@@ -26,7 +26,7 @@ public final class DiffText {
     appendLine(out, "");
     appendLine(
         out,
-        "%-8s %-26s %12s %12s  %s",
+        "%-14s %-26s %12s %12s  %s",
         "KIND",
         FarmAndTableStatusText.HEADING,
         first,
@@ -35,7 +35,7 @@ public final class DiffText {
     for (FarmOrTableDiff scope : diff.diffsPerFarmOrTable()) {
       appendLine(
           out,
-          "%-8s %-26s %12d %12d  %s",
+          "%-14s %-26s %12d %12d  %s",
           scope.recordKind(),
           TerminalEscaper.escape(scope.farmOrTableName()),
           scope.recordCountOnFirstMember(),

@@ -32,7 +32,9 @@ public final class RecordText {
   static String describeKey(RecordView record) {
     return record.hasVisibleKey()
         ? "key " + TerminalEscaper.decodeByteStringAsUtf8(record.key())
-        : "session " + record.keyAlias() + " (secret key hidden)";
+        : (record.hasListener() ? "session " : "record ")
+            + record.keyAlias()
+            + " (secret key hidden)";
   }
 
   /**

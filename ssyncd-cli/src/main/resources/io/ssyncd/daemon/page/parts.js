@@ -11,7 +11,9 @@ const STATES = {
 const RECORD_NAMES = {
   http: ["Pound session", "Pound sessions"], recent: ["xt_recent entry", "xt_recent entries"], nft: ["nftables element", "nftables elements"],
   haproxy: ["stick-table entry", "stick-table entries"],
+  "haproxy-server": ["server override", "server overrides"], "haproxy-map": ["map override", "map overrides"],
 };
+const ALL_SCOPES = { nft: "(all maps)", "haproxy-map": "(all maps)", "haproxy-server": "(all backends)" };
 const CLIENT_PATHS = {
   unchecked: ["Unchecked", ""], "partly-checked": ["Partly checked", ""], passing: ["Probes pass", ""], failing: ["Probes fail", "bad"],
 };
@@ -334,7 +336,7 @@ function feeds() {
   draw(at("fed"), `Replication on ${status.node}`);
   table("feeds",
     [["Farm, tables or maps"], ["Connected to proxy or kernel"], ["State"]],
-    status.feeds.map(feed => ["", feed.scope === "*" && feed.kind !== "http" ? scopeName(feed.kind, feed.kind === "nft" ? "(all maps)" : "(all tables)") : scopeName(feed.kind, feed.scope),
+    status.feeds.map(feed => ["", feed.scope === "*" && feed.kind !== "http" ? scopeName(feed.kind, ALL_SCOPES[feed.kind] ?? "(all tables)") : scopeName(feed.kind, feed.scope),
       feed.connected ? "yes" : ["b", { class: "bad" }, "no"], sink(feed)]),
     "This member is a witness, or it has no farm, table or map configured.");
 }

@@ -28,6 +28,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -45,7 +46,13 @@ public final class TestFarm implements EndpointFactory, Endpoint, SessionSource,
   }
 
   /** Starts a single-member cluster and waits until it has ingested this farm's sessions. */
-  public SyncNode start(Path dir) throws Exception {
+  public SyncNode start(Path dir, EndpointFactory... otherKinds) throws Exception {
+    List<EndpointFactory> kinds = new ArrayList<>(List.of(this));
+    List<Feed> feeds = new ArrayList<>(List.of(feed()));
+    for (EndpointFactory other : otherKinds) {
+      kinds.add(other);
+      feeds.add(new Feed(other.kind(), Feed.ALL_TABLES));
+    }
     TreeMap<String, LogConfig.MemberAddress> members = new TreeMap<>();
     try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       members.put("a", new LogConfig.MemberAddress("127.0.0.1", free.getLocalPort(), false));
@@ -63,9 +70,9 @@ public final class TestFarm implements EndpointFactory, Endpoint, SessionSource,
         new NodeConfig(
             dir,
             log,
-            List.of(Feed.farm("shop")),
+            feeds,
             new NodeConfig.Promotion(
-                List.of(Kind.HTTP),
+                kinds.stream().map(EndpointFactory::kind).toList(),
                 List.of(),
                 Optional.empty(),
                 Duration.ofSeconds(10),
@@ -73,7 +80,7 @@ public final class TestFarm implements EndpointFactory, Endpoint, SessionSource,
             new NodeConfig.Limits(100, 100),
             NodeConfig.DIGEST_EVERY,
             List.of());
-    SyncNode node = new SyncNode(config, new AtomixLog(log), List.of(this));
+    SyncNode node = new SyncNode(config, new AtomixLog(log), kinds);
     node.start();
     await()
         .atMost(Duration.ofSeconds(90))

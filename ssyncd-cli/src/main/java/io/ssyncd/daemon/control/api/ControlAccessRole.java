@@ -42,6 +42,7 @@ public enum ControlAccessRole {
           "history",
           "members",
           "mode",
+          "overrides-list",
           "ping",
           "show",
           "status",

@@ -91,7 +91,7 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
     if (SecretRedactor.alwaysRedacting(node::isSecret, RecordJsonConverter.forNode(node), this)
         .containsSecretsHiddenFromClient(node.table())) {
       throw new NotPermittedException(
-          "some session keys in this cluster may be passwords, so only "
+          "this cluster holds session keys that may be passwords, or map entries, so only "
               + SECRET_READERS_TEXT
               + " may add sessions");
     }

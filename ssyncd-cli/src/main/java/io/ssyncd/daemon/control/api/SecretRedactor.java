@@ -27,7 +27,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>In JSON, a secret key is replaced by null, and the {@code name} field holds an alias for the
  * session. An authorized client can get the real key by sending {@code "reveal":true}. Searches by
- * an unauthorized client never match a secret key.
+ * an unauthorized client never match a secret key. If a record kind has secret contents, the fields
+ * {@code value} and {@code configured} are replaced by null too.
  */
 public final class SecretRedactor {
   private static final Logger log = LoggerFactory.getLogger(SecretRedactor.class);
@@ -105,7 +106,7 @@ public final class SecretRedactor {
 
   /** Returns the record as JSON, with a hidden session key replaced by null. */
   public ObjectNode recordToJson(SessionRecord record) {
-    return redactKey(record.key(), json.recordToJson(record));
+    return redactContents(record.key(), redactKey(record.key(), json.recordToJson(record)));
   }
 
   /**
@@ -119,7 +120,13 @@ public final class SecretRedactor {
 
   /** Returns the record's value fields as JSON, without the key. */
   public ObjectNode valuesToJson(SessionRecord record) {
-    return json.valuesToJson(record);
+    return redactContents(record.key(), json.valuesToJson(record));
+  }
+
+  private ObjectNode redactContents(SessionKey key, ObjectNode item) {
+    return !reveal && key.kind().hasSecretContents()
+        ? item.putNull("value").putNull("configured")
+        : item;
   }
 
   private ObjectNode redactKey(SessionKey key, ObjectNode item) {

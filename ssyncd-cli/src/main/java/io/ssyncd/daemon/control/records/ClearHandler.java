@@ -33,6 +33,9 @@ public final class ClearHandler implements ControlHandler {
     ConfiguredRecordKinds kinds = new ConfiguredRecordKinds(node.kinds());
     Kind kind = kinds.parseKind(request);
     Scope scope = kinds.parseOptionalFarmOrTable(request);
+    if (kind.isOverride()) {
+      node.commitLocalOverrides();
+    }
     boolean absentFromCluster =
         !kind.isProxy() && scope != null && !node.table().counts().containsKey(scope);
     SortedMap<Scope, Integer> cleared =

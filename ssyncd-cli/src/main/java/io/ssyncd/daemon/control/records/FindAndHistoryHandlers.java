@@ -18,6 +18,7 @@ import io.ssyncd.session.SessionRecord;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -102,7 +103,7 @@ public final class FindAndHistoryHandlers {
    * Returns the exit code of a search. If nothing was found but secret session keys were excluded
    * from the search, the code is "no permission" instead of "not found".
    */
-  private static int exitCodeForSearchResult(List<?> matches, SecretRedactor redactor) {
+  static int exitCodeForSearchResult(Collection<?> matches, SecretRedactor redactor) {
     if (!matches.isEmpty()) {
       return ExitCode.OK;
     }

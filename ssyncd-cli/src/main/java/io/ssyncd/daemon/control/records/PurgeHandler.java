@@ -25,7 +25,8 @@ import java.util.function.Predicate;
 /**
  * Handles the {@code purge} request, which erases the records selected by {@code key}, {@code
  * address}, {@code olderThanSeconds}, {@code kind} and {@code scope}. With {@code dryRun}, the
- * records are only counted. The key and address are never logged.
+ * records are only counted. Overrides match only if {@code kind} names them. The key and address
+ * are never logged.
  */
 public final class PurgeHandler implements ControlHandler {
   private static final long MAX_AGE_SECONDS = 100L * 365 * 24 * 3600;
@@ -88,7 +89,7 @@ public final class PurgeHandler implements ControlHandler {
   private static List<Scope> findKernelTablesWithoutDeleteSupport(
       PurgeReport report, ConfiguredRecordKinds kinds) {
     return report.purged().keySet().stream()
-        .filter(scope -> !scope.kind().isProxy())
+        .filter(scope -> !scope.kind().isProxy() && !scope.kind().isOverride())
         .filter(
             scope -> {
               EndpointFactory kind = kinds.endpointFactoryFor(scope.kind());
@@ -108,6 +109,8 @@ public final class PurgeHandler implements ControlHandler {
     if (request.hasNonNull("kind")) {
       var kind = redactor.nonRedactingConverter().kinds().parseKind(request);
       all.add(record -> record.key().kind() == kind);
+    } else {
+      all.add(record -> !record.key().kind().isOverride());
     }
     if (request.hasNonNull("scope")) {
       String scope = request.path("scope").asText();
@@ -138,19 +141,23 @@ public final class PurgeHandler implements ControlHandler {
     return record -> all.stream().allMatch(each -> each.test(record));
   }
 
-  private static ObjectNode toJson(
-      PurgeReport report, boolean dryRun, List<Scope> tablesWithoutDeleteSupport) {
-    ObjectNode document = JSON.objectNode().put("version", 1);
-    boolean done = report.complete() && tablesWithoutDeleteSupport.isEmpty();
-    document.put("result", dryRun ? "dry-run" : done ? "done" : "incomplete");
+  static void putRecordCounts(ObjectNode document, Map<Scope, Integer> counts) {
     ArrayNode scopes = document.putArray("scopes");
-    for (Map.Entry<Scope, Integer> each : report.purged().entrySet()) {
+    for (Map.Entry<Scope, Integer> each : counts.entrySet()) {
       scopes
           .addObject()
           .put("kind", each.getKey().kind().word())
           .put("scope", each.getKey().name())
           .put("records", each.getValue());
     }
+  }
+
+  private static ObjectNode toJson(
+      PurgeReport report, boolean dryRun, List<Scope> tablesWithoutDeleteSupport) {
+    ObjectNode document = JSON.objectNode().put("version", 1);
+    boolean done = report.complete() && tablesWithoutDeleteSupport.isEmpty();
+    document.put("result", dryRun ? "dry-run" : done ? "done" : "incomplete");
+    putRecordCounts(document, report.purged());
     document.put("index", report.index());
     ObjectNode members = document.putObject("members");
     report.done().forEach(members.putArray("done")::add);

@@ -1,7 +1,9 @@
 package io.ssyncd.daemon.control.records;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
 import io.ssyncd.daemon.control.api.ControlClientCredentials;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
@@ -14,6 +16,7 @@ import io.ssyncd.log.ReplicaState;
 import io.ssyncd.node.RestoreRefusedException;
 import io.ssyncd.node.RestoreReport;
 import io.ssyncd.node.SyncNode;
+import io.ssyncd.session.Kind;
 import io.ssyncd.table.SavedTable;
 import io.ssyncd.table.UnusableSnapshotException;
 import java.io.BufferedOutputStream;
@@ -21,8 +24,10 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * Handles {@code snapshot save} and {@code snapshot restore}. The client reads and writes the file,
@@ -72,7 +77,7 @@ public final class SnapshotHandlers {
     }
     if (saved.isEmpty()) {
       throw new NotPermittedException(
-          "the snapshot would contain session keys that may be passwords, so only "
+          "the snapshot would contain session keys that may be passwords, or map entries, so only "
               + ControlClientCredentials.SECRET_READERS_TEXT
               + " may save it");
     }
@@ -96,12 +101,19 @@ public final class SnapshotHandlers {
     InputStream body = reply.requestBody();
     try {
       reply.clientCredentials().requirePermissionToAddSessions(node);
-      RestoreReport report = node.restore(body, request.path("otherCluster").asBoolean());
+      Set<Kind> included = EnumSet.noneOf(Kind.class);
+      for (JsonNode word : request.path("include")) {
+        included.add(new ConfiguredRecordKinds(node.kinds()).parseKind(word.asText()));
+      }
+      RestoreReport report = node.restore(body, request.path("otherCluster").asBoolean(), included);
       reply.sendResult(
           ExitCode.OK,
           SavedSnapshotJson.toJson(report.saved())
               .put("entry", report.index())
-              .put("kept", report.kept()));
+              .put("kept", report.kept())
+              .put("skipped", SavedSnapshotJson.countSkippedOverrides(report.saved(), included)));
+    } catch (IllegalArgumentException e) {
+      drainBodyAndSendError(body, reply, ExitCode.USAGE, e);
     } catch (UnusableSnapshotException e) {
       drainBodyAndSendError(body, reply, ExitCode.REFUSED, e);
     } catch (RestoreRefusedException e) {

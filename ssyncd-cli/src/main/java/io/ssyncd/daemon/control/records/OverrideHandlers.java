@@ -1,0 +1,106 @@
+package io.ssyncd.daemon.control.records;
+
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.NotPermittedException;
+import io.ssyncd.daemon.control.api.SecretRedactor;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+
+/**
+ * Handles {@code overrides-list} and {@code overrides-reset}. Both select overrides by the request
+ * fields {@code targets} and {@code key}. The key is never logged.
+ */
+public final class OverrideHandlers {
+  private final SyncNode node;
+
+  public OverrideHandlers(SyncNode node) {
+    this.node = node;
+  }
+
+  public Map<String, ControlHandler> handlersByName() {
+    return Map.of("overrides-list", this::handleList, "overrides-reset", this::handleReset);
+  }
+
+  private void handleList(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
+    SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
+    Predicate<SessionKey> filter = parseFilter(request, redactor);
+    node.commitLocalOverrides();
+    ObjectNode result = LocalReplicaRead.begin(node);
+    boolean found = false;
+    for (Scope scope : node.table().counts().keySet()) {
+      if (scope.kind().isOverride()) {
+        List<SessionRecord> records =
+            node.table().records(scope).stream()
+                .filter(record -> filter.test(record.key()))
+                .toList();
+        for (SessionRecord record : RecordDisplayOrder.sortForDisplay(records, redactor)) {
+          reply.sendItem(redactor.recordToJson(record));
+          found = true;
+        }
+      }
+    }
+    reply.sendResult(
+        !found && redactor.wereSecretKeysExcludedFromSearch()
+            ? ExitCode.NO_PERMISSION
+            : ExitCode.OK,
+        redactor.withSecretsSkippedFlag(result));
+  }
+
+  private void handleReset(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
+    if (request.path("targets").isEmpty() != request.path("all").asBoolean()) {
+      throw new IllegalArgumentException("specify either the targets to reset or --all");
+    }
+    boolean dryRun = request.path("dryRun").asBoolean();
+    SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
+    Map<Scope, Integer> counts = node.resetOverrides(parseFilter(request, redactor), dryRun);
+    ObjectNode result = JsonNodeFactory.instance.objectNode().put("version", 1);
+    PurgeHandler.putRecordCounts(result.put("result", dryRun ? "dry-run" : "done"), counts);
+    reply.sendResult(
+        FindAndHistoryHandlers.exitCodeForSearchResult(counts.keySet(), redactor),
+        redactor.withSecretsSkippedFlag(result));
+  }
+
+  /** The key is tested last, so that only the selected maps can count as skipped secrets. */
+  private static Predicate<SessionKey> parseFilter(ObjectNode request, SecretRedactor redactor) {
+    List<String> targets = new ArrayList<>();
+    request.path("targets").forEach(target -> targets.add(target.asText()));
+    Predicate<SessionKey> inTargets =
+        key ->
+            targets.isEmpty()
+                || targets.stream().anyMatch(target -> isInTarget(key, target, redactor));
+    if (!request.hasNonNull("key")) {
+      return inTargets;
+    }
+    String text = request.path("key").asText();
+    SearchTerm term = SearchTerm.parse(text, redactor);
+    return inTargets.and(
+        key ->
+            key.kind().hasSecretContents()
+                ? term.matchesKeyOrAlias(key)
+                : text.equals(redactor.keyToJson(key).path("setting").asText()));
+  }
+
+  /** A target is a backend, a map's file or BACKEND/SERVER. */
+  private static boolean isInTarget(SessionKey key, String target, SecretRedactor redactor) {
+    String backend = key.scopeName() + "/";
+    return target.equals(key.scopeName())
+        || (target.startsWith(backend)
+            && target
+                .substring(backend.length())
+                .equals(redactor.keyToJson(key).path("server").textValue()));
+  }
+}
