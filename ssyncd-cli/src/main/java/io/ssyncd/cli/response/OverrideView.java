@@ -1,7 +1,7 @@
 package io.ssyncd.cli.response;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.cli.TerminalEscaper;
+import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
@@ -15,29 +15,31 @@ public final class OverrideView extends RecordView {
     super(json);
   }
 
-  /** Returns one cell for each heading. Control characters are not escaped. */
+  /** Returns one cell for each heading. A cell holds unescaped bytes, encoded as ISO-8859-1. */
   public List<String> cells() {
     boolean server = json().has("server");
     String superseded = stringField("supersededOn", "");
     return List.of(
-        farmOrTableName() + (server ? "/" + decode("server") : ""),
-        server ? decode("setting") : isKeyHidden() ? "hidden-" + keyAlias() : decode("key"),
+        asBytes(farmOrTableName()) + (server ? "/" + stringField("server") : ""),
+        server
+            ? stringField("setting")
+            : isKeyHidden() ? "hidden-" + keyAlias() : stringField("key"),
         describe("value", "deleted"),
         describe("configured", "added"),
-        stringField("member"),
+        asBytes(stringField("member")),
         Instant.ofEpochMilli(field("usedMs").asLong()).truncatedTo(ChronoUnit.SECONDS).toString(),
-        superseded.isEmpty() ? "" : "superseded on " + superseded);
+        superseded.isEmpty() ? "" : "superseded on " + asBytes(superseded));
   }
 
   /** A hidden value is null like an absent one, so only the type of change tells them apart. */
   private String describe(String name, String changeIfAbsent) {
     if (field(name).isTextual()) {
-      return stringField(name).isEmpty() ? "(present)" : decode(name);
+      return stringField(name).isEmpty() ? "(present)" : stringField(name);
     }
     return isKeyHidden() && !stringField("change").equals(changeIfAbsent) ? "(hidden)" : "(absent)";
   }
 
-  private String decode(String name) {
-    return TerminalEscaper.decodeByteStringAsUtf8(stringField(name));
+  private static String asBytes(String name) {
+    return new String(name.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
   }
 }

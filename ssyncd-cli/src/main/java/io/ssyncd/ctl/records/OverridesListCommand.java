@@ -77,7 +77,11 @@ final class OverridesListCommand extends BaseCommand {
       OverrideView override = new OverrideView(item);
       hasItems = true;
       hasHiddenKeys |= override.isKeyHidden();
-      List<String> row = override.cells().stream().map(TerminalEscaper::escape).toList();
+      List<String> row =
+          override.cells().stream()
+              .map(TerminalEscaper::decodeByteStringAsUtf8)
+              .map(TerminalEscaper::escape)
+              .toList();
       for (int i = 0; i < widths.length; i++) {
         int width = ColumnFormatter.displayWidth(row.get(i));
         widths[i] = width > MAX_COLUMN_WIDTH ? widths[i] : Math.max(widths[i], width);

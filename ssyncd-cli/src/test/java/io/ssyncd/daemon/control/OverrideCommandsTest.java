@@ -262,7 +262,6 @@ class OverrideCommandsTest {
   }
 
   @Test
-  @SuppressWarnings("deprecation") // StateBackup is deprecated only for other programs.
   void newClusterStartsWithAllOverridesOfTheFile() throws Exception {
     node.commitLocalOverrides();
     ByteArrayOutputStream file = new ByteArrayOutputStream();
