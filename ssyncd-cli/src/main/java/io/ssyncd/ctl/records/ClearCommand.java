@@ -24,9 +24,9 @@ import picocli.CommandLine.Parameters;
       "Deletes the replicated records of one kind, farm, table or map.",
       "Forms: clear http [FARM], clear recent [TABLE], clear nft [FAMILY TABLE MAP], clear haproxy"
           + " [TABLE], clear haproxy-server [BACKEND], clear haproxy-map [FILE].",
-      "Stick tables, kernel tables and maps are emptied on every running member. Pound keeps its"
-          + " own sessions. Clearing overrides restores the configured values. On a terminal, the"
-          + " command asks for confirmation first."
+      "Stick tables, kernel tables and nftables maps are emptied on every running member. Pound"
+          + " keeps its own sessions. Clearing overrides restores the configured values. On a"
+          + " terminal, the command asks for confirmation first."
     },
     footer = {
       "",
