@@ -81,9 +81,10 @@ public final class ClockChangeTimestampConverter {
       done = new CompletableFuture<>();
       currentRun = done;
       long ahead = clock.leaderClockAheadOfLocalMs();
+      // Overrides never expire, and a converted copy could overwrite a member's newer proposal.
       List<SessionRecord> records =
           table.counts().keySet().stream()
-              .filter(scope -> !scope.kind().isProxy())
+              .filter(scope -> !scope.kind().isProxy() && !scope.kind().isOverride())
               .flatMap(scope -> table.records(scope).stream())
               .toList();
       log.info(

@@ -8,6 +8,7 @@ import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.session.Kind;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
@@ -73,6 +74,11 @@ public final class EndpointRequestRouter {
           .filter(member -> member.reachable() && !member.witness() && !member.name().equals(self))
           .map(LogMember::name)
           .collect(Collectors.toSet());
+    }
+
+    @Override
+    public List<ClusterAwareEndpoint> localEndpoints() {
+      return feeds.clusterAwareEndpoints();
     }
 
     @Override

@@ -8,6 +8,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.peer.ActiveActiveEndpoint;
+import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -415,10 +416,17 @@ public final class LocalFeedRegistry implements HostRecords {
                 + " more exceed that limit and are not replicated.");
   }
 
-  /** Returns the endpoint that supports active-active mode, whichever mode it is in. */
-  public Optional<ActiveActiveEndpoint> findActiveActiveEndpoint() {
+  /** Returns the open endpoints that cooperate with other members. Thread-safe. */
+  public List<ClusterAwareEndpoint> clusterAwareEndpoints() {
     return allFeeds().stream()
         .map(LocalFeed::clusterAwareEndpoint)
+        .filter(Objects::nonNull)
+        .toList();
+  }
+
+  /** Returns the endpoint that supports active-active mode, whichever mode it is in. */
+  public Optional<ActiveActiveEndpoint> findActiveActiveEndpoint() {
+    return clusterAwareEndpoints().stream()
         .filter(ActiveActiveEndpoint.class::isInstance)
         .map(ActiveActiveEndpoint.class::cast)
         .findFirst();

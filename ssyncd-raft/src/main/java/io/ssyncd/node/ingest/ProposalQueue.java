@@ -24,9 +24,9 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds the proposals of active-active members on the leader. A proposal is decided when it enters
- * a batch, because all earlier batches have been applied by then. Unlike a {@link FeedIntake}, this
- * queue keeps every proposal for a key, in the order of arrival.
+ * Holds the proposals of all members on the leader. A proposal is decided when it enters a batch,
+ * because all earlier batches have been applied by then. Unlike a {@link FeedIntake}, this queue
+ * keeps every proposal for a key, in the order of arrival.
  *
  * <p>The public methods are thread-safe. The state is confined to the ingest thread.
  */
@@ -34,7 +34,7 @@ public final class ProposalQueue implements TableListener {
   /** Each of at most 31 members has a few requests in flight. A refused request is sent again. */
   private static final int MAX_REQUESTS = 256;
 
-  /** See {@link io.ssyncd.node.peer.ActiveActiveEndpoint#decide}. */
+  /** See {@link io.ssyncd.node.peer.ProposingEndpoint#decide}. */
   @FunctionalInterface
   public interface Decider {
     @Nullable Mutation decide(
@@ -116,7 +116,10 @@ public final class ProposalQueue implements TableListener {
     return undecidedCount >= EntryCodec.MAX_MUTATIONS;
   }
 
-  /** Decides proposals until the batch is full. A record beyond a record limit is dropped. */
+  /**
+   * Decides proposals until the batch is full. A record beyond a record limit is dropped. If it is
+   * an override, its request fails, so that the sender keeps the change.
+   */
   void drainInto(BatchBuilder batch, RecordLimiter limits) {
     Map<SessionKey, Mutation> inBatch = new HashMap<>();
     for (; !keysToDeleteAgain.isEmpty(); keysToDeleteAgain.remove()) {
@@ -145,6 +148,8 @@ public final class ProposalQueue implements TableListener {
           if (earlier == null && held != null) {
             derivedKeys.add(key);
           }
+        } else if (decision != null && key.kind().isOverride()) {
+          request.done().complete(false);
         }
       }
     }

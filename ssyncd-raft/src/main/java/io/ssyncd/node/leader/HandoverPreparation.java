@@ -2,13 +2,11 @@ package io.ssyncd.node.leader;
 
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.concurrent.Threads;
-import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -53,7 +51,7 @@ public final class HandoverPreparation {
   public ReplicatedLog.Questions createRequestHandler(ReplicatedLog.Questions next) {
     return (from, request) ->
         request.length == 1 && request[0] == TAG
-            ? prepareIfLeader().thenApply(done -> new byte[0])
+            ? prepareThisMember().thenApply(done -> new byte[0])
             : next.answer(from, request);
   }
 
@@ -61,15 +59,19 @@ public final class HandoverPreparation {
   public CompletableFuture<Void> prepareLeader() {
     String leader = raft.status().leader();
     if (leader == null || leader.equals(self) || endpoints().isEmpty()) {
-      return prepareIfLeader();
+      return prepareThisMember();
     }
     return withTimeout(raft.ask(leader, new byte[] {TAG}));
   }
 
-  /** Prepares this member, and does nothing on a follower. The future never fails. */
-  public CompletableFuture<Void> prepareIfLeader() {
-    List<ClusterAwareEndpoint> endpoints = endpoints();
-    if (endpoints.isEmpty() || !self.equals(raft.status().leader())) {
+  /** Prepares this member. A follower only commits its overrides. The future never fails. */
+  public CompletableFuture<Void> prepareThisMember() {
+    boolean leads = self.equals(raft.status().leader());
+    List<ClusterAwareEndpoint> endpoints =
+        endpoints().stream()
+            .filter(each -> leads || each.sink().feed().kind().isOverride())
+            .toList();
+    if (endpoints.isEmpty()) {
       return CompletableFuture.completedFuture(null);
     }
     CompletableFuture<Void> done = new CompletableFuture<>();
@@ -115,9 +117,7 @@ public final class HandoverPreparation {
   }
 
   private List<ClusterAwareEndpoint> endpoints() {
-    return feeds.allFeeds().stream()
-        .map(LocalFeed::clusterAwareEndpoint)
-        .filter(Objects::nonNull)
+    return feeds.clusterAwareEndpoints().stream()
         .filter(ClusterAwareEndpoint::needsHandoverPreparation)
         .toList();
   }

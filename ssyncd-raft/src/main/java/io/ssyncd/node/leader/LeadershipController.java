@@ -151,7 +151,7 @@ public final class LeadershipController {
       case RETURN_TO_HOLDER -> services.transferLeadershipAndNotifyServices(raft, target);
       default ->
           preparation
-              .prepareIfLeader()
+              .prepareThisMember()
               .completeOnTimeout(null, MAX_PREPARATION_TIME.toMillis(), TimeUnit.MILLISECONDS)
               .thenCompose(prepared -> raft.transfer(target));
     };

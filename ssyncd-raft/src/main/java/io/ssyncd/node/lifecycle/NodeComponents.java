@@ -450,7 +450,7 @@ public final class NodeComponents {
         .anyMatch(
             local -> local.clusterAwareEndpoint() != null && shouldReopen.test(local.feed()))) {
       // The new endpoint would restore what the old one has not found missing yet.
-      handoverPreparation.prepareIfLeader().join();
+      handoverPreparation.prepareThisMember().join();
     }
     threads
         .node()
@@ -473,7 +473,7 @@ public final class NodeComponents {
           "A witness serves no clients, so it has no maintenance mode.");
     }
     if (enabled) {
-      handoverPreparation.prepareIfLeader().join();
+      handoverPreparation.prepareThisMember().join();
     }
     maintenanceMode.setEnabled(enabled);
     log.info("{} is {} maintenance mode.", config.name(), enabled ? "now in" : "not in");

@@ -53,8 +53,9 @@ public final class NodeShutdown {
     components.verifiedHandovers.close();
     // The handover itself interrupts the quorum, so this must be read first.
     hadQuorum = components.raft.status().quorum();
-    if (components.leadership.bestSuccessor() != null) {
-      components.handoverPreparation.prepareIfLeader().join();
+    if (components.leadership.bestSuccessor() != null
+        || (hadQuorum && components.raft.status().role() != Role.LEADER)) {
+      components.handoverPreparation.prepareThisMember().join();
     }
     CompletableFuture<Void> committed = new CompletableFuture<>();
     NodeLoop loop = components.threads.node();

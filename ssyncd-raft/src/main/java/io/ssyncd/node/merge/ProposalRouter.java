@@ -1,13 +1,15 @@
 package io.ssyncd.node.merge;
 
 import io.ssyncd.log.BatchBuilder;
+import io.ssyncd.log.LogMember;
 import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.ingest.ProposalQueue;
-import io.ssyncd.node.peer.ActiveActiveEndpoint;
 import io.ssyncd.node.peer.ProposalChannel;
+import io.ssyncd.node.peer.ProposingEndpoint;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.SessionTable;
@@ -15,16 +17,18 @@ import io.ssyncd.table.TableView;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Carries the proposals of active-active endpoints to the leader's {@link ProposalQueue}. A request
- * has the format of {@link RecordForwardingCodec}, but starts with the byte 124. The response is a
- * log index (8 bytes) that includes the outcome, or empty if the sender must retry. Thread-safe.
+ * Carries the proposals of all members to the leader's {@link ProposalQueue}. A request has the
+ * format of {@link RecordForwardingCodec}, but starts with the byte 124. The response is a log
+ * index (8 bytes) that includes the outcome, or empty if the sender must retry. Thread-safe.
  */
 public final class ProposalRouter implements ProposalChannel {
   private static final byte TAG = 124;
@@ -66,7 +70,7 @@ public final class ProposalRouter implements ProposalChannel {
   }
 
   public void onOpened(LocalFeed local) {
-    if (local.clusterAwareEndpoint() instanceof ActiveActiveEndpoint endpoint) {
+    if (local.clusterAwareEndpoint() instanceof ProposingEndpoint endpoint) {
       endpoint.setProposalChannel(this);
     }
   }
@@ -94,6 +98,19 @@ public final class ProposalRouter implements ProposalChannel {
   @Override
   public boolean isLeader() {
     return self.equals(raft.status().leader());
+  }
+
+  @Override
+  public String member() {
+    return self;
+  }
+
+  @Override
+  public Set<String> balancers() {
+    return raft.members().stream()
+        .filter(member -> !member.witness())
+        .map(LogMember::name)
+        .collect(Collectors.toSet());
   }
 
   @Override
@@ -145,14 +162,14 @@ public final class ProposalRouter implements ProposalChannel {
   }
 
   private CompletableFuture<byte[]> submit(List<SessionRecord> proposals) {
-    ActiveActiveEndpoint endpoint = feeds.findActiveActiveEndpoint().orElse(null);
-    if (endpoint == null
-        || !proposals.stream()
-            .allMatch(each -> endpoint.sink().feed().covers(each.key().scope()))) {
+    List<Kind> kinds = proposals.stream().map(each -> each.key().kind()).distinct().toList();
+    List<LocalFeed> open = kinds.size() == 1 ? feeds.listOpenFeedsOfKinds(kinds) : List.of();
+    if (open.isEmpty()
+        || !(open.get(0).clusterAwareEndpoint() instanceof ProposingEndpoint endpoint)) {
       return CompletableFuture.completedFuture(RETRY);
     }
     return queue
-        .submit(endpoint.sink().feed().kind(), endpoint::decide, proposals)
+        .submit(kinds.get(0), endpoint::decide, proposals)
         .thenApply(
             applied ->
                 applied

@@ -1,8 +1,6 @@
 package io.ssyncd.node.peer;
 
-import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
@@ -12,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * proposes its changes to the leader and writes what it applies, whatever its Raft role is. See
  * docs/internals/design/active-active.md. Thread-safe.
  */
-public interface ActiveActiveEndpoint extends ClusterAwareEndpoint {
+public interface ActiveActiveEndpoint extends ProposingEndpoint {
   /** Returns whether this member is configured to serve at the same time as the others. */
   boolean isActiveActive();
 
@@ -21,18 +19,6 @@ public interface ActiveActiveEndpoint extends ClusterAwareEndpoint {
 
   /** Returns whether the proxy has started empty, and is still being filled. Never blocks. */
   boolean isRefilling();
-
-  /** Called once after the endpoint is opened. Never blocks. */
-  void setProposalChannel(ProposalChannel channel);
-
-  /**
-   * Decides a proposal on the leader, in either mode. Never blocks.
-   *
-   * @param held the record after all earlier proposals, or null if there is none
-   * @param state supplies the times of deletions and purges
-   * @return the change to commit under the proposal's key, or null to commit nothing
-   */
-  @Nullable Mutation decide(SessionRecord proposal, @Nullable SessionRecord held, TableView state);
 
   /**
    * Visits the counters that members exchange without the log. The visitor receives the name of the

@@ -1,6 +1,7 @@
 package io.ssyncd.node.peer;
 
 import io.ssyncd.log.ReplicatedLog;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -11,6 +12,11 @@ public interface PeerEndpoints {
 
   /** Returns the other members that are reachable and are not witnesses. */
   Set<String> reachableBalancers();
+
+  /** Returns this member's open endpoints of all record kinds that cooperate with other members. */
+  default List<ClusterAwareEndpoint> localEndpoints() {
+    return List.of();
+  }
 
   /** Returns whether this member believes that it is the Raft leader. */
   boolean isLeader();

@@ -3,9 +3,10 @@ package io.ssyncd.node.peer;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
-/** Sends an {@link ActiveActiveEndpoint}'s changes to the leader. Thread-safe; never blocks. */
+/** Sends a {@link ProposingEndpoint}'s changes to the leader. Thread-safe; never blocks. */
 public interface ProposalChannel {
   int MAX_RECORDS = 1024;
 
@@ -20,8 +21,14 @@ public interface ProposalChannel {
 
   boolean isLeader();
 
+  /** Returns this member's name. */
+  String member();
+
+  /** Returns all members that are not witnesses, whether or not they are reachable. */
+  Set<String> balancers();
+
   /**
-   * Passes proposals to the leader's {@link ActiveActiveEndpoint#decide}, in order.
+   * Passes proposals to the leader's {@link ProposingEndpoint#decide}, in order.
    *
    * @return true once {@link #state} contains the outcome; false or a failure if the caller must
    *     retry, although some proposals may have been committed

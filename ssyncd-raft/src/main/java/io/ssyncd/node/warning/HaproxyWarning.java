@@ -209,6 +209,53 @@ public enum HaproxyWarning implements WarningType {
       "`NAME.others` stores `conn_cur`, which HAProxy ignores in a peer's updates by default.",
       "Remove `conn_cur` from `NAME.others`, and divide a limit on open connections by the number"
           + " of balancers."),
+  HAPROXY_SERVERS_HELD(
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "Servers are held in maintenance",
+      "List them with ssyncdctl overrides list.",
+      "An operator has put these servers into maintenance or drained them. The state applies on all"
+          + " balancers, and survives reloads and restarts.",
+      "When the work is done, set the servers to `ready` on any balancer, or run `ssyncdctl"
+          + " overrides reset BACKEND/SERVER`."),
+  HAPROXY_AGENTS_EXCLUDED(
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "Servers with an agent check are not replicated",
+      "Change such a server through its agent, or on every balancer.",
+      "An agent sets the same state and weight as an operator, so ssyncd leaves these servers"
+          + " alone.",
+      "Let the agent report `maint` or `drain`, or send the command to every balancer."),
+  HAPROXY_OVERRIDES_SUPERSEDED(
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "This balancer's files supersede run-time changes",
+      "Finish the deployment on the other balancers.",
+      "This HAProxy was loaded with other values than those to which some run-time changes were"
+          + " made, so its files take precedence. The changes still apply on balancers with the old"
+          + " files.",
+      "Deploy the same files everywhere and reload HAProxy, which deletes those changes. To keep a"
+          + " change, repeat its command on this balancer."),
+  HAPROXY_OVERRIDES_UNAPPLIED(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "Run-time changes are missing on this balancer",
+      "Give all balancers the same HAProxy files and ssyncd settings.",
+      "HAProxy refused a replicated server state or map entry, has not loaded the map, or cannot be"
+          + " reached through its admin socket; or this member's settings do not select the backend"
+          + " or file. The member is not ready.",
+      "Correct the cause that the message names, or remove the change with `ssyncdctl overrides"
+          + " reset`."),
+  HAPROXY_OVERRIDES_UNREPLICATED(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "Run-time changes of this balancer are not replicated",
+      "Correct the cause that the message names.",
+      "A change is in force on this balancer only. It waits for a quorum, or cannot be written"
+          + " safely. The warning also appears if a pattern selects nothing, a map exceeds the"
+          + " limits or was edited before ssyncd could read it, or the state file cannot be saved.",
+      "Correct the cause that the message names. See"
+          + " [Run-time changes](../guides/haproxy-runtime.md#limits)."),
   HAPROXY_PEER_OPEN(
       Severity.NOTICE,
       WarningPrivacy.PRIVATE,
