@@ -2,6 +2,7 @@ package io.ssyncd.daemon;
 
 import com.typesafe.config.ConfigUtil;
 import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
 import java.util.Collection;
 import java.util.function.Predicate;
 
@@ -25,7 +26,7 @@ record ReconnectOnReloadPolicy(Collection<String> changedKeys) implements Predic
 
   @Override
   public boolean test(Feed feed) {
-    String kind = feed.kind().word() + ".";
+    String kind = (feed.kind().isOverride() ? Kind.HAPROXY : feed.kind()).word() + ".";
     String farms = kind + "farms.";
     String own = ConfigUtil.joinPath(feed.kind().word(), "farms", feed.name());
     return changedKeys.stream()

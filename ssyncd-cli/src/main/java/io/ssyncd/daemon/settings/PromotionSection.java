@@ -10,6 +10,7 @@ import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 
@@ -34,6 +35,9 @@ final class PromotionSection {
           () ->
               promotion.wrong(
                   "write", "may list only " + String.join(", ", words) + ", not \"" + word + "\""));
+    }
+    if (write.contains(Kind.HAPROXY)) {
+      Arrays.stream(Kind.values()).filter(Kind::isOverride).forEach(write::add);
     }
     List<InetAddress> vip = parseAddresses(promotion, "vip", promotion.strings("vip", List.of()));
     Optional<Path> trackFile =

@@ -30,7 +30,7 @@ public final class RecordKinds {
               Kind.NFT,
               (section, maxRecords, data) -> NftSection.read(section),
               Kind.HAPROXY,
-              (section, maxRecords, data) -> HaproxySection.read(section, maxRecords)));
+              HaproxySection::read));
 
   private RecordKinds() {}
 

@@ -16,6 +16,7 @@ import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.sink.haproxy.HaproxyEndpoints;
+import io.ssyncd.sink.haproxy.override.OverrideEndpoints;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -32,6 +33,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /**
  * Reads the daemon's HOCON configuration file, whose root section is {@code ssyncd}. Unknown keys
@@ -147,6 +149,7 @@ public final class SettingsFile {
         .anyMatch(each -> each instanceof HaproxyEndpoints haproxy && haproxy.isActiveActive())) {
       checkActiveActive(ssyncd.section(Kind.HAPROXY.word()), kinds);
     }
+    addOverrideKinds(endpoints, kinds);
     Duration digestEvery =
         ssyncd
             .section("cluster")
@@ -173,9 +176,12 @@ public final class SettingsFile {
     Promotion promotion = PromotionSection.read(ssyncd.section("promotion"));
     ConfigSection follower = ssyncd.section("follower");
     int cpuPercent = follower.integer("cpu-percent", 10, 1, 100);
-    Set<Kind> exemptFromCpuLimit = Set.of();
+    Set<Kind> exemptFromCpuLimit =
+        kinds.keySet().stream()
+            .filter(Kind::isOverride)
+            .collect(Collectors.toCollection(TreeSet::new));
     if (!follower.has("cpu-percent")) {
-      exemptFromCpuLimit = Set.of(Kind.HAPROXY);
+      exemptFromCpuLimit.add(Kind.HAPROXY);
       // A reload compares these values, and must notice an explicit limit that equals the default.
       values.put("ssyncd.follower.cpu-percent", DEFAULT_CPU_LIMIT);
     }
@@ -237,6 +243,31 @@ public final class SettingsFile {
         datasets,
         warnings,
         values);
+  }
+
+  /** Overrides have no section of their own. Every member writes them as soon as they commit. */
+  private static void addOverrideKinds(
+      List<EndpointFactory> endpoints, SortedMap<Kind, RecordKindSection> kinds) {
+    for (EndpointFactory factory : List.copyOf(endpoints)) {
+      if (factory instanceof HaproxyEndpoints haproxy) {
+        boolean enabled = !Objects.requireNonNull(kinds.get(Kind.HAPROXY)).feeds().isEmpty();
+        for (OverrideEndpoints overrides : haproxy.overrideFactories()) {
+          List<Feed> feeds =
+              enabled && overrides.isConfigured()
+                  ? List.of(new Feed(overrides.kind(), Feed.ALL_TABLES))
+                  : List.of();
+          kinds.put(
+              overrides.kind(),
+              new RecordKindSection(
+                  feeds,
+                  Limits.MAX_RECORDS,
+                  /* continuousStandbySync= */ true,
+                  Map.of(),
+                  Duration.ZERO));
+          endpoints.add(overrides);
+        }
+      }
+    }
   }
 
   private void checkActiveActive(ConfigSection section, SortedMap<Kind, RecordKindSection> kinds) {

@@ -1,7 +1,10 @@
 package io.ssyncd.sink.haproxy;
 
+import io.ssyncd.node.peer.ClusterAwareEndpoint;
+import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
+import io.ssyncd.sink.haproxy.override.OverrideEndpoint;
 import io.ssyncd.source.haproxy.AdminSocket;
 import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.haproxy.HaproxyRelease;
@@ -44,6 +47,7 @@ final class AdminClient {
 
   private final @Nullable SocketAddress address;
   private volatile @Nullable List<Server> servers;
+  private volatile @Nullable PeerEndpoints peers;
   private volatile boolean hasPlainPeers;
   private volatile List<String> unsharedTables = List.of();
   private volatile @Nullable HaproxyRelease haproxyRelease;
@@ -132,7 +136,7 @@ final class AdminClient {
 
   /** Reads the files once for each process, because they can be edited at any later time. */
   private void readRules(AdminSocket socket) throws IOException, InterruptedException {
-    Instant started = socket.startTime();
+    Instant started = socket.process().started();
     if (!started.equals(rulesProcessStart)) {
       try {
         rules = StickRuleReader.load(socket, started);
@@ -180,6 +184,9 @@ final class AdminClient {
       // The connected process is already the next one, whose tables are not filled yet.
       return;
     }
+    if (!awaitOverrides(socket)) {
+      return;
+    }
     // HAProxy 2.6 needs this for "set var".
     socket.run("experimental-mode on");
     String error = socket.run(RELEASE_HOLD).strip();
@@ -187,6 +194,25 @@ final class AdminClient {
       throw new IOException("HAProxy refused \"" + RELEASE_HOLD + "\"");
     }
     released = tables;
+  }
+
+  /** Returns false if the process still lacks its run-time changes. The next poll then retries. */
+  private boolean awaitOverrides(AdminSocket socket) throws IOException, InterruptedException {
+    PeerEndpoints node = peers;
+    if (node == null) {
+      return true;
+    }
+    for (ClusterAwareEndpoint endpoint : node.localEndpoints()) {
+      if (endpoint instanceof OverrideEndpoint overrides
+          && !overrides.awaitApplied(socket.process().started())) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  void setPeers(PeerEndpoints newPeers) {
+    peers = newPeers;
   }
 
   private boolean attempt(Commands commands) throws InterruptedException {

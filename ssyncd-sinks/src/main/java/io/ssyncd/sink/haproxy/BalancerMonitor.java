@@ -6,6 +6,7 @@ import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
+import io.ssyncd.sink.readiness.Findings;
 import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.haproxy.HaproxyLink;
 import io.ssyncd.source.haproxy.HaproxyRelease;

@@ -4,6 +4,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
+import io.ssyncd.sink.readiness.Findings;
 import io.ssyncd.source.haproxy.CounterExchange;
 import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.haproxy.LocalTables;

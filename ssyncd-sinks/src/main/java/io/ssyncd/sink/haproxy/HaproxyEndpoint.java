@@ -105,6 +105,7 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint {
 
   @Override
   public void setPeers(PeerEndpoints peers) {
+    monitor.admin.setPeers(peers);
     monitor.exchange.setPeers(peers);
     link.counterExchange().setPeers(peers);
   }

@@ -11,6 +11,8 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.sink.haproxy.override.OverrideConfig;
+import io.ssyncd.sink.haproxy.override.OverrideEndpoints;
 import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.haproxy.KeyType;
 import io.ssyncd.source.haproxy.StickEntry;
@@ -32,6 +34,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Opens the endpoint for the local HAProxy, and defines how stick-table entries are displayed. */
@@ -40,8 +43,29 @@ public final class HaproxyEndpoints implements EndpointFactory {
 
   private final HaproxyConfig config;
 
+  private final List<OverrideConfig> overrides;
+
   public HaproxyEndpoints(HaproxyConfig config) {
+    this(config, List.of());
+  }
+
+  HaproxyEndpoints(HaproxyConfig config, List<OverrideConfig> overrides) {
     this.config = config;
+    this.overrides = List.copyOf(overrides);
+  }
+
+  /**
+   * Returns the factories for this HAProxy's run-time changes, whether or not they are selected.
+   */
+  public List<OverrideEndpoints> overrideFactories() {
+    return Stream.of(Kind.HAPROXY_SERVER, Kind.HAPROXY_MAP)
+        .map(
+            kind ->
+                new OverrideEndpoints(
+                    kind,
+                    overrides.stream().filter(each -> each.kind() == kind).findFirst().orElse(null),
+                    this))
+        .toList();
   }
 
   @Override

@@ -2,6 +2,8 @@ package io.ssyncd.sink.haproxy;
 
 import io.ssyncd.node.HostClock;
 import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
+import io.ssyncd.sink.haproxy.override.OverrideConfig;
 import io.ssyncd.source.KindSettings;
 import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.nft.MapGlobs;
@@ -14,6 +16,7 @@ import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Matcher;
@@ -37,7 +40,7 @@ public final class HaproxySection {
   private HaproxySection() {}
 
   /** Reads the section, and records errors in it. */
-  public static HaproxyEndpoints read(KindSettings section, int maxEntries) {
+  public static HaproxyEndpoints read(KindSettings section, int maxEntries, Path dataDirectory) {
     SocketAddress peer = readAddress(section, "peer", section.string("peer", DEFAULT_PEER));
     SocketAddress adminSocket =
         section
@@ -65,6 +68,23 @@ public final class HaproxySection {
     if (name.isPresent() && !NAME.matcher(name.get()).matches()) {
       section.wrong("name", "must be HAProxy's localpeer, which contains no spaces");
     }
+    List<OverrideConfig> overrides = new ArrayList<>();
+    for (Kind kind : List.of(Kind.HAPROXY_SERVER, Kind.HAPROXY_MAP)) {
+      String key = kind == Kind.HAPROXY_SERVER ? "server-states" : "maps";
+      // A file's name may contain blanks.
+      List<String> patterns =
+          kind == Kind.HAPROXY_SERVER
+              ? readPatterns(section, key, List.of())
+              : section.strings(key, List.of());
+      if (!patterns.isEmpty() && adminSocket == null) {
+        section.wrong(
+            key, "needs haproxy.admin-socket, through which ssyncd reads and writes the changes");
+      } else if (!patterns.isEmpty() && adminSocket != null) {
+        overrides.add(
+            new OverrideConfig(
+                kind, adminSocket, new MapGlobs(patterns), dataDirectory.resolve("haproxy")));
+      }
+    }
     return new HaproxyEndpoints(
         new HaproxyConfig(
             peer,
@@ -78,7 +98,8 @@ public final class HaproxySection {
                 "interval", Duration.ofSeconds(1), Duration.ofMillis(10), Duration.ofMinutes(1)),
             section.integer("refresh-percent", 10, 1, 50),
             maxEntries,
-            HostClock.system()));
+            HostClock.system()),
+        overrides);
   }
 
   static String modeOf(HaproxyConfig config) {

@@ -2,6 +2,7 @@ package io.ssyncd.sink.haproxy;
 
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.warning.HaproxyWarning;
+import io.ssyncd.sink.readiness.Findings;
 import io.ssyncd.source.nft.MapGlobs;
 import java.time.Duration;
 import java.util.HashMap;

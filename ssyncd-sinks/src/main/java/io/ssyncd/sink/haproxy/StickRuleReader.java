@@ -2,14 +2,8 @@ package io.ssyncd.sink.haproxy;
 
 import io.ssyncd.sink.haproxy.StickRules.Rule;
 import io.ssyncd.source.haproxy.AdminSocket;
+import io.ssyncd.source.haproxy.LoadedFile;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.InvalidPathException;
-import java.nio.file.LinkOption;
-import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -55,36 +49,16 @@ final class StickRuleReader {
   }
 
   private static String read(String name, Instant started, int limit) throws UnknownException {
+    LoadedFile file;
     try {
-      Path file = Path.of(name);
-      if (!file.isAbsolute() || !Files.isRegularFile(file)) {
-        throw new UnknownException(name + " is not the absolute path of a file on this host");
-      }
-      byte[] contents;
-      try (InputStream in = Files.newInputStream(file)) {
-        contents = in.readNBytes(limit + 1);
-      }
-      if (contents.length > limit) {
-        throw new UnknownException("the configuration files are larger than 32 MiB");
-      }
-      boolean changed = changeTime(file).isAfter(started);
-      for (Path part = file; part != null; part = part.getParent()) {
-        changed |=
-            Files.isSymbolicLink(part)
-                && changeTime(part, LinkOption.NOFOLLOW_LINKS).isAfter(started);
-      }
-      if (changed) {
-        throw new UnknownException(name + " has changed since HAProxy loaded it");
-      }
-      return new String(contents, StandardCharsets.ISO_8859_1);
-    } catch (IOException | InvalidPathException e) {
-      throw new UnknownException(name + " cannot be read (" + e + ")");
+      file = LoadedFile.read(name, started, limit);
+    } catch (IOException e) {
+      throw new UnknownException(String.valueOf(e.getMessage()));
     }
-  }
-
-  /** Deployment tools preserve the modification time, but cannot set the change time. */
-  private static Instant changeTime(Path path, LinkOption... options) throws IOException {
-    return ((FileTime) Files.getAttribute(path, "unix:ctime", options)).toInstant();
+    if (file.changed()) {
+      throw new UnknownException(name + " has changed since HAProxy loaded it");
+    }
+    return file.contents();
   }
 
   static StickRules parse(String text) throws UnknownException {

@@ -5,6 +5,7 @@ import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.sink.readiness.Findings;
 import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.haproxy.LocalTables;
 import io.ssyncd.source.haproxy.StickEntryCodec;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
+import io.ssyncd.sink.readiness.Findings;
 import io.ssyncd.source.nft.MapGlobs;
 import java.io.IOException;
 import java.time.Duration;

@@ -8,6 +8,7 @@ import java.nio.channels.SelectionKey;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -25,7 +26,11 @@ public final class AdminSocket implements Closeable {
   /** Suffices for about 200,000 servers. */
   private static final int MAX_RESPONSE_BYTES = 16 << 20;
 
+  /** A request of this size fits into the socket's buffer, so sending it cannot deadlock. */
+  private static final int MAX_PIPELINED_BYTES = 8 << 10;
+
   private static final String PROMPT = "> ";
+  private static final String RESPONSE_END = "\n" + PROMPT;
 
   /**
    * The flag "the old process has sent all its entries" of {@code show peers}. HAProxy 3.0 moved it
@@ -39,12 +44,15 @@ public final class AdminSocket implements Closeable {
   private static final Pattern SECTION =
       Pattern.compile("^\\S+: \\[.*] id=(\\S+) .*\\bflags=0x(\\p{XDigit}{1,8})\\b");
 
-  private static final Pattern UPTIME = Pattern.compile("(?m)^Uptime_sec: (\\d{1,12})$");
+  private static final Pattern UPTIME =
+      Pattern.compile("(?m)^Uptime_sec: (\\d{1,12}(?:\\.\\d{1,9})?)$");
   private static final Pattern START_TIME =
       Pattern.compile("(?m)^Start_time_sec: (\\d{1,12}(?:\\.\\d{1,9})?)$");
 
   private final PeerSocket socket;
   private final ByteBuffer input = ByteBuffer.allocate(PeerProtocol.MAX_MESSAGE_BYTES);
+
+  private Duration timeout = TIMEOUT;
 
   private AdminSocket(PeerSocket socket) {
     this.socket = socket;
@@ -54,7 +62,7 @@ public final class AdminSocket implements Closeable {
   public static AdminSocket open(SocketAddress address) throws IOException, InterruptedException {
     AdminSocket admin = new AdminSocket(new PeerSocket(address));
     try {
-      admin.socket.dial(address, deadline());
+      admin.socket.dial(address, admin.deadline());
       admin.run("prompt");
       if (!admin.run("show cli level").strip().equals("admin")) {
         throw new IOException("its stats socket line lacks \"level admin\"");
@@ -88,26 +96,33 @@ public final class AdminSocket implements Closeable {
     throw new IOException("it belongs to another HAProxy process than haproxy.peer");
   }
 
-  Duration uptime() throws IOException, InterruptedException {
-    Matcher seconds = UPTIME.matcher(run("show info"));
-    if (!seconds.find()) {
-      throw new IOException("the output of \"show info\" lacks Uptime_sec");
-    }
-    return Duration.ofSeconds(Long.parseLong(seconds.group(1)));
-  }
-
   /** Returns null if the version cannot be parsed. */
   public @Nullable HaproxyRelease release() throws IOException, InterruptedException {
     return HaproxyRelease.parse(run("show info"));
   }
 
-  /** Returns the system time just before this process read its configuration. */
-  public Instant startTime() throws IOException, InterruptedException {
-    Matcher seconds = START_TIME.matcher(run("show info float"));
+  /**
+   * The process at the other end.
+   *
+   * @param started the system time just before it read its configuration, which identifies it
+   * @param stopping whether a reload or a soft stop has ended its service
+   */
+  public record ProcessInfo(Instant started, Duration uptime, boolean stopping) {}
+
+  public ProcessInfo process() throws IOException, InterruptedException {
+    String info = run("show info float");
+    return new ProcessInfo(
+        Instant.EPOCH.plus(findSeconds(info, START_TIME)),
+        findSeconds(info, UPTIME),
+        info.contains("\nStopping: 1\n"));
+  }
+
+  private static Duration findSeconds(String info, Pattern line) throws IOException {
+    Matcher seconds = line.matcher(info);
     if (!seconds.find()) {
-      throw new IOException("the output of \"show info\" lacks Start_time_sec");
+      throw new IOException("the output of \"show info\" lacks Start_time_sec or Uptime_sec");
     }
-    return Instant.EPOCH.plus(Duration.parse("PT" + seconds.group(1) + "S"));
+    return Duration.parse("PT" + seconds.group(1) + "S");
   }
 
   /** Returns whether ssyncd has filled this process's tables and ended its hold. */
@@ -137,17 +152,11 @@ public final class AdminSocket implements Closeable {
   void stream(String command, LineConsumer consumer) throws IOException, InterruptedException {
     socket.sendAll(StandardCharsets.ISO_8859_1.encode(command + "\n"), deadline());
     String rest = "";
-    long deadline = deadline();
     while (!rest.equals(PROMPT)) {
-      socket.awaitBefore(SelectionKey.OP_READ, deadline);
-      int bytes = socket.read(input.clear());
-      if (bytes > 0) {
-        String text = rest + new String(input.array(), 0, bytes, StandardCharsets.ISO_8859_1);
-        int end = text.lastIndexOf('\n') + 1;
-        consumer.accept(text.substring(0, end).lines().toList());
-        rest = text.substring(end);
-        deadline = deadline();
-      }
+      String text = rest + receive();
+      int end = text.lastIndexOf('\n') + 1;
+      consumer.accept(text.substring(0, end).lines().toList());
+      rest = text.substring(end);
       if (rest.startsWith("master") && rest.endsWith(PROMPT)) {
         throw new IOException("it is the master's socket, not a stats socket of haproxy.cfg");
       }
@@ -157,8 +166,100 @@ public final class AdminSocket implements Closeable {
     }
   }
 
-  private static long deadline() {
-    return System.nanoTime() + TIMEOUT.toNanos();
+  /** Sets the longest silence, for commands that can keep HAProxy busy. */
+  public void setTimeout(Duration newTimeout) {
+    timeout = newTimeout;
+  }
+
+  /**
+   * Quotes ISO-8859-1 text as one argument of a command. HAProxy removes each backslash. A line
+   * that ends in two angle brackets would start a payload.
+   *
+   * @throws IllegalArgumentException unless {@link #isQuotable} accepts the text
+   */
+  public static String quote(String text) {
+    if (!isQuotable(text)) {
+      throw new IllegalArgumentException("an argument is empty, or has a line break or a NUL");
+    }
+    StringBuilder quoted = new StringBuilder();
+    for (int i = 0; i < text.length(); i++) {
+      char next = text.charAt(i);
+      quoted.append(" \t;\\<".indexOf(next) < 0 ? "" : "\\").append(next);
+    }
+    return quoted.toString();
+  }
+
+  public static boolean isQuotable(String text) {
+    return !text.isEmpty()
+        && text.indexOf('\n') < 0
+        && text.indexOf('\r') < 0
+        && text.indexOf(0) < 0;
+  }
+
+  /** Pipelines commands with short responses, and returns each response without outer blanks. */
+  public List<String> runAll(List<String> commands) throws IOException, InterruptedException {
+    List<String> responses = new ArrayList<>();
+    for (int sent = 0; sent < commands.size(); ) {
+      StringBuilder request = new StringBuilder();
+      while (sent < commands.size() && request.length() < MAX_PIPELINED_BYTES) {
+        request.append(commands.get(sent++)).append('\n');
+      }
+      socket.sendAll(StandardCharsets.ISO_8859_1.encode(request.toString()), deadline());
+      StringBuilder output = new StringBuilder();
+      int start = 0;
+      while (responses.size() < sent) {
+        int end = output.indexOf(RESPONSE_END, start);
+        if (end < 0) {
+          output.append(receive());
+        } else {
+          // HAProxy 2.6 prompts for each line of a payload with a plus sign.
+          String response = output.substring(start, end).strip();
+          responses.add(response.equals("+ +") ? "" : response);
+          start = end + RESPONSE_END.length();
+        }
+      }
+      if (start < output.length()) {
+        throw new IOException("HAProxy sent more responses than it received commands");
+      }
+    }
+    return responses;
+  }
+
+  /** Returns a command's exact output, or null if it exceeds the limit. */
+  public @Nullable String dump(String command, int maxBytes)
+      throws IOException, InterruptedException {
+    socket.sendAll(StandardCharsets.ISO_8859_1.encode(command + "\n"), deadline());
+    List<String> parts = new ArrayList<>();
+    long bytes = 0;
+    String tail = "";
+    while (!tail.endsWith(RESPONSE_END)) {
+      String part = receive();
+      bytes += part.length();
+      if (bytes <= maxBytes) {
+        parts.add(part);
+      }
+      tail = lastBytes(tail) + lastBytes(part);
+    }
+    return bytes > maxBytes
+        ? null
+        : String.join("", parts).substring(0, (int) bytes - RESPONSE_END.length());
+  }
+
+  private static String lastBytes(String text) {
+    return text.substring(Math.max(0, text.length() - RESPONSE_END.length()));
+  }
+
+  private String receive() throws IOException, InterruptedException {
+    long deadline = deadline();
+    int bytes;
+    while ((bytes = socket.read(input.clear())) == 0) {
+      socket.awaitBefore(SelectionKey.OP_READ, deadline);
+    }
+    return new String(input.array(), 0, bytes, StandardCharsets.ISO_8859_1);
+  }
+
+  private long deadline() {
+    return System.nanoTime() + timeout.toNanos();
   }
 
   @Override

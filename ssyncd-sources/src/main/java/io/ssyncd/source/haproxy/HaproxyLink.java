@@ -171,7 +171,8 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     try (AdminSocket admin = AdminSocket.open(address)) {
       AdminSocket.PeersSection section = admin.findConnectedSection();
       if (firstConnection) {
-        provisional.onFirstConnection(admin.isFilled(), section.transferComplete(), admin.uptime());
+        provisional.onFirstConnection(
+            admin.isFilled(), section.transferComplete(), admin.process().uptime());
       }
       return section.remotePeers() == 1;
     } catch (IOException e) {

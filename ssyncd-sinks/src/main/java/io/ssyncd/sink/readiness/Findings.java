@@ -1,4 +1,4 @@
-package io.ssyncd.sink.haproxy;
+package io.ssyncd.sink.readiness;
 
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
@@ -9,28 +9,28 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /** Collects the warnings of one readiness check, and their effect. Not thread-safe. */
-final class Findings {
+public final class Findings {
   private static final int MAX_LISTED = 10;
 
   private final List<Warning> warnings = new ArrayList<>();
   private Readiness readiness = Readiness.READY;
 
   /** Joins the first few items for a message. */
-  static String list(Collection<String> items) {
+  public static String list(Collection<String> items) {
     return items.stream().limit(MAX_LISTED).collect(Collectors.joining(", "))
         + (items.size() > MAX_LISTED ? " and " + (items.size() - MAX_LISTED) + " others" : "");
   }
 
-  void add(WarningType warning, String text, Readiness effect) {
+  public void add(WarningType warning, String text, Readiness effect) {
     warnings.add(warning.createWarning(text));
     readiness = readiness.worseOf(effect);
   }
 
-  List<Warning> warnings() {
+  public List<Warning> warnings() {
     return List.copyOf(warnings);
   }
 
-  Readiness readiness() {
+  public Readiness readiness() {
     return readiness;
   }
 }

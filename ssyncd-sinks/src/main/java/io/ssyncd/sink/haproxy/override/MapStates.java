@@ -1,0 +1,299 @@
+package io.ssyncd.sink.haproxy.override;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.warning.HaproxyWarning;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.sink.readiness.Findings;
+import io.ssyncd.source.haproxy.AdminSocket;
+import io.ssyncd.source.nft.MapGlobs;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** The selected maps and ACLs of one HAProxy process, and the schedule for reading them. */
+final class MapStates implements RuntimeState {
+  /** The limit of all selected maps together. */
+  static final int MAX_ENTRIES = 1_500_000;
+
+  /** HAProxy and the daemon need about 0.3 microseconds to list an entry: 1.5% of this pause. */
+  private static final long PAUSE_NANOS_PER_ENTRY = 20_000;
+
+  /** A map whose version or entry count has changed is read this many times sooner. */
+  private static final int SPEED_UP = 8;
+
+  private static final Duration OVERSIZED_PAUSE = Duration.ofMinutes(1);
+  private static final Pattern LISTED =
+      Pattern.compile(
+          "(?m)^-?\\d+ \\((.+?)\\) pattern loaded from file '.* curr_ver=(\\d+) next_ver=\\d+"
+              + " entry_cnt=(\\d+)$");
+
+  /** A file in HAProxy's lists. A {@code set map} changes neither its version nor its count. */
+  private record Listed(MapCommands commands, String version, String count) {}
+
+  private record LastRead(Listed listed, long nanos) {}
+
+  private final MapGlobs selection;
+  private final boolean sawStart;
+  private final SortedMap<Scope, WatchedMap> maps = new TreeMap<>();
+  private final Map<Scope, LastRead> lastReads = new HashMap<>();
+  private final Set<Scope> oversized = new TreeSet<>();
+
+  /**
+   * @param sawStart whether ssyncd has watched the process since its start
+   */
+  MapStates(MapGlobs selection, boolean sawStart) {
+    this.selection = selection;
+    this.sawStart = sawStart;
+  }
+
+  @Override
+  public boolean read(
+      AdminSocket socket,
+      AdminSocket.ProcessInfo process,
+      Predicate<Scope> force,
+      Consumer<Change> to)
+      throws IOException, InterruptedException {
+    Map<Scope, Listed> listed = list(socket);
+    boolean changed = maps.keySet().retainAll(listed.keySet());
+    Map<WatchedMap, String> outputs = new LinkedHashMap<>();
+    long pauseNanos = PAUSE_NANOS_PER_ENTRY * size();
+    for (Map.Entry<Scope, Listed> each : listed.entrySet()) {
+      WatchedMap map =
+          maps.computeIfAbsent(
+              each.getKey(), scope -> new WatchedMap(scope, each.getValue().commands()));
+      map.discardPlan();
+      if (isDue(map.scope, each.getValue(), pauseNanos)
+          || (force.test(map.scope) && !oversized.contains(map.scope))) {
+        String output = socket.dump(map.commands.plain("show"), WatchedMap.MAX_BYTES);
+        lastReads.put(map.scope, new LastRead(each.getValue(), System.nanoTime()));
+        if (output == null) {
+          changed |= oversized.add(map.scope);
+        } else if (!map.matches(output) || oversized.contains(map.scope)) {
+          outputs.put(map, output);
+        }
+      }
+    }
+    // A commit truncates a running dump. This also proves that no entry has imitated the prompt.
+    Map<Scope, Listed> afterwards = outputs.isEmpty() ? listed : list(socket);
+    boolean repeat = false;
+    for (Map.Entry<WatchedMap, String> each : outputs.entrySet()) {
+      Scope scope = each.getKey().scope;
+      if (Objects.requireNonNull(listed.get(scope))
+          .version()
+          .equals(Objects.requireNonNull(afterwards.get(scope)).version())) {
+        update(socket, each.getKey(), each.getValue(), process, to);
+        changed = true;
+      } else {
+        lastReads.remove(scope);
+        repeat = true;
+      }
+    }
+    return (repeat && read(socket, process, scope -> false, to)) || changed;
+  }
+
+  private boolean isDue(Scope scope, Listed listed, long pauseNanos) {
+    LastRead last = lastReads.get(scope);
+    return last == null
+        || System.nanoTime() - last.nanos()
+            >= (oversized.contains(scope)
+                ? OVERSIZED_PAUSE.toNanos()
+                : last.listed().equals(listed) ? pauseNanos : pauseNanos / SPEED_UP);
+  }
+
+  private void update(
+      AdminSocket socket,
+      WatchedMap map,
+      String output,
+      AdminSocket.ProcessInfo process,
+      Consumer<Change> to)
+      throws IOException, InterruptedException {
+    MapDump dump = new MapDump(output, map.commands.acl());
+    if (size() - map.size() + dump.size() > MAX_ENTRIES) {
+      oversized.add(map.scope);
+    } else {
+      oversized.remove(map.scope);
+      map.update(socket, dump, process.started(), sawStart, to);
+    }
+  }
+
+  private Map<Scope, Listed> list(AdminSocket socket) throws IOException, InterruptedException {
+    Map<Scope, Listed> listed = new TreeMap<>();
+    List<String> outputs = socket.runAll(List.of("show acl", "show map"));
+    for (int i = 0; i < outputs.size(); i++) {
+      if (!outputs.get(i).startsWith("# id ")) {
+        throw new IOException("HAProxy's list of maps has an unknown format");
+      }
+      for (Matcher line = LISTED.matcher(outputs.get(i)); line.find(); ) {
+        String name = Bytes.of(line.group(1).getBytes(StandardCharsets.ISO_8859_1)).text();
+        if (selection.match(name) && Bytes.utf8(name).length() <= Scope.MAX_NAME_BYTES) {
+          listed.put(
+              new Scope(Kind.HAPROXY_MAP, name),
+              new Listed(
+                  new MapCommands(line.group(1), /* acl= */ i == 0), line.group(2), line.group(3)));
+        }
+      }
+    }
+    return listed;
+  }
+
+  @Override
+  public @Nullable List<String> configured(Scope scope, String key) {
+    WatchedMap map = maps.get(scope);
+    MapFile file = map == null ? null : map.file();
+    return file == null ? null : file.valuesOf(key);
+  }
+
+  @Override
+  public boolean isTemporarilyAbsent(Scope scope, String key) {
+    return oversized.contains(scope);
+  }
+
+  @Override
+  public boolean lacks(Scope scope) {
+    return !maps.containsKey(scope) || oversized.contains(scope);
+  }
+
+  @Override
+  public Set<Scope> setWanted(Map<Scope, Map<String, List<Occurrence>>> overrides) {
+    Set<Scope> outdated = new HashSet<>();
+    for (WatchedMap map : withinLimits()) {
+      if (map.setWanted(overrides.getOrDefault(map.scope, Map.of()))) {
+        outdated.add(map.scope);
+      }
+    }
+    return outdated;
+  }
+
+  private List<WatchedMap> withinLimits() {
+    return maps.values().stream().filter(map -> !oversized.contains(map.scope)).toList();
+  }
+
+  @Override
+  public void planWrite() {
+    withinLimits().forEach(WatchedMap::planWrite);
+  }
+
+  @Override
+  public void write(AdminSocket socket) throws IOException, InterruptedException {
+    for (WatchedMap map : withinLimits()) {
+      map.write(socket);
+    }
+  }
+
+  @Override
+  public Set<Scope> failedScopes() {
+    return maps.values().stream()
+        .filter(map -> map.failed)
+        .map(map -> map.scope)
+        .collect(Collectors.toSet());
+  }
+
+  @Override
+  public void report(Findings to) {
+    List<String> problems = new ArrayList<>();
+    List<String> unmatched =
+        selection.findGlobsMatchingNoMap(
+            maps.keySet().stream().map(Scope::name).collect(Collectors.toSet()));
+    if (!unmatched.isEmpty()) {
+      problems.add(
+          "haproxy.maps lists %s, but HAProxy has loaded no such file. Write each name as HAProxy's \"show map\" or \"show acl\" prints it."
+              .formatted(Findings.list(unmatched)));
+    }
+    if (!oversized.isEmpty()) {
+      problems.add(
+          "%s is neither read nor written, because it exceeds %d MiB or the limit of %d entries in all maps."
+              .formatted(
+                  Findings.list(oversized.stream().map(Scope::name).toList()),
+                  WatchedMap.MAX_BYTES >> 20,
+                  MAX_ENTRIES));
+    }
+    List<String> unknown =
+        maps.values().stream()
+            .map(map -> map.baselineProblem)
+            .filter(text -> !text.isEmpty())
+            .toList();
+    if (!unknown.isEmpty()) {
+      problems.add(
+          "Changes that were made before ssyncd began to watch this HAProxy process cannot be detected, because %s. Reload HAProxy, which discards them."
+              .formatted(Findings.list(unknown)));
+    }
+    if (!problems.isEmpty()) {
+      to.add(
+          HaproxyWarning.HAPROXY_OVERRIDES_UNREPLICATED,
+          String.join(" ", problems),
+          Readiness.READY);
+    }
+  }
+
+  @Override
+  public int size() {
+    return maps.values().stream().mapToInt(WatchedMap::size).sum();
+  }
+
+  private List<WatchedMap> loadedMaps() {
+    return maps.values().stream().filter(map -> map.file() != null).toList();
+  }
+
+  @Override
+  public Object baselineVersion() {
+    return loadedMaps();
+  }
+
+  @Override
+  public void encodeBaseline(Encoder to) {
+    to.putAll(
+        loadedMaps(),
+        map ->
+            map.encodeBaseline(
+                to.putName(map.scope.name())
+                    .putText(map.commands.name())
+                    .putBoolean(map.commands.acl())));
+  }
+
+  @Override
+  public void encode(Encoder to) {
+    to.putAll(loadedMaps(), map -> map.encode(to.putName(map.scope.name())));
+  }
+
+  @Override
+  public void decode(Decoder baseline, Decoder from) {
+    Map<String, WatchedMap> saved = new HashMap<>();
+    baseline.forEachItem(
+        () -> {
+          WatchedMap map =
+              new WatchedMap(
+                  new Scope(Kind.HAPROXY_MAP, baseline.getName()),
+                  new MapCommands(baseline.getText(), baseline.getBoolean()));
+          map.decodeBaseline(baseline);
+          saved.put(map.scope.name(), map);
+        });
+    from.forEachItem(
+        () -> {
+          WatchedMap map = saved.get(from.getName());
+          if (map == null) {
+            throw new IllegalArgumentException("a map has no saved baseline");
+          }
+          map.decode(from);
+          maps.put(map.scope, map);
+        });
+  }
+}

@@ -1,0 +1,25 @@
+package io.ssyncd.sink.haproxy.override;
+
+import io.ssyncd.session.Kind;
+import io.ssyncd.source.nft.MapGlobs;
+import java.net.SocketAddress;
+import java.nio.file.Path;
+import java.time.Duration;
+
+/**
+ * The settings for one kind of overrides.
+ *
+ * @param selection the value of {@link #settingName}
+ * @param directory holds the {@link StateFiles}
+ */
+public record OverrideConfig(
+    Kind kind, SocketAddress adminSocket, MapGlobs selection, Path directory) {
+  String settingName() {
+    return kind == Kind.HAPROXY_SERVER ? "haproxy.server-states" : "haproxy.maps";
+  }
+
+  /** Returns the pause between two polls. Large maps are not read at every poll. */
+  Duration pollInterval() {
+    return Duration.ofMillis(kind == Kind.HAPROXY_SERVER ? 400 : 500);
+  }
+}

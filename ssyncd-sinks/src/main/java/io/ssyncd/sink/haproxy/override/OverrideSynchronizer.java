@@ -1,0 +1,443 @@
+package io.ssyncd.sink.haproxy.override;
+
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.peer.ProposalChannel;
+import io.ssyncd.node.warning.HaproxyWarning;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.sink.readiness.Findings;
+import io.ssyncd.source.haproxy.AdminSocket;
+import io.ssyncd.source.haproxy.HaproxyConfig;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps one kind of overrides in step between the local HAProxy and the replica, in any Raft role.
+ * Each {@link #poll} reads operators' changes, proposes them, and writes what applies. Confined to
+ * the endpoint's thread.
+ */
+final class OverrideSynchronizer implements AutoCloseable {
+  /** Beyond this, periodic reads stop. Further changes then wait in HAProxy. */
+  static final int MAX_PENDING = 1_000_000;
+
+  /** Deleting an old version of a large map keeps HAProxy silent for a while. */
+  private static final Duration SOCKET_TIMEOUT = Duration.ofSeconds(10);
+
+  /** A reload or an election is no fault unless it lasts this long. */
+  private static final Duration GRACE = Duration.ofSeconds(3);
+
+  /** A change in a process that is younger than this counts as made now. */
+  private static final Duration NEW_PROCESS = Duration.ofSeconds(10);
+
+  /** Each write is read back, which can reveal further changes. */
+  private static final int MAX_WRITES_PER_POLL = 4;
+
+  private static final Logger log = LoggerFactory.getLogger(OverrideSynchronizer.class);
+
+  /**
+   * The result of a poll.
+   *
+   * @param applied the start time of the process if it has all overrides that it accepts, or null
+   * @param failed the scopes with overrides that this balancer lacks
+   * @param size the number of servers or map entries
+   */
+  record Status(
+      boolean connected,
+      @Nullable Instant applied,
+      Set<Scope> failed,
+      int pending,
+      long changes,
+      int size,
+      Findings findings) {}
+
+  private final OverrideConfig config;
+  private final ProposalChannel channel;
+  private final ProposalSender sender;
+  private final StateFiles files;
+  private final long openedNanos = System.nanoTime();
+  private final OverrideLedger ledger;
+
+  /**
+   * Stays open between polls, so that a process that a reload has replaced can be read once more.
+   */
+  private @Nullable AdminSocket socket;
+
+  private RuntimeState state;
+
+  /** Identifies the process that {@link #state} describes. */
+  private Instant started = Instant.EPOCH;
+
+  /** Whether that process has been written. */
+  private boolean filled;
+
+  /** Whether the previous run of the daemon has written it, from a replica that may be newer. */
+  private boolean filledBeforeRestart;
+
+  private Map<Scope, String> resolvedDigests = Map.of();
+  private Set<String> resolvedBalancers = Set.of();
+  private boolean resolutionIsOutdated = true;
+  private Set<Scope> superseded = Set.of();
+  private List<Proposal> reports = List.of();
+
+  private boolean unsaved;
+  private long savedMs;
+  private boolean savedPendingChanges;
+  private @Nullable Object savedBaseline;
+  private @Nullable String saveProblem;
+
+  private @Nullable String socketProblem;
+  private long connectedNanos = openedNanos;
+  private long replicatedNanos = openedNanos;
+  private long changes;
+
+  /**
+   * @param wakeUp requests another poll; called on any thread
+   */
+  OverrideSynchronizer(OverrideConfig config, ProposalChannel channel, Runnable wakeUp) {
+    this.config = config;
+    this.channel = channel;
+    sender = new ProposalSender(config.kind(), channel, wakeUp);
+    files = new StateFiles(config.directory(), config.kind());
+    ledger = new OverrideLedger(config.kind(), channel.member());
+    state = newState(null, /* sawStart= */ false);
+    load();
+  }
+
+  private RuntimeState newState(@Nullable RuntimeState predecessor, boolean sawStart) {
+    return config.kind() == Kind.HAPROXY_SERVER
+        ? new ServerStates(config.selection(), predecessor, savedMs)
+        : new MapStates(config.selection(), sawStart);
+  }
+
+  /**
+   * Runs one cycle.
+   *
+   * @param readAll whether to also read the maps that are not due
+   * @param useLastKnown whether a new process may be filled before this member has caught up
+   */
+  Status poll(boolean readAll, boolean useLastKnown) throws InterruptedException {
+    boolean applied = false;
+    try {
+      AdminSocket.ProcessInfo process = connect();
+      long startedMs = System.currentTimeMillis() - process.uptime().toMillis();
+      AdminSocket haproxy = Objects.requireNonNull(socket);
+      if (readAll || !filled || ledger.pendingCount() < MAX_PENDING) {
+        read(haproxy, process, scope -> readAll);
+      }
+      propose();
+      if (channel.isCaughtUp() || (useLastKnown && !filledBeforeRestart)) {
+        applied = apply(haproxy, process, startedMs);
+      } else {
+        applied = filledBeforeRestart;
+      }
+      socketProblem = null;
+      connectedNanos = System.nanoTime();
+    } catch (IOException e) {
+      onFailure(e.getMessage());
+    } catch (RuntimeException e) {
+      String text = "internal error; see the daemon's log";
+      if (!text.equals(socketProblem)) {
+        log.error("The replication of {} failed with an internal error.", config.kind().word(), e);
+      }
+      onFailure(text);
+    }
+    propose();
+    return describe(applied);
+  }
+
+  private void onFailure(@Nullable String cause) {
+    socketProblem = String.valueOf(cause);
+    resolutionIsOutdated = true;
+    disconnect();
+  }
+
+  /** Returns the serving process, after a last read of the one that it has replaced. */
+  private AdminSocket.ProcessInfo connect() throws IOException, InterruptedException {
+    AdminSocket previous = socket;
+    if (previous != null) {
+      try {
+        AdminSocket.ProcessInfo process = previous.process();
+        if (!process.stopping()) {
+          return process;
+        }
+        read(previous, process, scope -> true);
+      } catch (IOException e) {
+        log.debug("The connection to HAProxy's admin socket has ended: {}", e.toString());
+      }
+      disconnect();
+    }
+    AdminSocket opened = AdminSocket.open(config.adminSocket());
+    socket = opened;
+    opened.setTimeout(SOCKET_TIMEOUT);
+    AdminSocket.ProcessInfo process = opened.process();
+    if (process.stopping()) {
+      throw new IOException("HAProxy is stopping");
+    }
+    if (!process.started().equals(started)) {
+      state = newState(state, sawStart(process));
+      started = process.started();
+      filled = false;
+      filledBeforeRestart = false;
+      resolutionIsOutdated = true;
+      ledger.onProcessReplaced();
+    }
+    return process;
+  }
+
+  private boolean sawStart(AdminSocket.ProcessInfo process) {
+    return process.uptime().toNanos() < System.nanoTime() - openedNanos;
+  }
+
+  private void read(AdminSocket haproxy, AdminSocket.ProcessInfo process, Predicate<Scope> force)
+      throws IOException, InterruptedException {
+    long nowMs = System.currentTimeMillis();
+    long startedMs =
+        sawStart(process) || process.uptime().compareTo(NEW_PROCESS) < 0
+            ? nowMs
+            : nowMs - process.uptime().toMillis();
+    Consumer<RuntimeState.Change> onChange =
+        change -> {
+          ledger.add(change, channel.state(), nowMs, startedMs);
+          changes++;
+          onStateChanged();
+        };
+    if (state.read(haproxy, process, force, onChange)) {
+      onStateChanged();
+    }
+  }
+
+  private void onStateChanged() {
+    resolutionIsOutdated = true;
+    unsaved = true;
+  }
+
+  /** Returns whether HAProxy has all overrides that it accepts. */
+  private boolean apply(AdminSocket haproxy, AdminSocket.ProcessInfo process, long startedMs)
+      throws IOException, InterruptedException {
+    for (int writes = 0; writes < MAX_WRITES_PER_POLL; writes++) {
+      Set<Scope> outdated = resolve(startedMs);
+      if (outdated.isEmpty()) {
+        unsaved |= !filled;
+        filled = true;
+        return true;
+      }
+      // An operator's change that has not been read yet must not be overwritten.
+      read(haproxy, process, outdated::contains);
+      var unused = resolve(startedMs);
+      state.planWrite();
+      onStateChanged();
+      save();
+      state.write(haproxy);
+      onStateChanged();
+      save();
+      read(haproxy, process, outdated::contains);
+    }
+    return filled;
+  }
+
+  /** Passes the overrides that apply to {@link #state}. Returns what must be written anew. */
+  private Set<Scope> resolve(long startedMs) {
+    TableView replica = channel.state();
+    Map<Scope, String> digests = new HashMap<>();
+    replica.counts().keySet().stream()
+        .filter(scope -> scope.kind() == config.kind())
+        .forEach(scope -> digests.put(scope, replica.digest(scope)));
+    Set<String> balancers = channel.balancers();
+    if (!resolutionIsOutdated
+        && digests.equals(resolvedDigests)
+        && balancers.equals(resolvedBalancers)) {
+      return Set.of();
+    }
+    resolutionIsOutdated = false;
+    resolvedDigests = digests;
+    resolvedBalancers = balancers;
+    OverrideLedger.Resolution resolution = ledger.resolve(replica, state, startedMs, balancers);
+    superseded = resolution.superseded();
+    reports = resolution.reports();
+    return state.setWanted(resolution.wanted());
+  }
+
+  private void propose() {
+    if (sender.drainDecided(ledger::onDecided)) {
+      onStateChanged();
+    }
+    // After a crash, a committed change that was not saved would be found again as a newer one.
+    save();
+    List<Proposal> current = resolutionIsOutdated ? List.of() : reports;
+    if (channel.isCaughtUp()
+        && sender.canSend()
+        && (ledger.pendingCount() > 0 || !current.isEmpty())) {
+      sender.send(Stream.concat(ledger.pending().stream(), current.stream()).toList());
+    }
+  }
+
+  private void save() {
+    if (!unsaved) {
+      return;
+    }
+    try {
+      if (!state.baselineVersion().equals(savedBaseline)) {
+        Encoder baseline = StateFiles.newContents().putText(started.toString());
+        state.encodeBaseline(baseline);
+        files.write(StateFiles.BASELINE, baseline, /* durable= */ false);
+        savedBaseline = state.baselineVersion();
+      }
+      savedMs = System.currentTimeMillis();
+      Encoder contents = StateFiles.newContents();
+      ledger.encode(contents);
+      state.encode(contents.putText(started.toString()).putLong(savedMs).putBoolean(filled));
+      // A power loss also ends HAProxy, so only the pending changes must survive it.
+      files.write(StateFiles.STATE, contents, savedPendingChanges || ledger.pendingCount() > 0);
+      savedPendingChanges = ledger.pendingCount() > 0;
+      saveProblem = null;
+      unsaved = false;
+    } catch (IOException e) {
+      saveProblem = e.toString();
+    }
+  }
+
+  private void load() {
+    Decoder saved = files.read(StateFiles.STATE);
+    if (saved == null) {
+      return;
+    }
+    Decoder baseline = files.read(StateFiles.BASELINE);
+    try {
+      ledger.decode(saved);
+      savedPendingChanges = ledger.pendingCount() > 0;
+      String process = saved.getText();
+      savedMs = saved.getLong();
+      boolean wasFilled = saved.getBoolean();
+      if (baseline != null && baseline.getText().equals(process)) {
+        state.decode(baseline, saved);
+        started = Instant.parse(process);
+        filled = wasFilled;
+        filledBeforeRestart = wasFilled;
+      }
+    } catch (IllegalArgumentException e) {
+      log.warn("The saved state of {} is ignored: {}.", config.kind().word(), e.getMessage());
+    }
+  }
+
+  private Status describe(boolean applied) {
+    long now = System.nanoTime();
+    Findings found = new Findings();
+    Set<Scope> failed = new TreeSet<>(state.failedScopes());
+    boolean connected = socketProblem == null || now - connectedNanos < GRACE.toNanos();
+    if (!connected) {
+      found.add(
+          HaproxyWarning.HAPROXY_OVERRIDES_UNAPPLIED,
+          "ssyncd cannot use HAProxy's admin socket %s (%s), so %s has no effect on this balancer."
+              .formatted(
+                  HaproxyConfig.describe(config.adminSocket()),
+                  socketProblem,
+                  config.settingName()),
+          Readiness.notReady("HAProxy's admin socket is not usable"));
+    } else if (socketProblem == null) {
+      state.report(found);
+      describeUnapplied(failed, found);
+    }
+    describeUnreplicated(now, found);
+    return new Status(
+        connected,
+        applied ? started : null,
+        failed,
+        ledger.pendingCount(),
+        changes,
+        state.size(),
+        found);
+  }
+
+  private void describeUnapplied(Set<Scope> failed, Findings to) {
+    if (!failed.isEmpty()) {
+      to.add(
+          HaproxyWarning.HAPROXY_OVERRIDES_UNAPPLIED,
+          "This HAProxy did not accept all run-time changes to %s. Its configuration probably differs from that of the balancer on which they were made."
+              .formatted(names(failed)),
+          Readiness.notReady("HAProxy did not accept a run-time change"));
+    }
+    List<Scope> lacking = resolvedDigests.keySet().stream().filter(state::lacks).sorted().toList();
+    if (!lacking.isEmpty()) {
+      failed.addAll(lacking);
+      // The leader is the reference, so that a rollout does not move leadership.
+      to.add(
+          HaproxyWarning.HAPROXY_OVERRIDES_UNAPPLIED,
+          "The run-time changes to %s do not apply on this balancer. Either %s does not select it, or HAProxy has not loaded it."
+              .formatted(names(lacking), config.settingName()),
+          channel.isLeader()
+              ? Readiness.READY
+              : Readiness.notReady("run-time changes do not apply on this balancer"));
+    }
+    List<Scope> replaced = superseded.stream().filter(scope -> !state.lacks(scope)).toList();
+    if (!replaced.isEmpty()) {
+      to.add(
+          HaproxyWarning.HAPROXY_OVERRIDES_SUPERSEDED,
+          "Some run-time changes to %s do not apply on this balancer, because it has loaded other values since."
+              .formatted(names(replaced)),
+          Readiness.READY);
+    }
+  }
+
+  private void describeUnreplicated(long nowNanos, Findings to) {
+    if (ledger.pendingCount() == 0) {
+      replicatedNanos = nowNanos;
+    } else if (nowNanos - Math.max(replicatedNanos, sender.progressNanos()) >= GRACE.toNanos()) {
+      to.add(
+          HaproxyWarning.HAPROXY_OVERRIDES_UNREPLICATED,
+          "Run-time changes (%d) are in force on this balancer only. They need a quorum, a leader that sets %s, release 1.2.0 on all members, and room below the record limit."
+              .formatted(ledger.pendingCount(), config.settingName()),
+          Readiness.catchingUp(
+              "the other balancers have not received this one's run-time changes",
+              0,
+              Duration.ZERO));
+    }
+    Set<Scope> localOnly = ledger.localOnlyScopes();
+    if (!localOnly.isEmpty()) {
+      to.add(
+          HaproxyWarning.HAPROXY_OVERRIDES_UNREPLICATED,
+          "Some run-time entries of %s exist on this balancer only, until HAProxy reloads. They have a line break, exceed %d bytes, or have a key whose end cannot be determined."
+              .formatted(names(localOnly), MapCommands.MAX_ENTRY_BYTES),
+          Readiness.READY);
+    }
+    if (saveProblem != null) {
+      to.add(
+          HaproxyWarning.HAPROXY_OVERRIDES_UNREPLICATED,
+          "The state file in %s cannot be saved (%s). A restart of ssyncd could lose or repeat run-time changes."
+              .formatted(config.directory(), saveProblem),
+          Readiness.READY);
+    }
+  }
+
+  private static String names(Collection<Scope> scopes) {
+    return Findings.list(scopes.stream().map(Scope::name).toList());
+  }
+
+  private void disconnect() {
+    try (AdminSocket unused = socket) {
+      socket = null;
+    } catch (IOException e) {
+      log.debug("The admin socket could not be closed: {}", e.toString());
+    }
+  }
+
+  @Override
+  public void close() {
+    sender.close();
+    disconnect();
+  }
+}
