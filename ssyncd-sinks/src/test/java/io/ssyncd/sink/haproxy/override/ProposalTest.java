@@ -1,0 +1,74 @@
+package io.ssyncd.sink.haproxy.override;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+
+class ProposalTest {
+  private static final Set<String> BALANCERS = Set.of("one", "two");
+
+  private static OverrideRecord weight(String member, String value, long changedMs) {
+    return new OverrideRecord(
+        new Scope(Kind.HAPROXY_SERVER, "shop"),
+        "a weight",
+        member,
+        changedMs,
+        Occurrence.ofSetting(value),
+        List.of("1"),
+        List.of(),
+        List.of());
+  }
+
+  private static Mutation decide(
+      Proposal.Type type, OverrideRecord proposed, OverrideRecord held, long deletedAtMs) {
+    return Proposal.of(new Proposal(type, "two", proposed).toRecord())
+        .decide(held, deletedAtMs, BALANCERS);
+  }
+
+  @Test
+  void aDelayedChangeOrResetLosesToWhatHappenedSince() {
+    assertThat(decide(Proposal.Type.CHANGE, weight("two", "3", 100), weight("one", "7", 101), 0))
+        .isNull();
+    assertThat(decide(Proposal.Type.RESET, weight("two", "1", 100), weight("one", "7", 101), 0))
+        .isNull();
+    assertThat(decide(Proposal.Type.CHANGE, weight("two", "3", 100), null, 101)).isNull();
+    assertThat(decide(Proposal.Type.CHANGE, weight("two", "3", 100), null, 99))
+        .isInstanceOf(Mutation.Put.class);
+  }
+
+  @Test
+  void aChangeDoesNotLoseToTheLateCommitOfItsOwnPredecessor() {
+    assertThat(decide(Proposal.Type.CHANGE_AFTER_RESET, weight("two", "3", 100), null, 500))
+        .isInstanceOf(Mutation.Put.class);
+  }
+
+  @Test
+  void aReportConcernsOnlyTheVersionThatItsSenderSaw() {
+    OverrideRecord held = weight("one", "7", 100).withBalancers(List.of(), List.of("one"));
+    assertThat(decide(Proposal.Type.SUPERSEDED, weight("one", "3", 50), held, 0)).isNull();
+    assertThat(decide(Proposal.Type.APPLIES, held, null, 0)).isNull();
+    assertThat(decide(Proposal.Type.SUPERSEDED, held, held, 0)).isInstanceOf(Mutation.Delete.class);
+  }
+
+  @Test
+  void theStoredFormatIsFixed() {
+    assertThat(weight("one", "7", 100).toRecord().value().hex())
+        .isEqualTo(
+            "01"
+                + "000000086120776569676874"
+                + "000000036f6e65"
+                + "00000001"
+                + "0000000137"
+                + "00000000"
+                + "00000000"
+                + "7fffffffffffffff"
+                + "000000010000000131"
+                + "00000000"
+                + "00000000");
+  }
+}
