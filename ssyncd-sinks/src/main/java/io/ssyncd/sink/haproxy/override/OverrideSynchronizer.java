@@ -428,8 +428,12 @@ final class OverrideSynchronizer implements AutoCloseable {
   }
 
   private void disconnect() {
-    try (AdminSocket unused = socket) {
-      socket = null;
+    AdminSocket open = socket;
+    socket = null;
+    try {
+      if (open != null) {
+        open.close();
+      }
     } catch (IOException e) {
       log.debug("The admin socket could not be closed: {}", e.toString());
     }
