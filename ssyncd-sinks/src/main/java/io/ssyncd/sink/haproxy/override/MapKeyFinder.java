@@ -21,6 +21,9 @@ final class MapKeyFinder {
   private static final Pattern EXACT_LOOKUP =
       Pattern.compile("(?m)^type=(str|beg), case=sensitive");
 
+  /** In HAProxy 2.6, each {@code set map} scans the map. This many steps take about a second. */
+  private static final long MAX_SCANNED_ENTRIES = 10_000_000;
+
   /** One way to split the line with the given index. */
   private record Candidate(int index, MapEntry entry) {}
 
@@ -52,6 +55,10 @@ final class MapKeyFinder {
     // Other match types cannot look up a key. A "set map" to the line's own value tests for it
     // instead, and changes nothing unless another line has that key.
     boolean exact = EXACT_LOOKUP.matcher(types).find();
+    if (!exact && (long) doubtful.size() * contents.size() > MAX_SCANNED_ENTRIES) {
+      // So many lines come from a file or a payload, whose keys have no blanks.
+      return Set.of();
+    }
     List<Candidate> candidates = listCandidates(contents, doubtful);
     Map<String, Integer> claims = new HashMap<>();
     candidates.forEach(each -> claims.merge(each.entry().key(), 1, Integer::sum));
@@ -60,10 +67,12 @@ final class MapKeyFinder {
         claims.computeIfPresent(contents.get(i).key(), (key, count) -> count + 1);
       }
     }
+    // The first split is not tested that way, because the test could undo a concurrent change.
     Predicate<Candidate> testable =
         each ->
             exact
-                || (claims.getOrDefault(each.entry().key(), 0) == 1
+                || (each.entry().key().indexOf(' ', 1) >= 0
+                    && claims.getOrDefault(each.entry().key(), 0) == 1
                     && !each.entry().value().isEmpty()
                     && !MapCommands.looksLikeReference(each.entry().key()));
     Iterator<String> responses =

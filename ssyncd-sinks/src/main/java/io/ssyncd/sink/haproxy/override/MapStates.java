@@ -34,12 +34,16 @@ final class MapStates implements RuntimeState {
   /** The limit of all selected maps together. */
   static final int MAX_ENTRIES = 1_500_000;
 
-  /** HAProxy and the daemon need about 0.3 microseconds to list an entry: 1.5% of this pause. */
+  /**
+   * The pause between two dumps, per entry. Listing an entry takes about 0.3 microseconds, so dumps
+   * use 1.5% of a core.
+   */
   private static final long PAUSE_NANOS_PER_ENTRY = 20_000;
 
   /** A map whose version or entry count has changed is read this many times sooner. */
   private static final int SPEED_UP = 8;
 
+  private static final int MAX_READ_ATTEMPTS = 4;
   private static final Duration OVERSIZED_PAUSE = Duration.ofMinutes(1);
   private static final Pattern LISTED =
       Pattern.compile(
@@ -52,17 +56,17 @@ final class MapStates implements RuntimeState {
   private record LastRead(Listed listed, long nanos) {}
 
   private final MapGlobs selection;
-  private final boolean sawStart;
+  private final boolean watchedSinceStart;
   private final SortedMap<Scope, WatchedMap> maps = new TreeMap<>();
   private final Map<Scope, LastRead> lastReads = new HashMap<>();
   private final Set<Scope> oversized = new TreeSet<>();
 
   /**
-   * @param sawStart whether ssyncd has watched the process since its start
+   * @param watchedSinceStart whether ssyncd has watched the process since its start
    */
-  MapStates(MapGlobs selection, boolean sawStart) {
+  MapStates(MapGlobs selection, boolean watchedSinceStart) {
     this.selection = selection;
-    this.sawStart = sawStart;
+    this.watchedSinceStart = watchedSinceStart;
   }
 
   @Override
@@ -72,6 +76,19 @@ final class MapStates implements RuntimeState {
       Predicate<Scope> force,
       Consumer<Change> to)
       throws IOException, InterruptedException {
+    return read(socket, process, force, to, MAX_READ_ATTEMPTS);
+  }
+
+  private boolean read(
+      AdminSocket socket,
+      AdminSocket.ProcessInfo process,
+      Predicate<Scope> force,
+      Consumer<Change> to,
+      int attempts)
+      throws IOException, InterruptedException {
+    if (attempts == 0) {
+      throw new IOException("a map is committed faster than it can be read");
+    }
     Map<Scope, Listed> listed = list(socket);
     boolean changed = maps.keySet().retainAll(listed.keySet());
     Map<WatchedMap, String> outputs = new LinkedHashMap<>();
@@ -107,7 +124,7 @@ final class MapStates implements RuntimeState {
         repeat = true;
       }
     }
-    return (repeat && read(socket, process, scope -> false, to)) || changed;
+    return (repeat && read(socket, process, scope -> false, to, attempts - 1)) || changed;
   }
 
   private boolean isDue(Scope scope, Listed listed, long pauseNanos) {
@@ -131,7 +148,7 @@ final class MapStates implements RuntimeState {
       oversized.add(map.scope);
     } else {
       oversized.remove(map.scope);
-      map.update(socket, dump, process.started(), sawStart, to);
+      map.update(socket, dump, process.started(), watchedSinceStart, to);
     }
   }
 
@@ -164,7 +181,7 @@ final class MapStates implements RuntimeState {
 
   @Override
   public boolean isTemporarilyAbsent(Scope scope, String key) {
-    return oversized.contains(scope);
+    return oversized.contains(scope) || !selection.match(scope.name());
   }
 
   @Override

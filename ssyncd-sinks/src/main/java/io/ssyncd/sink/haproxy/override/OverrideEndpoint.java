@@ -33,8 +33,6 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The source, the sink and the readiness check for one kind of overrides. One thread does all work
@@ -50,9 +48,9 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
 
   private static final Duration BATCH_GAP = Duration.ofMillis(200);
   private static final Duration RETRY_DELAY = Duration.ofMillis(20);
-  private static final Logger log = LoggerFactory.getLogger(OverrideEndpoint.class);
 
   private final OverrideConfig config;
+  private final ProposalArbiter arbiter = new ProposalArbiter();
   private volatile @Nullable ProposalChannel channel;
   private volatile @Nullable Thread thread;
   private volatile OverrideSynchronizer.@Nullable Status status;
@@ -177,16 +175,12 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   @Override
   public @Nullable Mutation decide(
       SessionRecord proposal, @Nullable SessionRecord held, TableView state) {
-    try {
-      return Proposal.of((OpaqueRecord) proposal)
-          .decide(
-              OverrideRecord.of(held),
-              state.droppedAtMs(proposal.key()).orElse(0),
-              Objects.requireNonNull(channel).balancers());
-    } catch (IllegalArgumentException e) {
-      log.warn("Ignoring an unreadable change to {}: {}", proposal.key().scope(), e.getMessage());
-      return null;
-    }
+    return arbiter.decide(
+        (OpaqueRecord) proposal,
+        held,
+        state,
+        Objects.requireNonNull(channel).balancers(),
+        System.currentTimeMillis());
   }
 
   @Override

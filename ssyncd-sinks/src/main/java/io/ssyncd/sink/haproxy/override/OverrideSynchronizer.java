@@ -82,11 +82,14 @@ final class OverrideSynchronizer implements AutoCloseable {
   /** Identifies the process that {@link #state} describes. */
   private Instant started = Instant.EPOCH;
 
-  /** Whether that process has been written. */
-  private boolean filled;
+  /** Whether that process has been seen to stop for a reload. */
+  private boolean sawStop;
+
+  /** Whether that process has been given its overrides. */
+  private boolean written;
 
   /** Whether the previous run of the daemon has written it, from a replica that may be newer. */
-  private boolean filledBeforeRestart;
+  private boolean writtenBeforeRestart;
 
   private Map<Scope, String> resolvedDigests = Map.of();
   private Set<String> resolvedBalancers = Set.of();
@@ -95,7 +98,6 @@ final class OverrideSynchronizer implements AutoCloseable {
   private List<Proposal> reports = List.of();
 
   private boolean unsaved;
-  private long savedMs;
   private boolean savedPendingChanges;
   private @Nullable Object savedBaseline;
   private @Nullable String saveProblem;
@@ -114,14 +116,14 @@ final class OverrideSynchronizer implements AutoCloseable {
     sender = new ProposalSender(config.kind(), channel, wakeUp);
     files = new StateFiles(config.directory(), config.kind());
     ledger = new OverrideLedger(config.kind(), channel.member());
-    state = newState(null, /* sawStart= */ false);
+    state = newState(null, /* watchedSinceStart= */ false);
     load();
   }
 
-  private RuntimeState newState(@Nullable RuntimeState predecessor, boolean sawStart) {
+  private RuntimeState newState(@Nullable RuntimeState predecessor, boolean watchedSinceStart) {
     return config.kind() == Kind.HAPROXY_SERVER
-        ? new ServerStates(config.selection(), predecessor, savedMs)
-        : new MapStates(config.selection(), sawStart);
+        ? new ServerStates(config.selection(), predecessor, sawStop)
+        : new MapStates(config.selection(), watchedSinceStart);
   }
 
   /**
@@ -136,14 +138,14 @@ final class OverrideSynchronizer implements AutoCloseable {
       AdminSocket.ProcessInfo process = connect();
       long startedMs = System.currentTimeMillis() - process.uptime().toMillis();
       AdminSocket haproxy = Objects.requireNonNull(socket);
-      if (readAll || !filled || ledger.pendingCount() < MAX_PENDING) {
+      if (readAll || !written || ledger.pendingCount() < MAX_PENDING) {
         read(haproxy, process, scope -> readAll);
       }
       propose();
-      if (channel.isCaughtUp() || (useLastKnown && !filledBeforeRestart)) {
+      if (channel.isCaughtUp() || (useLastKnown && !writtenBeforeRestart)) {
         applied = apply(haproxy, process, startedMs);
       } else {
-        applied = filledBeforeRestart;
+        applied = writtenBeforeRestart;
       }
       socketProblem = null;
       connectedNanos = System.nanoTime();
@@ -175,6 +177,7 @@ final class OverrideSynchronizer implements AutoCloseable {
         if (!process.stopping()) {
           return process;
         }
+        sawStop = true;
         read(previous, process, scope -> true);
       } catch (IOException e) {
         log.debug("The connection to HAProxy's admin socket has ended: {}", e.toString());
@@ -189,17 +192,18 @@ final class OverrideSynchronizer implements AutoCloseable {
       throw new IOException("HAProxy is stopping");
     }
     if (!process.started().equals(started)) {
-      state = newState(state, sawStart(process));
+      state = newState(state, watchedSinceStart(process));
       started = process.started();
-      filled = false;
-      filledBeforeRestart = false;
+      sawStop = false;
+      written = false;
+      writtenBeforeRestart = false;
       resolutionIsOutdated = true;
       ledger.onProcessReplaced();
     }
     return process;
   }
 
-  private boolean sawStart(AdminSocket.ProcessInfo process) {
+  private boolean watchedSinceStart(AdminSocket.ProcessInfo process) {
     return process.uptime().toNanos() < System.nanoTime() - openedNanos;
   }
 
@@ -207,7 +211,7 @@ final class OverrideSynchronizer implements AutoCloseable {
       throws IOException, InterruptedException {
     long nowMs = System.currentTimeMillis();
     long startedMs =
-        sawStart(process) || process.uptime().compareTo(NEW_PROCESS) < 0
+        watchedSinceStart(process) || process.uptime().compareTo(NEW_PROCESS) < 0
             ? nowMs
             : nowMs - process.uptime().toMillis();
     Consumer<RuntimeState.Change> onChange =
@@ -232,13 +236,16 @@ final class OverrideSynchronizer implements AutoCloseable {
     for (int writes = 0; writes < MAX_WRITES_PER_POLL; writes++) {
       Set<Scope> outdated = resolve(startedMs);
       if (outdated.isEmpty()) {
-        unsaved |= !filled;
-        filled = true;
+        unsaved |= !written;
+        written = true;
         return true;
       }
       // An operator's change that has not been read yet must not be overwritten.
       read(haproxy, process, outdated::contains);
-      var unused = resolve(startedMs);
+      if (!outdated.containsAll(resolve(startedMs))) {
+        resolutionIsOutdated = true;
+        continue;
+      }
       state.planWrite();
       onStateChanged();
       save();
@@ -247,7 +254,7 @@ final class OverrideSynchronizer implements AutoCloseable {
       save();
       read(haproxy, process, outdated::contains);
     }
-    return filled;
+    return written;
   }
 
   /** Passes the overrides that apply to {@link #state}. Returns what must be written anew. */
@@ -297,10 +304,9 @@ final class OverrideSynchronizer implements AutoCloseable {
         files.write(StateFiles.BASELINE, baseline, /* durable= */ false);
         savedBaseline = state.baselineVersion();
       }
-      savedMs = System.currentTimeMillis();
       Encoder contents = StateFiles.newContents();
       ledger.encode(contents);
-      state.encode(contents.putText(started.toString()).putLong(savedMs).putBoolean(filled));
+      state.encode(contents.putText(started.toString()).putBoolean(written));
       // A power loss also ends HAProxy, so only the pending changes must survive it.
       files.write(StateFiles.STATE, contents, savedPendingChanges || ledger.pendingCount() > 0);
       savedPendingChanges = ledger.pendingCount() > 0;
@@ -321,13 +327,12 @@ final class OverrideSynchronizer implements AutoCloseable {
       ledger.decode(saved);
       savedPendingChanges = ledger.pendingCount() > 0;
       String process = saved.getText();
-      savedMs = saved.getLong();
-      boolean wasFilled = saved.getBoolean();
+      boolean wasWritten = saved.getBoolean();
       if (baseline != null && baseline.getText().equals(process)) {
         state.decode(baseline, saved);
         started = Instant.parse(process);
-        filled = wasFilled;
-        filledBeforeRestart = wasFilled;
+        written = wasWritten;
+        writtenBeforeRestart = wasWritten;
       }
     } catch (IllegalArgumentException e) {
       log.warn("The saved state of {} is ignored: {}.", config.kind().word(), e.getMessage());
@@ -377,7 +382,7 @@ final class OverrideSynchronizer implements AutoCloseable {
       // The leader is the reference, so that a rollout does not move leadership.
       to.add(
           HaproxyWarning.HAPROXY_OVERRIDES_UNAPPLIED,
-          "The run-time changes to %s do not apply on this balancer. Either %s does not select it, or HAProxy has not loaded it."
+          "The run-time changes to %s do not apply on this balancer. Either %s does not select it, or HAProxy has not loaded it. If that is intended, run ssyncdctl overrides reset."
               .formatted(names(lacking), config.settingName()),
           channel.isLeader()
               ? Readiness.READY

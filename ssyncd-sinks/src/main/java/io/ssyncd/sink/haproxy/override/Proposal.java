@@ -1,19 +1,13 @@
 package io.ssyncd.sink.haproxy.override;
 
 import io.ssyncd.session.Bytes;
-import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.Scope;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /**
- * A member's request to change one override, and the leader's rules for it. A repeated proposal has
- * no further effect, so a member retries until it has the outcome. Its encoding is {@code type u8 |
- * sender | override}.
+ * A member's request to change one override. A repeated proposal has no further effect, so a member
+ * retries until it has the outcome. Its encoding is {@code type u8 | sender | override}.
  */
 record Proposal(Type type, String sender, OverrideRecord override) {
   /** Leaves room in a record for the hashes and names of 31 balancers. */
@@ -58,46 +52,5 @@ record Proposal(Type type, String sender, OverrideRecord override) {
 
   OpaqueRecord toRecord() {
     return new OpaqueRecord(key(), override.changedMs(), Bytes.of(encode(new Encoder()).toArray()));
-  }
-
-  /**
-   * Returns the mutation to commit, or null. The later of two changes wins, so that a member that
-   * was cut off cannot undo what has happened since.
-   *
-   * @param deletedAtMs when the key's record was last deleted, or 0 if the leader does not know
-   */
-  @Nullable Mutation decide(
-      @Nullable OverrideRecord held, long deletedAtMs, Set<String> balancers) {
-    if (type == Type.APPLIES || type == Type.SUPERSEDED) {
-      return held != null
-              && held.member().equals(override.member())
-              && held.occurrences().equals(override.occurrences())
-          ? decideReport(held, balancers)
-          : null;
-    }
-    long lastChangeMs = held != null ? held.changedMs() : type == Type.CHANGE ? deletedAtMs : 0;
-    if (override.changedMs() < lastChangeMs) {
-      return null;
-    }
-    if (type == Type.RESET) {
-      return held == null ? null : new Mutation.Delete(key());
-    }
-    return new Mutation.Put(override.toRecord());
-  }
-
-  /** The record stays while any balancer runs with the old files, or is not heard from. */
-  private Mutation decideReport(OverrideRecord held, Set<String> balancers) {
-    List<String> superseded =
-        new ArrayList<>(OverrideRecord.union(held.supersededOn(), List.of(sender)));
-    superseded.retainAll(balancers);
-    if (type == Type.APPLIES) {
-      superseded.remove(sender);
-    } else if (superseded.containsAll(balancers)) {
-      return new Mutation.Delete(key());
-    }
-    return new Mutation.Put(
-        held.withBalancers(
-                OverrideRecord.union(held.alsoReplaces(), override.alsoReplaces()), superseded)
-            .toRecord());
   }
 }

@@ -7,11 +7,13 @@ import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
@@ -29,6 +31,8 @@ import org.slf4j.LoggerFactory;
 final class ProposalSender implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
   private static final Duration RETRY_DELAY = Duration.ofMillis(200);
+
+  private static final int MAX_IN_FLIGHT = 4;
 
   /** Stays below the number of scopes that one log entry can name. */
   private static final int MAX_SCOPES = 256;
@@ -80,29 +84,40 @@ final class ProposalSender implements AutoCloseable {
 
   private boolean sendAll(List<Proposal> proposals)
       throws ExecutionException, InterruptedException {
-    for (int start = 0; start < proposals.size(); ) {
-      List<SessionRecord> request = new ArrayList<>();
-      Set<Scope> scopes = new HashSet<>();
-      int end = start;
-      for (int bytes = 0;
-          end < proposals.size()
-              && request.size() < ProposalChannel.MAX_RECORDS
-              && bytes < ProposalChannel.MAX_BYTES
-              && scopes.size() < MAX_SCOPES;
-          end++) {
-        OpaqueRecord record = proposals.get(end).toRecord();
-        request.add(record);
-        scopes.add(record.key().scope());
-        bytes += record.key().key().length() + record.value().length();
-      }
-      if (!channel.propose(request).orTimeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS).get()) {
+    record Request(List<Proposal> proposals, CompletableFuture<Boolean> outcome) {}
+    Queue<Request> inFlight = new ArrayDeque<>();
+    for (int start = 0; start < proposals.size() || !inFlight.isEmpty(); ) {
+      if (start < proposals.size() && inFlight.size() < MAX_IN_FLIGHT) {
+        List<SessionRecord> records = encodeOneRequest(proposals.subList(start, proposals.size()));
+        inFlight.add(
+            new Request(
+                proposals.subList(start, start + records.size()),
+                channel.propose(records).orTimeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)));
+        start += records.size();
+      } else if (inFlight.element().outcome().get()) {
+        decided.addAll(inFlight.remove().proposals());
+        progressNanos = System.nanoTime();
+      } else {
         return false;
       }
-      decided.addAll(proposals.subList(start, end));
-      progressNanos = System.nanoTime();
-      start = end;
     }
     return true;
+  }
+
+  /** Encodes as many of the first proposals as one request can hold. */
+  private static List<SessionRecord> encodeOneRequest(List<Proposal> proposals) {
+    List<SessionRecord> records = new ArrayList<>();
+    Set<Scope> scopes = new HashSet<>();
+    int bytes = 0;
+    while (records.size() < Math.min(proposals.size(), ProposalChannel.MAX_RECORDS)
+        && bytes < ProposalChannel.MAX_BYTES
+        && scopes.size() < MAX_SCOPES) {
+      OpaqueRecord record = proposals.get(records.size()).toRecord();
+      records.add(record);
+      scopes.add(record.key().scope());
+      bytes += record.key().key().length() + record.value().length();
+    }
+    return records;
   }
 
   /** Returns when the leader last decided a request, as a value of {@link System#nanoTime}. */

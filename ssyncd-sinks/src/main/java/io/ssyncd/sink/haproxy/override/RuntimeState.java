@@ -47,7 +47,10 @@ interface RuntimeState {
   /** Returns the values that the files gave the key, or null if it cannot be written here. */
   @Nullable List<String> configured(Scope scope, String key);
 
-  /** Returns whether a key that cannot be written now may return without a change to the files. */
+  /**
+   * Returns whether a key that cannot be written now may return without a change to HAProxy's
+   * files.
+   */
   boolean isTemporarilyAbsent(Scope scope, String key);
 
   /** Returns whether a failover to this balancer loses the overrides of the scope. */

@@ -1,6 +1,7 @@
 package io.ssyncd.sink.haproxy.override;
 
 import io.ssyncd.session.Scope;
+import io.ssyncd.source.haproxy.AdminSocket;
 import io.ssyncd.source.nft.MapGlobs;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -123,7 +124,16 @@ record ServerRow(
             : List.of(ServerStates.STATE, ServerStates.WEIGHT);
   }
 
-  /** Returns the argument of {@code set server ... state}. */
+  /** Returns the argument of {@code set server} for the state or the weight. */
+  String valueOf(String setting) {
+    return setting.equals(ServerStates.STATE) ? state() : weight;
+  }
+
+  /** Returns whether {@code server-state-file} has restored the state. The age is rounded. */
+  boolean hasStateFromBefore(AdminSocket.ProcessInfo process) {
+    return secondsSinceChange > process.uptime().toSeconds() + 2;
+  }
+
   String state() {
     return (adminState & FORCED_MAINTENANCE) != 0
         ? "maint"

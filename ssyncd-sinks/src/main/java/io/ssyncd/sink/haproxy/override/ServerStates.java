@@ -8,7 +8,6 @@ import io.ssyncd.sink.readiness.Findings;
 import io.ssyncd.source.haproxy.AdminSocket;
 import io.ssyncd.source.nft.MapGlobs;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -48,6 +47,9 @@ final class ServerStates implements RuntimeState {
     /** The value that HAProxy has refused, or empty. It is not tried again. */
     String refused = "";
 
+    /** Whether "add server" has created the server in maintenance. ssyncd leaves it there. */
+    boolean awaitsEnabling;
+
     Setting(
         Scope backend, String server, String name, String configured, String key, String value) {
       this.backend = backend;
@@ -69,10 +71,13 @@ final class ServerStates implements RuntimeState {
 
   private final MapGlobs selection;
 
-  /** The backends whose earlier process was tracked until {@link #predecessorSavedMs}. */
+  /** The backends that were tracked in the previous process. */
   private final Set<String> predecessorBackends;
 
-  private final long predecessorSavedMs;
+  private final boolean afterReload;
+
+  /** The selection at the last read, or empty before the first one. */
+  private String readSelection = "";
 
   private Map<String, Setting> settings = new LinkedHashMap<>();
   private Set<String> backends = Set.of();
@@ -82,13 +87,13 @@ final class ServerStates implements RuntimeState {
 
   /**
    * @param predecessor the state of the previous process, if it is known
-   * @param predecessorSavedMs a time up to which all changes to that process were seen
+   * @param afterReload whether ssyncd saw that process stop in an orderly way
    */
-  ServerStates(MapGlobs selection, @Nullable RuntimeState predecessor, long predecessorSavedMs) {
+  ServerStates(MapGlobs selection, @Nullable RuntimeState predecessor, boolean afterReload) {
     this.selection = selection;
     this.predecessorBackends =
         predecessor instanceof ServerStates before ? before.backends : Set.of();
-    this.predecessorSavedMs = predecessorSavedMs;
+    this.afterReload = afterReload;
   }
 
   @Override
@@ -109,19 +114,30 @@ final class ServerStates implements RuntimeState {
             .allMatch(i -> rows.get(i).hasSameSettings(newRows.get(i)))) {
       return false;
     }
-    boolean changed = !newRows.isEmpty() || !settings.isEmpty();
+    boolean changed = !newRows.isEmpty() || !settings.isEmpty() || readSelection.isEmpty();
     Map<String, Setting> updated = new LinkedHashMap<>();
     Map<ServerRow, String> identities = ServerRow.identify(newRows);
+    boolean hasStateFile = newRows.stream().anyMatch(row -> row.hasStateFromBefore(process));
     for (ServerRow row : newRows) {
+      boolean firstRead =
+          !readSelection.equals(selection.toString()) && !backends.contains(row.backend());
       for (String name : row.replicatedSettings()) {
         String identity = identities.getOrDefault(row, "");
-        Setting setting =
-            update(row, name, identity.isEmpty() ? "" : identity + " " + name, process, to);
+        String key = identity.isEmpty() ? "" : identity + " " + name;
+        Setting setting = settings.get(row.backend() + "/" + row.name() + " " + name);
+        if (setting == null) {
+          setting = newSetting(row, name, key, firstRead);
+          if (firstRead && hasStateFile && mayBeOutdated(row, name, process)) {
+            setting.value = row.valueOf(name);
+          }
+        }
+        update(setting, key, row.valueOf(name), firstRead, to);
         updated.put(setting.id(), setting);
       }
     }
     rows = newRows;
     settings = updated;
+    readSelection = selection.toString();
     backends = rows.stream().map(ServerRow::backend).collect(Collectors.toSet());
     configuredByKey = new HashMap<>();
     settings
@@ -134,35 +150,30 @@ final class ServerStates implements RuntimeState {
     return changed;
   }
 
-  private Setting update(
-      ServerRow row,
-      String name,
-      String key,
-      AdminSocket.ProcessInfo process,
-      Consumer<Change> to) {
-    boolean firstRead = !backends.contains(row.backend());
-    String value = name.equals(STATE) ? row.state() : row.weight();
-    Setting setting = settings.get(row.backend() + "/" + row.name() + " " + name);
-    if (setting == null) {
-      // A server from "add server" starts in maintenance, and must stay there until it is enabled.
-      String configured =
-          name.equals(WEIGHT)
-              ? row.configuredWeight()
-              : row.isDisabledInFile() || !firstRead ? MAINTENANCE : READY;
-      setting =
-          new Setting(
-              new Scope(Kind.HAPROXY_SERVER, row.backend()),
-              row.name(),
-              name,
-              configured,
-              key,
-              firstRead && isFromStateFile(row, process) ? value : configured);
-    }
+  private static Setting newSetting(ServerRow row, String name, String key, boolean firstRead) {
+    String configured =
+        name.equals(WEIGHT) ? row.configuredWeight() : row.isDisabledInFile() ? MAINTENANCE : READY;
+    Setting setting =
+        new Setting(
+            new Scope(Kind.HAPROXY_SERVER, row.backend()),
+            row.name(),
+            name,
+            configured,
+            key,
+            configured);
+    setting.awaitsEnabling = !firstRead && configured.equals(READY);
+    return setting;
+  }
+
+  private static void update(
+      Setting setting, String key, String value, boolean firstRead, Consumer<Change> to) {
+    setting.awaitsEnabling &= value.equals(MAINTENANCE);
     // A slot that DNS has given another address keeps its state, which then belongs to no override.
-    if (!value.equals(setting.value)
-        && !value.equals(setting.planned)
-        && !key.isEmpty()
-        && key.equals(setting.key)) {
+    boolean sameServer = !key.isEmpty() && key.equals(setting.key);
+    if (sameServer
+        && !setting.awaitsEnabling
+        && !value.equals(setting.value)
+        && !value.equals(setting.planned)) {
       to.accept(
           new Change(
               setting.backend,
@@ -174,20 +185,20 @@ final class ServerStates implements RuntimeState {
               firstRead));
     }
     setting.key = key;
-    setting.value = value;
+    setting.value = setting.awaitsEnabling ? setting.configured : value;
     setting.planned = "";
-    return setting;
   }
 
   /**
-   * Returns whether {@code load-server-state-from-file} has restored a state that ssyncd has
-   * already seen. That file can be outdated, so the overrides take precedence.
+   * Returns whether a new process may have taken the value from an outdated {@code
+   * server-state-file}, which must not count as an operator's change. A change of weight leaves no
+   * trace in the row. It is trusted after a reload, because that usually saves the file anew.
    */
-  private boolean isFromStateFile(ServerRow row, AdminSocket.ProcessInfo process) {
-    Duration ageAtStart = Duration.ofSeconds(row.secondsSinceChange()).minus(process.uptime());
+  private boolean mayBeOutdated(ServerRow row, String name, AdminSocket.ProcessInfo process) {
     return predecessorBackends.contains(row.backend())
-        && ageAtStart.toSeconds() >= 1
-        && process.started().minus(ageAtStart).toEpochMilli() < predecessorSavedMs + 1000;
+        && (afterReload
+            ? name.equals(STATE) && row.hasStateFromBefore(process)
+            : row.secondsSinceChange() + 1 >= process.uptime().toSeconds());
   }
 
   @Override
@@ -199,9 +210,10 @@ final class ServerStates implements RuntimeState {
   /** After a restart, a template's slots have no addresses until DNS responds. */
   @Override
   public boolean isTemporarilyAbsent(Scope scope, String key) {
-    return backends.contains(scope.name())
-        && configured(scope, key) == null
-        && ADDRESS_KEY.matcher(key).matches();
+    return lacks(scope)
+        || (backends.contains(scope.name())
+            && configured(scope, key) == null
+            && ADDRESS_KEY.matcher(key).matches());
   }
 
   /** A server that this HAProxy lacks receives no clients, so only the selection matters. */
@@ -224,6 +236,7 @@ final class ServerStates implements RuntimeState {
         .filter(
             each ->
                 !each.key.isEmpty()
+                    && !each.awaitsEnabling
                     && each.refused.isEmpty()
                     && !wantedValue(each).equals(each.value))
         .toList();
@@ -334,7 +347,9 @@ final class ServerStates implements RuntimeState {
                 .putText(each.configured)
                 .putText(each.key)
                 .putText(each.value)
-                .putText(each.planned));
+                .putText(each.planned)
+                .putBoolean(each.awaitsEnabling));
+    to.putName(readSelection);
   }
 
   @Override
@@ -350,8 +365,10 @@ final class ServerStates implements RuntimeState {
                   from.getText(),
                   from.getText());
           setting.planned = from.getText();
+          setting.awaitsEnabling = from.getBoolean();
           settings.put(setting.id(), setting);
         });
+    readSelection = from.getName();
     backends =
         settings.values().stream().map(each -> each.backend.name()).collect(Collectors.toSet());
   }

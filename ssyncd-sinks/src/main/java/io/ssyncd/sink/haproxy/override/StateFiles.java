@@ -5,6 +5,7 @@ import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.session.Kind;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -70,6 +71,9 @@ final class StateFiles {
           path(name + ".tmp"),
           contents.putInt(checksum(bytes, bytes.length)).toArray(),
           durable ? AtomicFile.FsyncMode.CONTENT_AND_DIRECTORY : AtomicFile.FsyncMode.NONE);
+    } catch (ClosedByInterruptException closing) {
+      // The interrupt also prevents further writes to HAProxy, so the old file remains valid.
+      throw closing;
     } catch (IOException e) {
       Files.deleteIfExists(path(name + ".tmp"));
       Files.deleteIfExists(path(name));

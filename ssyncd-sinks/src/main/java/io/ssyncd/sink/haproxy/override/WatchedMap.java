@@ -76,19 +76,19 @@ final class WatchedMap {
   /**
    * Accepts a new dump, and reports the operators' changes.
    *
-   * @param sawStart whether ssyncd has watched the process since its start
+   * @param watchedSinceStart whether ssyncd has watched the process since its start
    */
   void update(
       AdminSocket socket,
       MapDump newDump,
       Instant started,
-      boolean sawStart,
+      boolean watchedSinceStart,
       Consumer<RuntimeState.Change> to)
       throws IOException, InterruptedException {
     MapFile loaded = file;
     boolean firstRead = loaded == null;
     if (loaded == null) {
-      loaded = findLoadedFile(newDump, started, sawStart);
+      loaded = findLoadedFile(newDump, started, watchedSinceStart);
     }
     List<MapEntry> before = firstRead ? loaded.entries() : entries;
     List<MapEntry> after = loaded.place(before, parse(socket, newDump, before));
@@ -118,7 +118,7 @@ final class WatchedMap {
   }
 
   /** Prefers the file to the first dump, which may already include operators' changes. */
-  private MapFile findLoadedFile(MapDump first, Instant started, boolean sawStart) {
+  private MapFile findLoadedFile(MapDump first, Instant started, boolean watchedSinceStart) {
     if (scope.name().startsWith("virt@")) {
       return new MapFile(List.of());
     }
@@ -135,7 +135,7 @@ final class WatchedMap {
     } catch (IOException e) {
       problem = first.size() == 0 ? "" : String.valueOf(e.getMessage());
     }
-    baselineProblem = sawStart ? "" : problem;
+    baselineProblem = watchedSinceStart ? "" : problem;
     // The keys in a file have no blanks.
     return new MapFile(
         IntStream.range(0, first.size()).mapToObj(i -> split(first.text(i))).toList());

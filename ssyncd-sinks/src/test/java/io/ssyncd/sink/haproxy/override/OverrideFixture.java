@@ -31,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Two real HAProxy processes whose synchronizers share one state. The test runs each poll. */
 abstract class OverrideFixture {
   final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
+  private final ProposalArbiter arbiter = new ProposalArbiter();
   private final List<Balancer> balancers = new ArrayList<>();
 
   @TempDir Path directory;
@@ -135,8 +136,12 @@ abstract class OverrideFixture {
       synchronized (cluster) {
         for (SessionRecord record : accepted ? proposals : List.<SessionRecord>of()) {
           Mutation decision =
-              Proposal.of((OpaqueRecord) record)
-                  .decide(OverrideRecord.of(cluster.table().get(record.key())), 0, balancers());
+              arbiter.decide(
+                  (OpaqueRecord) record,
+                  cluster.table().get(record.key()),
+                  cluster.table(),
+                  balancers(),
+                  System.currentTimeMillis());
           if (decision != null) {
             cluster.offer(decision);
           }

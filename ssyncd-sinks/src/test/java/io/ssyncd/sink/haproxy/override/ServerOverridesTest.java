@@ -93,10 +93,15 @@ class ServerOverridesTest extends OverrideFixture {
   @Test
   void anAddedServerStaysInMaintenanceUntilItIsEnabled() throws Exception {
     one.haproxy.command("add server shop/new 127.0.0.1:9");
-    two.haproxy.command("add server shop/new 127.0.0.1:9");
-    assertBoth("new", "maint 1");
+    settle();
     one.run("enable server shop/new");
-    assertBoth("new", "ready 1");
+    two.haproxy.command("add server shop/new 127.0.0.1:9");
+    settle();
+    assertThat(List.of(show(one, "new"), show(two, "new"))).containsExactly("ready 1", "maint 1");
+    two.run("enable server shop/new");
+    settle();
+    two.run("disable server shop/new");
+    assertBoth("new", "maint 1");
   }
 
   @Test

@@ -5,11 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
+import io.ssyncd.table.TableView;
+import java.lang.reflect.Proxy;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
-class ProposalTest {
+class ProposalArbiterTest {
   private static final Set<String> BALANCERS = Set.of("one", "two");
 
   private static OverrideRecord weight(String member, String value, long changedMs) {
@@ -24,10 +27,34 @@ class ProposalTest {
         List.of());
   }
 
-  private static Mutation decide(
+  private final ProposalArbiter arbiter = new ProposalArbiter();
+
+  private Mutation decide(
       Proposal.Type type, OverrideRecord proposed, OverrideRecord held, long deletedAtMs) {
-    return Proposal.of(new Proposal(type, "two", proposed).toRecord())
-        .decide(held, deletedAtMs, BALANCERS);
+    TableView state =
+        (TableView)
+            Proxy.newProxyInstance(
+                getClass().getClassLoader(),
+                new Class<?>[] {TableView.class},
+                (view, droppedAtMs, key) -> OptionalLong.of(deletedAtMs));
+    return arbiter.decide(
+        new Proposal(type, "two", proposed).toRecord(),
+        held == null ? null : held.toRecord(),
+        state,
+        BALANCERS,
+        /* nowMs= */ 5000);
+  }
+
+  @Test
+  void aResetCountsFromWhenItWasFoundAndNotFromItsCommit() {
+    assertThat(decide(Proposal.Type.RESET, weight("one", "1", 100), weight("one", "7", 50), 0))
+        .isInstanceOf(Mutation.Delete.class);
+    assertThat(decide(Proposal.Type.CHANGE_AFTER_RESET, weight("two", "3", 99), null, 5001))
+        .isNull();
+    // An operator's command has deleted the record again since.
+    assertThat(decide(Proposal.Type.CHANGE, weight("two", "3", 200), null, 9000)).isNull();
+    assertThat(decide(Proposal.Type.CHANGE, weight("two", "3", 200), null, 5001))
+        .isInstanceOf(Mutation.Put.class);
   }
 
   @Test
