@@ -76,6 +76,11 @@ public final class LastKnownReplica {
     return true;
   }
 
+  /** Returns whether {@link #current} has all entries that this member had stored at its start. */
+  public synchronized boolean isComplete() {
+    return logWasRead || caughtUp.getAsBoolean() || raft.replicaState() == ReplicaState.CUT_OFF;
+  }
+
   /** Frees the copy once the replicated state has replaced it, and returns whether it did. */
   public boolean releaseIfObsolete() {
     TableView loaded = copy.get();

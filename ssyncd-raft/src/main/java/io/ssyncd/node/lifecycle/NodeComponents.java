@@ -396,8 +396,7 @@ public final class NodeComponents {
             config.name(),
             raft,
             table,
-            ClockAdjustedTableView.ofLastKnown(
-                lastKnown::current, leaderClockOffset::leaderClockAheadOfLocalMs),
+            lastKnown,
             leaderClockOffset::leaderClockAheadOfLocalMs,
             this::hasCaughtUp,
             feeds,

@@ -4,6 +4,8 @@ import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.base.LastKnownReplica;
+import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.ingest.ProposalQueue;
@@ -14,6 +16,7 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableView;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
@@ -24,6 +27,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Carries the proposals of all members to the leader's {@link ProposalQueue}. A request has the
@@ -33,10 +38,12 @@ import org.jspecify.annotations.Nullable;
 public final class ProposalRouter implements ProposalChannel {
   private static final byte TAG = 124;
   private static final byte[] RETRY = {};
+  private static final Logger log = LoggerFactory.getLogger(ProposalRouter.class);
 
   private final String self;
   private final ReplicatedLog raft;
   private final SessionTable table;
+  private final LastKnownReplica lastKnown;
   private final TableView localTimeState;
   private final LongSupplier aheadMs;
   private final BooleanSupplier caughtUp;
@@ -47,14 +54,13 @@ public final class ProposalRouter implements ProposalChannel {
   private final Map<CompletableFuture<Boolean>, String> inFlight = new ConcurrentHashMap<>();
 
   /**
-   * @param localTimeState the last-known replica, with timestamps converted to this host's clock
    * @param aheadMs converts this host's timestamps to those of the replicated state
    */
   public ProposalRouter(
       String self,
       ReplicatedLog raft,
       SessionTable table,
-      TableView localTimeState,
+      LastKnownReplica lastKnown,
       LongSupplier aheadMs,
       BooleanSupplier caughtUp,
       LocalFeedRegistry feeds,
@@ -62,7 +68,8 @@ public final class ProposalRouter implements ProposalChannel {
     this.self = self;
     this.raft = raft;
     this.table = table;
-    this.localTimeState = localTimeState;
+    this.lastKnown = lastKnown;
+    this.localTimeState = ClockAdjustedTableView.ofLastKnown(lastKnown::current, aheadMs);
     this.aheadMs = aheadMs;
     this.caughtUp = caughtUp;
     this.feeds = feeds;
@@ -93,6 +100,19 @@ public final class ProposalRouter implements ProposalChannel {
   @Override
   public boolean isCaughtUp() {
     return caughtUp.getAsBoolean();
+  }
+
+  @Override
+  public boolean loadLastKnownState() throws InterruptedException {
+    try {
+      if (lastKnown.loadIfNeeded()) {
+        // The log also says which farms an operator has started or stopped.
+        var unused = feeds.reconcileEndpointsAsync();
+      }
+    } catch (IOException e) {
+      log.debug("The Raft log cannot be read yet: {}", e.toString());
+    }
+    return lastKnown.isComplete();
   }
 
   @Override

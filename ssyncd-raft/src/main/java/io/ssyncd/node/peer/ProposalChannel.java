@@ -6,7 +6,10 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
-/** Sends a {@link ProposingEndpoint}'s changes to the leader. Thread-safe; never blocks. */
+/**
+ * Sends a {@link ProposingEndpoint}'s changes to the leader. Thread-safe. Only {@link
+ * #loadLastKnownState} blocks.
+ */
 public interface ProposalChannel {
   int MAX_RECORDS = 1024;
 
@@ -18,6 +21,13 @@ public interface ProposalChannel {
 
   /** Returns whether this member has applied the committed log once since its start. */
   boolean isCaughtUp();
+
+  /**
+   * Makes {@link #state} include this member's whole log, if it has had no quorum since its start.
+   *
+   * @return false if the member is about to catch up, or its log cannot be read yet
+   */
+  boolean loadLastKnownState() throws InterruptedException;
 
   boolean isLeader();
 

@@ -58,7 +58,6 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   // The following fields are guarded by this object's monitor.
   private boolean pollRequested;
   private boolean readAll;
-  private boolean useLastKnown;
   private boolean closed;
   private long pollsStarted;
   private long pollsEnded;
@@ -81,17 +80,15 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
         new OverrideSynchronizer(config, proposals, this::requestPoll)) {
       for (boolean last = false; !last; ) {
         boolean all;
-        boolean lastKnown;
         synchronized (this) {
           awaitNextPoll();
           last = closed;
           all = readAll || closed;
-          lastKnown = useLastKnown;
           pollRequested = false;
           readAll = false;
           pollsStarted++;
         }
-        publish(synchronizer.poll(all, lastKnown));
+        publish(synchronizer.poll(all));
       }
     } catch (InterruptedException closing) {
       Thread.currentThread().interrupt();
@@ -137,14 +134,12 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   }
 
   /**
-   * Waits until a new process has its overrides. Call only once the replica is good enough to fill
-   * that process.
+   * Waits until a new process has its overrides.
    *
    * @param started identifies the process
    * @return false if that takes too long
    */
   public synchronized boolean awaitApplied(Instant started) throws InterruptedException {
-    useLastKnown = true;
     long deadline = System.nanoTime() + MAX_WAIT.toNanos();
     OverrideSynchronizer.Status result = status;
     while (result == null || !started.equals(result.applied())) {
@@ -207,11 +202,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   @Override
   public List<ScopeReport> write(WriteOrder order) throws InterruptedException {
     boolean byOperator = !order.isStandbySync() && !order.promotion();
-    OverrideSynchronizer.Status result;
-    synchronized (this) {
-      useLastKnown |= !order.dryRun();
-      result = pollNow(System.nanoTime() + MAX_WAIT.toNanos());
-    }
+    OverrideSynchronizer.Status result = pollNow(System.nanoTime() + MAX_WAIT.toNanos());
     List<ScopeReport> reports = new ArrayList<>();
     for (Map.Entry<Scope, Integer> each : order.table().counts().entrySet()) {
       if (feed().covers(each.getKey()) && order.wants(each.getKey())) {

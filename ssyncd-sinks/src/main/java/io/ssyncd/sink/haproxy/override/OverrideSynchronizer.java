@@ -130,9 +130,8 @@ final class OverrideSynchronizer implements AutoCloseable {
    * Runs one cycle.
    *
    * @param readAll whether to also read the maps that are not due
-   * @param useLastKnown whether a new process may be filled before this member has caught up
    */
-  Status poll(boolean readAll, boolean useLastKnown) throws InterruptedException {
+  Status poll(boolean readAll) throws InterruptedException {
     boolean applied = false;
     try {
       AdminSocket.ProcessInfo process = connect();
@@ -142,7 +141,7 @@ final class OverrideSynchronizer implements AutoCloseable {
         read(haproxy, process, scope -> readAll);
       }
       propose();
-      if (channel.isCaughtUp() || (useLastKnown && !writtenBeforeRestart)) {
+      if (channel.isCaughtUp() || (!writtenBeforeRestart && channel.loadLastKnownState())) {
         applied = apply(haproxy, process, startedMs);
       } else {
         applied = writtenBeforeRestart;

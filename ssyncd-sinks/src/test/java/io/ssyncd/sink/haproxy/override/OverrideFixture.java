@@ -81,7 +81,7 @@ abstract class OverrideFixture {
     }
 
     void poll() throws InterruptedException {
-      status = daemon.poll(/* readAll= */ true, /* useLastKnown= */ true);
+      status = daemon.poll(/* readAll= */ true);
     }
 
     void run(String command) throws IOException {
@@ -113,6 +113,11 @@ abstract class OverrideFixture {
     @Override
     public boolean isCaughtUp() {
       return caughtUp;
+    }
+
+    @Override
+    public boolean loadLastKnownState() {
+      return true;
     }
 
     @Override
