@@ -126,6 +126,9 @@ public final class SystemBench {
             passed &=
                 new ActiveActiveBenchmark(directory)
                     .run(configuredRoundCount(3), addResultSection("haproxyActive"));
+        case "haproxy-overrides" ->
+            new OverridesBenchmark(directory, configuredWorkloadSizes("100000")[0])
+                .run(configuredRoundCount(9), addResultSection("haproxyOverrides"));
         case "parser" -> ParserBenchmarkRunner.run(addResultSection("parser"));
         case "recent-sink" -> XtRecentWriteBenchmark.run(addResultSection("recentSink"));
         case "new-clients" ->

@@ -36,6 +36,7 @@ public final class HaproxyProcess implements AutoCloseable {
 
   private final Path directory;
   private @Nullable Process master;
+  private long replacedWorker;
 
   public HaproxyProcess(Path directory) throws IOException {
     this.directory = Files.createDirectories(directory);
@@ -139,6 +140,29 @@ public final class HaproxyProcess implements AutoCloseable {
         .until(() -> Files.readString(Path.of("/proc/" + pid + "/wchan")).contains("poll"));
     signal("USR2", pid);
     awaitWorkerOtherThan(before);
+    replacedWorker = before;
+  }
+
+  /** Waits until ssyncd has filled the current worker and has ended its hold. */
+  public void awaitEndOfHold() {
+    Awaitility.await("the end of the hold in " + directory)
+        .atMost(DaemonCluster.TIMEOUT)
+        .pollInterval(Duration.ofMillis(5))
+        .ignoreExceptionsInstanceOf(IOException.class)
+        .until(
+            () -> command("show info; get var proc.ssyncd_filled"),
+            // The replaced worker still accepts connections for a moment.
+            response ->
+                response.contains("value=<1>")
+                    && !response.contains("\nPid: " + replacedWorker + "\n"));
+  }
+
+  /** Waits until the worker that the last reload replaced has exited. */
+  public void awaitExitOfReplacedWorker() {
+    Awaitility.await("the exit of the replaced worker in " + directory)
+        .atMost(DaemonCluster.TIMEOUT)
+        .pollInterval(Duration.ofMillis(5))
+        .until(() -> Files.notExists(Path.of("/proc/" + replacedWorker)));
   }
 
   /** Sends a signal, such as {@code STOP}. */
