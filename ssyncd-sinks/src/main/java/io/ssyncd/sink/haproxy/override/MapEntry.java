@@ -13,9 +13,10 @@ import java.util.Comparator;
 record MapEntry(String key, String value, int line, long rank) {
   /** The key orders entries that two balancers have added at the same time. */
   static final Comparator<MapEntry> ORDER =
-      Comparator.comparingInt(MapEntry::line)
-          .thenComparingLong(MapEntry::rank)
-          .thenComparing(MapEntry::key);
+      (a, b) ->
+          a.line != b.line
+              ? Integer.compare(a.line, b.line)
+              : a.rank != b.rank ? Long.compare(a.rank, b.rank) : a.key.compareTo(b.key);
 
   private static final int UNPLACED = -1;
 

@@ -7,8 +7,10 @@ import java.util.BitSet;
 import java.util.Collections;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -86,18 +88,27 @@ final class MapFile {
   }
 
   List<String> valuesOf(String key) {
-    return entriesOf(key).stream().map(MapEntry::value).toList();
+    List<MapEntry> own = entriesOf(key);
+    return own.isEmpty() ? List.of() : own.stream().map(MapEntry::value).toList();
   }
 
-  /** Returns the entries with the overrides applied. One whose anchor is gone moves to the end. */
-  List<MapEntry> merge(Map<String, List<Occurrence>> overrides) {
-    if (overrides.isEmpty()) {
-      return entries;
+  /**
+   * Returns a list in which some keys are replaced. An entry whose anchor is gone moves to the end.
+   *
+   * @param overrides the new occurrences of each key, or empty for the file's entries
+   */
+  List<MapEntry> merge(List<MapEntry> list, Map<String, Optional<List<Occurrence>>> overrides) {
+    List<MapEntry> merged = new ArrayList<>(list.size() + overrides.size());
+    for (MapEntry entry : list) {
+      if (!overrides.containsKey(entry.key())) {
+        merged.add(entry);
+      }
     }
-    List<MapEntry> merged = new ArrayList<>(entries.size() + overrides.size());
-    entries.stream().filter(each -> !overrides.containsKey(each.key())).forEach(merged::add);
     overrides.forEach(
-        (key, occurrences) -> occurrences.forEach(each -> merged.add(toEntry(key, each))));
+        (key, override) ->
+            override.ifPresentOrElse(
+                occurrences -> occurrences.forEach(each -> merged.add(toEntry(key, each))),
+                () -> merged.addAll(entriesOf(key))));
     merged.sort(MapEntry.ORDER);
     return merged;
   }
@@ -111,16 +122,15 @@ final class MapFile {
         : new MapEntry(key, occurrence.value(), entries.size(), inFile ? 0 : occurrence.rank());
   }
 
-  /** Returns the occurrences of each of the keys in a list. */
+  /** Returns the occurrences of each of the keys, in the list's order. Absent keys come last. */
   Map<String, List<Occurrence>> occurrences(List<MapEntry> list, Set<String> keys) {
-    Map<String, List<Occurrence>> found = new HashMap<>();
-    keys.forEach(key -> found.put(key, new ArrayList<>(1)));
+    Map<String, List<Occurrence>> found = new LinkedHashMap<>();
     for (MapEntry entry : keys.isEmpty() ? List.<MapEntry>of() : list) {
-      List<Occurrence> ofKey = found.get(entry.key());
-      if (ofKey != null) {
-        ofKey.add(toOccurrence(entry));
+      if (keys.contains(entry.key())) {
+        found.computeIfAbsent(entry.key(), key -> new ArrayList<>(1)).add(toOccurrence(entry));
       }
     }
+    keys.forEach(key -> found.putIfAbsent(key, List.of()));
     return found;
   }
 

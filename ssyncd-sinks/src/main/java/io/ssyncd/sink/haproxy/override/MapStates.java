@@ -13,7 +13,6 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -22,6 +21,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
@@ -60,6 +60,7 @@ final class MapStates implements RuntimeState {
   private final SortedMap<Scope, WatchedMap> maps = new TreeMap<>();
   private final Map<Scope, LastRead> lastReads = new HashMap<>();
   private final Set<Scope> oversized = new TreeSet<>();
+  private int version;
 
   /**
    * @param watchedSinceStart whether ssyncd has watched the process since its start
@@ -147,7 +148,7 @@ final class MapStates implements RuntimeState {
     if (size() - map.size() + dump.size() > MAX_ENTRIES) {
       oversized.add(map.scope);
     } else {
-      oversized.remove(map.scope);
+      version += oversized.remove(map.scope) || map.hasUnknownEntries() ? 1 : 0;
       map.update(socket, dump, process.started(), watchedSinceStart, to);
     }
   }
@@ -190,14 +191,30 @@ final class MapStates implements RuntimeState {
   }
 
   @Override
-  public Set<Scope> setWanted(Map<Scope, Map<String, List<Occurrence>>> overrides) {
-    Set<Scope> outdated = new HashSet<>();
-    for (WatchedMap map : withinLimits()) {
-      if (map.setWanted(overrides.getOrDefault(map.scope, Map.of()))) {
-        outdated.add(map.scope);
-      }
+  public int version() {
+    return version;
+  }
+
+  @Override
+  public void visitOverriddenKeys(BiConsumer<Scope, String> visitor) {
+    withinLimits()
+        .forEach(map -> map.overriddenKeys().forEach(key -> visitor.accept(map.scope, key)));
+  }
+
+  @Override
+  public void setWanted(Scope scope, String key, @Nullable List<Occurrence> occurrences) {
+    WatchedMap map = maps.get(scope);
+    if (map != null && !oversized.contains(scope)) {
+      map.setWanted(key, occurrences);
     }
-    return outdated;
+  }
+
+  @Override
+  public Set<Scope> findOutdatedScopes() {
+    return withinLimits().stream()
+        .filter(WatchedMap::isOutdated)
+        .map(map -> map.scope)
+        .collect(Collectors.toSet());
   }
 
   private List<WatchedMap> withinLimits() {
@@ -271,16 +288,16 @@ final class MapStates implements RuntimeState {
   }
 
   @Override
-  public Object baselineVersion() {
-    return loadedMaps();
+  public boolean needsCheckpoint() {
+    return loadedMaps().stream().anyMatch(WatchedMap::needsCheckpoint);
   }
 
   @Override
-  public void encodeBaseline(Encoder to) {
+  public void encodeCheckpoint(Encoder to) {
     to.putAll(
         loadedMaps(),
         map ->
-            map.encodeBaseline(
+            map.encodeCheckpoint(
                 to.putName(map.scope.name())
                     .putText(map.commands.name())
                     .putBoolean(map.commands.acl())));
@@ -292,22 +309,22 @@ final class MapStates implements RuntimeState {
   }
 
   @Override
-  public void decode(Decoder baseline, Decoder from) {
+  public void decode(Decoder checkpoint, Decoder from) {
     Map<String, WatchedMap> saved = new HashMap<>();
-    baseline.forEachItem(
+    checkpoint.forEachItem(
         () -> {
           WatchedMap map =
               new WatchedMap(
-                  new Scope(Kind.HAPROXY_MAP, baseline.getName()),
-                  new MapCommands(baseline.getText(), baseline.getBoolean()));
-          map.decodeBaseline(baseline);
+                  new Scope(Kind.HAPROXY_MAP, checkpoint.getName()),
+                  new MapCommands(checkpoint.getText(), checkpoint.getBoolean()));
+          map.decodeCheckpoint(checkpoint);
           saved.put(map.scope.name(), map);
         });
     from.forEachItem(
         () -> {
           WatchedMap map = saved.get(from.getName());
           if (map == null) {
-            throw new IllegalArgumentException("a map has no saved baseline");
+            throw new IllegalArgumentException("a map is missing from the checkpoint");
           }
           map.decode(from);
           maps.put(map.scope, map);

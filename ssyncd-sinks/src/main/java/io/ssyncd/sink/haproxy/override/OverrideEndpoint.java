@@ -16,6 +16,7 @@ import io.ssyncd.node.peer.ProposingEndpoint;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
@@ -50,6 +51,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   private static final Duration RETRY_DELAY = Duration.ofMillis(20);
 
   private final OverrideConfig config;
+  private final OutdatedKeys outdatedKeys = new OutdatedKeys();
   private final ProposalArbiter arbiter = new ProposalArbiter();
   private volatile @Nullable ProposalChannel channel;
   private volatile @Nullable Thread thread;
@@ -58,6 +60,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   // The following fields are guarded by this object's monitor.
   private boolean pollRequested;
   private boolean readAll;
+  private boolean purged;
   private boolean closed;
   private long pollsStarted;
   private long pollsEnded;
@@ -77,7 +80,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
 
   private void run(ProposalChannel proposals) {
     try (OverrideSynchronizer synchronizer =
-        new OverrideSynchronizer(config, proposals, this::requestPoll)) {
+        new OverrideSynchronizer(config, proposals, outdatedKeys, this::requestPoll)) {
       for (boolean last = false; !last; ) {
         boolean all;
         synchronized (this) {
@@ -87,6 +90,10 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
           pollRequested = false;
           readAll = false;
           pollsStarted++;
+          if (purged) {
+            synchronizer.requestCheckpoint();
+            purged = false;
+          }
         }
         publish(synchronizer.poll(all));
       }
@@ -182,13 +189,19 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   public void changed(List<Mutation> mutations) {
     int own = 0;
     for (Mutation mutation : mutations) {
-      Kind kind =
+      SessionKey key =
           mutation instanceof Mutation.Put put
-              ? put.session().key().kind()
-              : mutation instanceof Mutation.Delete delete
-                  ? delete.key().kind()
-                  : mutation.scope().kind();
-      own += kind == config.kind() ? 1 : 0;
+              ? put.session().key()
+              : mutation instanceof Mutation.Delete delete ? delete.key() : null;
+      if (key instanceof OpaqueKey opaque && key.kind() == config.kind()) {
+        outdatedKeys.add(opaque);
+        own++;
+      } else if (key == null && feed().covers(mutation.scope())) {
+        outdatedKeys.addAll();
+      }
+    }
+    if (mutations.isEmpty()) {
+      outdatedKeys.addAll();
     }
     if (own > 0 || mutations.isEmpty()) {
       synchronized (this) {
@@ -228,8 +241,17 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
 
   @Override
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes) throws InterruptedException {
+    outdatedKeys.addAll();
     var unused = pollNow(System.nanoTime() + MAX_WAIT.toNanos());
     return Collections.emptySortedMap();
+  }
+
+  @Override
+  public synchronized void forgetDeleted(TableView table) throws InterruptedException {
+    // The first poll removes the keys from HAProxy, and the second from the state files.
+    var unused = pollNow(System.nanoTime() + MAX_WAIT.toNanos());
+    purged = true;
+    requestPoll();
   }
 
   @Override

@@ -3,16 +3,17 @@ package io.ssyncd.sink.haproxy.override;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
-import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -31,21 +32,21 @@ final class OverrideLedger {
   /** The changes that cannot be replicated. They last as long as their HAProxy process. */
   private final Map<OpaqueKey, Proposal> localOnly = new HashMap<>();
 
-  /**
-   * The outcome for one HAProxy process.
-   *
-   * @param wanted the overrides that apply
-   * @param reports tell the leader where the files of this balancer differ
-   * @param superseded the scopes with overrides that do not apply
-   */
-  record Resolution(
-      Map<Scope, Map<String, List<Occurrence>>> wanted,
-      List<Proposal> reports,
-      SortedSet<Scope> superseded) {}
+  private final OutdatedKeys outdated;
 
-  OverrideLedger(Kind kind, String self) {
+  /** Tell the leader where the files of this balancer differ from what an override replaces. */
+  private final Map<OpaqueKey, Proposal> reports = new HashMap<>();
+
+  /** The overrides that do not apply on this balancer. */
+  private final Map<Scope, Set<OpaqueKey>> superseded = new TreeMap<>();
+
+  /**
+   * @param outdated also receives the keys that change in the replica
+   */
+  OverrideLedger(Kind kind, String self, OutdatedKeys outdated) {
     this.kind = kind;
     this.self = self;
+    this.outdated = outdated;
   }
 
   /**
@@ -57,6 +58,7 @@ final class OverrideLedger {
     OpaqueKey key = OverrideRecord.recordKey(change.scope(), change.key());
     OverrideRecord held = OverrideRecord.of(replica.get(key));
     Proposal earlier = pending.get(key);
+    outdated.add(key);
     if (earlier == null && held != null && !held.member().equals(self) && repeatsEntry(change)) {
       return;
     }
@@ -127,18 +129,32 @@ final class OverrideLedger {
 
   /** Call once the replica contains the proposal's outcome. */
   void onDecided(Proposal proposal) {
-    pending.remove(proposal.key(), proposal);
+    OpaqueKey key = proposal.key();
+    pending.remove(key, proposal);
+    reports.remove(key, proposal);
+    outdated.add(key);
   }
 
   void onProcessReplaced() {
     localOnly.clear();
+    reports.clear();
+    outdated.addAll();
   }
 
-  /** Returns the pending changes. Resets come first, because they make room for the others. */
-  List<Proposal> pending() {
-    return pending.values().stream()
-        .sorted(Comparator.comparing(each -> each.type() != Proposal.Type.RESET))
-        .toList();
+  /**
+   * Returns what must be proposed, in order. At the record limit, resets come first to make room.
+   */
+  List<Proposal> listProposals(boolean atLimit) {
+    List<Proposal> all = new ArrayList<>(pending.values());
+    if (atLimit) {
+      all.sort(Comparator.comparing(each -> each.type() != Proposal.Type.RESET));
+    }
+    all.addAll(reports.values());
+    return all;
+  }
+
+  Set<Scope> supersededScopes() {
+    return superseded.keySet();
   }
 
   int pendingCount() {
@@ -153,66 +169,86 @@ final class OverrideLedger {
   }
 
   /**
-   * Combines the replica with the local changes.
+   * Tells the state which values the outdated keys should have.
    *
    * @param startedMs when the process loaded its files
    */
-  Resolution resolve(TableView replica, RuntimeState state, long startedMs, Set<String> balancers) {
-    Resolution result = new Resolution(new HashMap<>(), new ArrayList<>(), new TreeSet<>());
+  void resolve(TableView replica, RuntimeState state, long startedMs, Set<String> balancers) {
+    Set<OpaqueKey> keys = outdated.drain();
+    // A hashed key whose record is gone can be found only among the state's keys.
+    if (keys == null
+        || keys.stream()
+            .anyMatch(key -> OverrideRecord.isHashed(key) && replica.get(key) == null)) {
+      keys = listAllKeys(replica, state);
+    }
+    for (OpaqueKey key : keys) {
+      reports.remove(key);
+      superseded.computeIfPresent(
+          key.scope(), (scope, its) -> its.remove(key) && its.isEmpty() ? null : its);
+      Proposal local = localOnly.getOrDefault(key, pending.get(key));
+      OverrideRecord override =
+          local != null ? local.override() : OverrideRecord.of(replica.get(key));
+      String text = override == null ? key.key().latin1() : override.key();
+      boolean applies;
+      if (override == null || state.isTemporarilyAbsent(key.scope(), text)) {
+        applies = false;
+      } else if (local != null) {
+        applies =
+            local.type() != Proposal.Type.RESET
+                && override.configured().equals(state.configured(key.scope(), text));
+      } else {
+        applies =
+            resolveCommitted(
+                key, override, state.configured(key.scope(), text), startedMs, balancers);
+      }
+      state.setWanted(
+          key.scope(), text, applies && override != null ? override.occurrences() : null);
+    }
+  }
+
+  /** Returns the keys of all overrides, after resetting the state's other keys. */
+  private Set<OpaqueKey> listAllKeys(TableView replica, RuntimeState state) {
+    reports.clear();
+    superseded.clear();
+    Map<Scope, List<String>> overridden = new HashMap<>();
+    state.visitOverriddenKeys(
+        (scope, key) -> overridden.computeIfAbsent(scope, unused -> new ArrayList<>()).add(key));
+    overridden.forEach((scope, keys) -> keys.forEach(key -> state.setWanted(scope, key, null)));
+    Set<OpaqueKey> keys = new HashSet<>(pending.keySet());
+    keys.addAll(localOnly.keySet());
     for (Scope scope : replica.counts().keySet()) {
-      for (SessionRecord record :
-          scope.kind() == kind ? replica.records(scope) : List.<SessionRecord>of()) {
-        OverrideRecord held = OverrideRecord.of(record);
-        if (held != null
-            && !pending.containsKey(record.key())
-            && !localOnly.containsKey(record.key())
-            && !state.isTemporarilyAbsent(scope, held.key())) {
-          resolveCommitted(held, state.configured(scope, held.key()), startedMs, balancers, result);
-        }
+      if (scope.kind() == kind) {
+        replica.records(scope).forEach(record -> keys.add((OpaqueKey) record.key()));
       }
     }
-    Map<OpaqueKey, Proposal> local = new HashMap<>(pending);
-    local.putAll(localOnly);
-    for (Proposal change : local.values()) {
-      OverrideRecord override = change.override();
-      if (change.type() != Proposal.Type.RESET
-          && override.configured().equals(state.configured(override.scope(), override.key()))) {
-        want(override, result);
-      }
-    }
-    return result;
+    return keys;
   }
 
   /**
-   * An override applies until this balancer loads another value. A value that it had already loaded
-   * when the change was made elsewhere is no newer than the change, so the override replaces it.
+   * Returns whether a replicated override applies. It does until this balancer loads another value.
+   * A value that it had already loaded when the change was made elsewhere is no newer than the
+   * change, so the override replaces it.
    */
-  private void resolveCommitted(
+  private boolean resolveCommitted(
+      OpaqueKey key,
       OverrideRecord held,
       @Nullable List<String> configured,
       long startedMs,
-      Set<String> balancers,
-      Resolution to) {
+      Set<String> balancers) {
     boolean reportedAsSuperseded = held.supersededOn().contains(self);
     boolean loadedBeforeChange = startedMs < held.changedMs() && !held.member().equals(self);
     if (configured != null && (held.replaces(configured) || loadedBeforeChange)) {
-      want(held, to);
       if (reportedAsSuperseded || !held.replaces(configured)) {
-        to.reports().add(new Proposal(Proposal.Type.APPLIES, self, held.alsoReplacing(configured)));
+        reports.put(key, new Proposal(Proposal.Type.APPLIES, self, held.alsoReplacing(configured)));
       }
-    } else {
-      to.superseded().add(held.scope());
-      // The second case arises when the last balancer with the old files leaves the cluster.
-      if (!reportedAsSuperseded || held.supersededOn().containsAll(balancers)) {
-        to.reports().add(new Proposal(Proposal.Type.SUPERSEDED, self, held));
-      }
+      return true;
     }
-  }
-
-  private static void want(OverrideRecord override, Resolution to) {
-    to.wanted()
-        .computeIfAbsent(override.scope(), scope -> new HashMap<>())
-        .put(override.key(), override.occurrences());
+    superseded.computeIfAbsent(key.scope(), scope -> new HashSet<>()).add(key);
+    // The second case arises when the last balancer with the old files leaves the cluster.
+    if (!reportedAsSuperseded || held.supersededOn().containsAll(balancers)) {
+      reports.put(key, new Proposal(Proposal.Type.SUPERSEDED, self, held));
+    }
+    return false;
   }
 
   void encode(Encoder to) {

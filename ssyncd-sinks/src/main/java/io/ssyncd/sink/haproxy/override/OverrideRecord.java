@@ -81,16 +81,23 @@ record OverrideRecord(
     return new OpaqueRecord(recordKey(scope, key), changedMs, Bytes.of(value.toArray()));
   }
 
-  /** Returns the key itself, unless it is too long or empty. It then ends in its hash. */
+  /**
+   * Returns the key itself, unless it is too long or empty. It is then cut or padded, and ends in
+   * its hash.
+   */
   static OpaqueKey recordKey(Scope scope, String key) {
     byte[] bytes = key.getBytes(StandardCharsets.ISO_8859_1);
     if (bytes.length == 0 || bytes.length >= OpaqueKey.MAX_KEY_BYTES) {
-      String start =
-          key.substring(0, Math.min(bytes.length, OpaqueKey.MAX_KEY_BYTES - HASH_DIGITS));
+      int kept = OpaqueKey.MAX_KEY_BYTES - HASH_DIGITS;
+      String start = (key + " ".repeat(kept)).substring(0, kept);
       bytes =
           (start + HexFormat.of().formatHex(sha256(bytes))).getBytes(StandardCharsets.ISO_8859_1);
     }
     return new OpaqueKey(scope, Bytes.of(bytes));
+  }
+
+  static boolean isHashed(OpaqueKey key) {
+    return key.key().length() == OpaqueKey.MAX_KEY_BYTES;
   }
 
   /** Returns whether the change was made to, or has been applied to, these configured values. */

@@ -1,5 +1,6 @@
 package io.ssyncd.sink.haproxy.override;
 
+import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.node.warning.HaproxyWarning;
@@ -8,20 +9,16 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.sink.readiness.Findings;
 import io.ssyncd.source.haproxy.AdminSocket;
 import io.ssyncd.source.haproxy.HaproxyConfig;
-import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -71,6 +68,7 @@ final class OverrideSynchronizer implements AutoCloseable {
   private final StateFiles files;
   private final long openedNanos = System.nanoTime();
   private final OverrideLedger ledger;
+  private final OutdatedKeys outdatedKeys;
 
   /**
    * Stays open between polls, so that a process that a reload has replaced can be read once more.
@@ -82,8 +80,8 @@ final class OverrideSynchronizer implements AutoCloseable {
   /** Identifies the process that {@link #state} describes. */
   private Instant started = Instant.EPOCH;
 
-  /** Whether that process has been seen to stop for a reload. */
-  private boolean sawStop;
+  /** Whether that process was read at its reload; see {@link ServerStateFileFilter}. */
+  private boolean readAtReload;
 
   /** Whether that process has been given its overrides. */
   private boolean written;
@@ -91,15 +89,15 @@ final class OverrideSynchronizer implements AutoCloseable {
   /** Whether the previous run of the daemon has written it, from a replica that may be newer. */
   private boolean writtenBeforeRestart;
 
-  private Map<Scope, String> resolvedDigests = Map.of();
-  private Set<String> resolvedBalancers = Set.of();
-  private boolean resolutionIsOutdated = true;
-  private Set<Scope> superseded = Set.of();
-  private List<Proposal> reports = List.of();
+  /** What all overrides were last evaluated against. */
+  private record Basis(int stateVersion, boolean caughtUp, Set<String> balancers) {}
+
+  private @Nullable Basis basis;
 
   private boolean unsaved;
   private boolean savedPendingChanges;
-  private @Nullable Object savedBaseline;
+  private boolean checkpointIsDue = true;
+  private long checkpoint;
   private @Nullable String saveProblem;
 
   private @Nullable String socketProblem;
@@ -108,21 +106,24 @@ final class OverrideSynchronizer implements AutoCloseable {
   private long changes;
 
   /**
+   * @param outdatedKeys must receive each key that changes in the replica
    * @param wakeUp requests another poll; called on any thread
    */
-  OverrideSynchronizer(OverrideConfig config, ProposalChannel channel, Runnable wakeUp) {
+  OverrideSynchronizer(
+      OverrideConfig config, ProposalChannel channel, OutdatedKeys outdatedKeys, Runnable wakeUp) {
+    this.outdatedKeys = outdatedKeys;
     this.config = config;
     this.channel = channel;
     sender = new ProposalSender(config.kind(), channel, wakeUp);
     files = new StateFiles(config.directory(), config.kind());
-    ledger = new OverrideLedger(config.kind(), channel.member());
+    ledger = new OverrideLedger(config.kind(), channel.member(), outdatedKeys);
     state = newState(null, /* watchedSinceStart= */ false);
     load();
   }
 
   private RuntimeState newState(@Nullable RuntimeState predecessor, boolean watchedSinceStart) {
     return config.kind() == Kind.HAPROXY_SERVER
-        ? new ServerStates(config.selection(), predecessor, sawStop)
+        ? new ServerStates(config.selection(), predecessor, readAtReload)
         : new MapStates(config.selection(), watchedSinceStart);
   }
 
@@ -163,7 +164,7 @@ final class OverrideSynchronizer implements AutoCloseable {
 
   private void onFailure(@Nullable String cause) {
     socketProblem = String.valueOf(cause);
-    resolutionIsOutdated = true;
+    basis = null;
     disconnect();
   }
 
@@ -176,7 +177,7 @@ final class OverrideSynchronizer implements AutoCloseable {
         if (!process.stopping()) {
           return process;
         }
-        sawStop = true;
+        readAtReload = ServerStateFileFilter.isComparable(process);
         read(previous, process, scope -> true);
       } catch (IOException e) {
         log.debug("The connection to HAProxy's admin socket has ended: {}", e.toString());
@@ -193,10 +194,10 @@ final class OverrideSynchronizer implements AutoCloseable {
     if (!process.started().equals(started)) {
       state = newState(state, watchedSinceStart(process));
       started = process.started();
-      sawStop = false;
+      readAtReload = false;
       written = false;
       writtenBeforeRestart = false;
-      resolutionIsOutdated = true;
+      checkpointIsDue = true;
       ledger.onProcessReplaced();
     }
     return process;
@@ -217,16 +218,11 @@ final class OverrideSynchronizer implements AutoCloseable {
         change -> {
           ledger.add(change, channel.state(), nowMs, startedMs);
           changes++;
-          onStateChanged();
+          unsaved = true;
         };
     if (state.read(haproxy, process, force, onChange)) {
-      onStateChanged();
+      unsaved = true;
     }
-  }
-
-  private void onStateChanged() {
-    resolutionIsOutdated = true;
-    unsaved = true;
   }
 
   /** Returns whether HAProxy has all overrides that it accepts. */
@@ -242,54 +238,44 @@ final class OverrideSynchronizer implements AutoCloseable {
       // An operator's change that has not been read yet must not be overwritten.
       read(haproxy, process, outdated::contains);
       if (!outdated.containsAll(resolve(startedMs))) {
-        resolutionIsOutdated = true;
         continue;
       }
       state.planWrite();
-      onStateChanged();
+      unsaved = true;
       save();
       state.write(haproxy);
-      onStateChanged();
+      unsaved = true;
       save();
       read(haproxy, process, outdated::contains);
     }
     return written;
   }
 
-  /** Passes the overrides that apply to {@link #state}. Returns what must be written anew. */
+  /** Passes the overrides that apply to {@link #state}, and returns what must be written. */
   private Set<Scope> resolve(long startedMs) {
-    TableView replica = channel.state();
-    Map<Scope, String> digests = new HashMap<>();
-    replica.counts().keySet().stream()
-        .filter(scope -> scope.kind() == config.kind())
-        .forEach(scope -> digests.put(scope, replica.digest(scope)));
-    Set<String> balancers = channel.balancers();
-    if (!resolutionIsOutdated
-        && digests.equals(resolvedDigests)
-        && balancers.equals(resolvedBalancers)) {
-      return Set.of();
+    Basis now = new Basis(state.version(), channel.isCaughtUp(), channel.balancers());
+    if (!now.equals(basis)) {
+      basis = now;
+      outdatedKeys.addAll();
     }
-    resolutionIsOutdated = false;
-    resolvedDigests = digests;
-    resolvedBalancers = balancers;
-    OverrideLedger.Resolution resolution = ledger.resolve(replica, state, startedMs, balancers);
-    superseded = resolution.superseded();
-    reports = resolution.reports();
-    return state.setWanted(resolution.wanted());
+    ledger.resolve(channel.state(), state, startedMs, now.balancers());
+    return state.findOutdatedScopes();
   }
 
   private void propose() {
-    if (sender.drainDecided(ledger::onDecided)) {
-      onStateChanged();
-    }
+    unsaved |= sender.drainDecided(ledger::onDecided);
     // After a crash, a committed change that was not saved would be found again as a newer one.
     save();
-    List<Proposal> current = resolutionIsOutdated ? List.of() : reports;
-    if (channel.isCaughtUp()
-        && sender.canSend()
-        && (ledger.pendingCount() > 0 || !current.isEmpty())) {
-      sender.send(Stream.concat(ledger.pending().stream(), current.stream()).toList());
+    if (channel.isCaughtUp() && sender.canSend()) {
+      boolean atLimit = channel.state().count(config.kind()) >= NodeConfig.Limits.MAX_RECORDS;
+      sender.send(ledger.listProposals(atLimit));
     }
+  }
+
+  /** Makes the next poll replace the state files, which can hold purged keys. */
+  void requestCheckpoint() {
+    checkpointIsDue = true;
+    unsaved = true;
   }
 
   private void save() {
@@ -297,18 +283,23 @@ final class OverrideSynchronizer implements AutoCloseable {
       return;
     }
     try {
-      if (!state.baselineVersion().equals(savedBaseline)) {
-        Encoder baseline = StateFiles.newContents().putText(started.toString());
-        state.encodeBaseline(baseline);
-        files.write(StateFiles.BASELINE, baseline, /* durable= */ false);
-        savedBaseline = state.baselineVersion();
+      boolean newCheckpoint = checkpointIsDue || state.needsCheckpoint();
+      if (newCheckpoint) {
+        checkpointIsDue = true;
+        Encoder contents = StateFiles.newContents().putLong(++checkpoint);
+        state.encodeCheckpoint(contents);
+        files.write(StateFiles.checkpoint(checkpoint), contents, /* durable= */ false);
       }
       Encoder contents = StateFiles.newContents();
       ledger.encode(contents);
-      state.encode(contents.putText(started.toString()).putBoolean(written));
+      state.encode(contents.putLong(checkpoint).putText(started.toString()).putBoolean(written));
       // A power loss also ends HAProxy, so only the pending changes must survive it.
       files.write(StateFiles.STATE, contents, savedPendingChanges || ledger.pendingCount() > 0);
+      if (newCheckpoint) {
+        files.delete(StateFiles.checkpoint(checkpoint - 1));
+      }
       savedPendingChanges = ledger.pendingCount() > 0;
+      checkpointIsDue = false;
       saveProblem = null;
       unsaved = false;
     } catch (IOException e) {
@@ -321,14 +312,15 @@ final class OverrideSynchronizer implements AutoCloseable {
     if (saved == null) {
       return;
     }
-    Decoder baseline = files.read(StateFiles.BASELINE);
     try {
       ledger.decode(saved);
       savedPendingChanges = ledger.pendingCount() > 0;
+      checkpoint = saved.getLong();
       String process = saved.getText();
       boolean wasWritten = saved.getBoolean();
-      if (baseline != null && baseline.getText().equals(process)) {
-        state.decode(baseline, saved);
+      Decoder large = files.read(StateFiles.checkpoint(checkpoint));
+      if (large != null && large.getLong() == checkpoint) {
+        state.decode(large, saved);
         started = Instant.parse(process);
         written = wasWritten;
         writtenBeforeRestart = wasWritten;
@@ -375,7 +367,10 @@ final class OverrideSynchronizer implements AutoCloseable {
               .formatted(names(failed)),
           Readiness.notReady("HAProxy did not accept a run-time change"));
     }
-    List<Scope> lacking = resolvedDigests.keySet().stream().filter(state::lacks).sorted().toList();
+    List<Scope> lacking =
+        channel.state().counts().keySet().stream()
+            .filter(scope -> scope.kind() == config.kind() && state.lacks(scope))
+            .toList();
     if (!lacking.isEmpty()) {
       failed.addAll(lacking);
       // The leader is the reference, so that a rollout does not move leadership.
@@ -387,7 +382,8 @@ final class OverrideSynchronizer implements AutoCloseable {
               ? Readiness.READY
               : Readiness.notReady("run-time changes do not apply on this balancer"));
     }
-    List<Scope> replaced = superseded.stream().filter(scope -> !state.lacks(scope)).toList();
+    List<Scope> replaced =
+        ledger.supersededScopes().stream().filter(scope -> !state.lacks(scope)).toList();
     if (!replaced.isEmpty()) {
       to.add(
           HaproxyWarning.HAPROXY_OVERRIDES_SUPERSEDED,

@@ -66,6 +66,9 @@ final class ProposalSender implements AutoCloseable {
 
   /** Starts sending. The first failure ends the attempt. */
   void send(List<Proposal> proposals) {
+    if (proposals.isEmpty()) {
+      return;
+    }
     sending = true;
     thread.execute(
         () -> {
@@ -129,6 +132,10 @@ final class ProposalSender implements AutoCloseable {
    * Passes on the proposals whose outcome is in the replica, and returns whether there were any.
    */
   boolean drainDecided(Consumer<Proposal> to) {
+    if (sending) {
+      // Draining in steps would save a long list of pending changes again at each step.
+      return false;
+    }
     boolean any = false;
     for (Proposal next = decided.poll(); next != null; next = decided.poll()) {
       to.accept(next);

@@ -5,8 +5,8 @@ import io.ssyncd.sink.readiness.Findings;
 import io.ssyncd.source.haproxy.AdminSocket;
 import java.io.IOException;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -56,12 +56,17 @@ interface RuntimeState {
   /** Returns whether a failover to this balancer loses the overrides of the scope. */
   boolean lacks(Scope scope);
 
-  /**
-   * Sets the overrides that should apply. All other keys should have their configured values.
-   *
-   * @return the scopes that must be read again and then written
-   */
-  Set<Scope> setWanted(Map<Scope, Map<String, List<Occurrence>>> overrides);
+  /** Returns a number that changes whenever all keys must be passed to {@link #setWanted} again. */
+  int version();
+
+  /** Visits at least the keys that do not have, or should not have, their configured values. */
+  void visitOverriddenKeys(BiConsumer<Scope, String> visitor);
+
+  /** Sets the values that a key should have, or null for the configured ones. */
+  void setWanted(Scope scope, String key, @Nullable List<Occurrence> occurrences);
+
+  /** Returns the scopes that must be read again and then written. */
+  Set<Scope> findOutdatedScopes();
 
   /**
    * Notes what the next {@link #write} will change. If that write is interrupted, its effects are
@@ -79,16 +84,17 @@ interface RuntimeState {
   /** Returns the number of servers or map entries. */
   int size();
 
-  /** Returns a value that changes whenever {@link #encodeBaseline} would write other bytes. */
-  default Object baselineVersion() {
-    return this;
+  /** Returns whether {@link #encode} would write so much that a new checkpoint is cheaper. */
+  default boolean needsCheckpoint() {
+    return false;
   }
 
-  /** Writes the large part of the state, which rarely changes during the life of the process. */
-  default void encodeBaseline(Encoder to) {}
+  /** Writes the large part of the state. */
+  default void encodeCheckpoint(Encoder to) {}
 
+  /** Writes what the last checkpoint lacks. */
   void encode(Encoder to);
 
   /** Replaces this state with a saved one of the same process. */
-  void decode(Decoder baseline, Decoder from);
+  void decode(Decoder checkpoint, Decoder from);
 }

@@ -1,7 +1,6 @@
 package io.ssyncd.sink.haproxy.override;
 
 import io.ssyncd.session.Scope;
-import io.ssyncd.source.haproxy.AdminSocket;
 import io.ssyncd.source.nft.MapGlobs;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -129,9 +128,8 @@ record ServerRow(
     return setting.equals(ServerStates.STATE) ? state() : weight;
   }
 
-  /** Returns whether {@code server-state-file} has restored the state. The age is rounded. */
-  boolean hasStateFromBefore(AdminSocket.ProcessInfo process) {
-    return secondsSinceChange > process.uptime().toSeconds() + 2;
+  String fullName() {
+    return backend + "/" + name;
   }
 
   String state() {

@@ -13,6 +13,8 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BiConsumer;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
@@ -71,10 +73,7 @@ final class ServerStates implements RuntimeState {
 
   private final MapGlobs selection;
 
-  /** The backends that were tracked in the previous process. */
-  private final Set<String> predecessorBackends;
-
-  private final boolean afterReload;
+  private final ServerStateFileFilter stateFile;
 
   /** The selection at the last read, or empty before the first one. */
   private String readSelection = "";
@@ -83,17 +82,20 @@ final class ServerStates implements RuntimeState {
   private Set<String> backends = Set.of();
   private List<ServerRow> rows = List.of();
   private Map<Scope, Map<String, String>> configuredByKey = Map.of();
-  private Map<Scope, Map<String, List<Occurrence>>> wanted = Map.of();
+  private final Map<Scope, Map<String, String>> wanted = new HashMap<>();
+  private int version;
 
   /**
    * @param predecessor the state of the previous process, if it is known
-   * @param afterReload whether ssyncd saw that process stop in an orderly way
+   * @param readAtReload whether its last read is {@linkplain ServerStateFileFilter#isComparable
+   *     comparable}
    */
-  ServerStates(MapGlobs selection, @Nullable RuntimeState predecessor, boolean afterReload) {
+  ServerStates(MapGlobs selection, @Nullable RuntimeState predecessor, boolean readAtReload) {
     this.selection = selection;
-    this.predecessorBackends =
-        predecessor instanceof ServerStates before ? before.backends : Set.of();
-    this.afterReload = afterReload;
+    stateFile =
+        predecessor instanceof ServerStates before
+            ? new ServerStateFileFilter(before.backends, readAtReload ? before.rows : List.of())
+            : new ServerStateFileFilter(Set.of(), List.of());
   }
 
   @Override
@@ -112,22 +114,23 @@ final class ServerStates implements RuntimeState {
         && !rows.isEmpty()
         && IntStream.range(0, rows.size())
             .allMatch(i -> rows.get(i).hasSameSettings(newRows.get(i)))) {
+      rows = newRows;
       return false;
     }
     boolean changed = !newRows.isEmpty() || !settings.isEmpty() || readSelection.isEmpty();
     Map<String, Setting> updated = new LinkedHashMap<>();
     Map<ServerRow, String> identities = ServerRow.identify(newRows);
-    boolean hasStateFile = newRows.stream().anyMatch(row -> row.hasStateFromBefore(process));
+    BiPredicate<ServerRow, String> fromStateFile = stateFile.forFirstRead(newRows, process);
     for (ServerRow row : newRows) {
       boolean firstRead =
           !readSelection.equals(selection.toString()) && !backends.contains(row.backend());
       for (String name : row.replicatedSettings()) {
         String identity = identities.getOrDefault(row, "");
         String key = identity.isEmpty() ? "" : identity + " " + name;
-        Setting setting = settings.get(row.backend() + "/" + row.name() + " " + name);
+        Setting setting = settings.get(row.fullName() + " " + name);
         if (setting == null) {
           setting = newSetting(row, name, key, firstRead);
-          if (firstRead && hasStateFile && mayBeOutdated(row, name, process)) {
+          if (firstRead && fromStateFile.test(row, name)) {
             setting.value = row.valueOf(name);
           }
         }
@@ -137,6 +140,7 @@ final class ServerStates implements RuntimeState {
     }
     rows = newRows;
     settings = updated;
+    version += changed ? 1 : 0;
     readSelection = selection.toString();
     backends = rows.stream().map(ServerRow::backend).collect(Collectors.toSet());
     configuredByKey = new HashMap<>();
@@ -189,18 +193,6 @@ final class ServerStates implements RuntimeState {
     setting.planned = "";
   }
 
-  /**
-   * Returns whether a new process may have taken the value from an outdated {@code
-   * server-state-file}, which must not count as an operator's change. A change of weight leaves no
-   * trace in the row. It is trusted after a reload, because that usually saves the file anew.
-   */
-  private boolean mayBeOutdated(ServerRow row, String name, AdminSocket.ProcessInfo process) {
-    return predecessorBackends.contains(row.backend())
-        && (afterReload
-            ? name.equals(STATE) && row.hasStateFromBefore(process)
-            : row.secondsSinceChange() + 1 >= process.uptime().toSeconds());
-  }
-
   @Override
   public @Nullable List<String> configured(Scope scope, String key) {
     String value = configuredByKey.getOrDefault(scope, Map.of()).get(key);
@@ -223,8 +215,27 @@ final class ServerStates implements RuntimeState {
   }
 
   @Override
-  public Set<Scope> setWanted(Map<Scope, Map<String, List<Occurrence>>> overrides) {
-    wanted = overrides;
+  public int version() {
+    return version;
+  }
+
+  @Override
+  public void visitOverriddenKeys(BiConsumer<Scope, String> visitor) {
+    wanted.forEach((scope, values) -> values.keySet().forEach(key -> visitor.accept(scope, key)));
+  }
+
+  @Override
+  public void setWanted(Scope scope, String key, @Nullable List<Occurrence> occurrences) {
+    Map<String, String> values = wanted.computeIfAbsent(scope, unused -> new HashMap<>());
+    if (occurrences == null || occurrences.isEmpty()) {
+      values.remove(key);
+    } else {
+      values.put(key, occurrences.get(0).value());
+    }
+  }
+
+  @Override
+  public Set<Scope> findOutdatedScopes() {
     settings.values().stream()
         .filter(each -> !wantedValue(each).equals(each.refused))
         .forEach(each -> each.refused = "");
@@ -243,8 +254,9 @@ final class ServerStates implements RuntimeState {
   }
 
   private String wantedValue(Setting setting) {
-    List<Occurrence> override = wanted.getOrDefault(setting.backend, Map.of()).get(setting.key);
-    return override == null || override.isEmpty() ? setting.configured : override.get(0).value();
+    return wanted
+        .getOrDefault(setting.backend, Map.of())
+        .getOrDefault(setting.key, setting.configured);
   }
 
   @Override
@@ -309,10 +321,7 @@ final class ServerStates implements RuntimeState {
           Readiness.READY);
     }
     List<String> agents =
-        rows.stream()
-            .filter(ServerRow::hasAgent)
-            .map(row -> row.backend() + "/" + row.name())
-            .toList();
+        rows.stream().filter(ServerRow::hasAgent).map(ServerRow::fullName).toList();
     if (!agents.isEmpty()) {
       to.add(
           HaproxyWarning.HAPROXY_AGENTS_EXCLUDED,
@@ -353,7 +362,7 @@ final class ServerStates implements RuntimeState {
   }
 
   @Override
-  public void decode(Decoder baseline, Decoder from) {
+  public void decode(Decoder checkpoint, Decoder from) {
     from.forEachItem(
         () -> {
           Setting setting =

@@ -20,7 +20,6 @@ import org.slf4j.LoggerFactory;
  * Not thread-safe.
  */
 final class StateFiles {
-  static final String BASELINE = "baseline";
   static final String STATE = "state";
 
   private static final int VERSION = 1;
@@ -32,6 +31,11 @@ final class StateFiles {
   StateFiles(Path directory, Kind kind) {
     this.directory = directory;
     this.kind = kind;
+  }
+
+  /** Two names alternate, so that a crash never separates the state file from its checkpoint. */
+  static String checkpoint(long number) {
+    return "checkpoint" + Math.floorMod(number, 2);
   }
 
   static Encoder newContents() {
@@ -59,8 +63,8 @@ final class StateFiles {
   }
 
   /**
-   * Replaces a file. A failure deletes the old one, because outdated contents would turn ssyncd's
-   * later writes into operators' changes.
+   * Replaces a file. A failure deletes the state file, because outdated contents would turn
+   * ssyncd's later writes into operators' changes.
    */
   void write(String name, Encoder contents, boolean durable) throws IOException {
     byte[] bytes = contents.toArray();
@@ -75,10 +79,14 @@ final class StateFiles {
       // The interrupt also prevents further writes to HAProxy, so the old file remains valid.
       throw closing;
     } catch (IOException e) {
-      Files.deleteIfExists(path(name + ".tmp"));
-      Files.deleteIfExists(path(name));
+      delete(name + ".tmp");
+      delete(STATE);
       throw e;
     }
+  }
+
+  void delete(String name) throws IOException {
+    Files.deleteIfExists(path(name));
   }
 
   private Path path(String name) {

@@ -8,9 +8,11 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -24,6 +26,9 @@ final class WatchedMap {
 
   /** A map that changes during this many attempts to load a new version is edited in place. */
   private static final int MAX_NEW_VERSIONS = 3;
+
+  /** Up to this many changed keys are saved without a new checkpoint. */
+  private static final int MAX_UNSAVED_KEYS = 1000;
 
   final Scope scope;
   final MapCommands commands;
@@ -47,10 +52,14 @@ final class WatchedMap {
   /** The texts of the entries in which the end of the key is unknown. */
   private final Set<String> uncertainTexts = new HashSet<>();
 
-  private Map<String, List<Occurrence>> wanted = Map.of();
+  /** The keys that may not have their wanted values yet. Empty stands for the file's entries. */
+  private Map<String, Optional<List<Occurrence>>> wanted = new HashMap<>();
 
   /** Whether {@link #entries} reflects {@link #wanted} as far as HAProxy accepts it. */
-  private boolean written;
+  private boolean written = true;
+
+  /** The keys that may have changed since the last checkpoint, or null if one is due. */
+  private @Nullable Set<String> unsavedKeys;
 
   private @Nullable MapWrite plan;
   private int abandonedVersions;
@@ -67,6 +76,13 @@ final class WatchedMap {
 
   int size() {
     return entries.size();
+  }
+
+  /**
+   * Returns whether the next dump can differ from the known entries without an operator's change.
+   */
+  boolean hasUnknownEntries() {
+    return file == null || !plannedKeys.isEmpty();
   }
 
   boolean matches(String output) {
@@ -110,7 +126,7 @@ final class WatchedMap {
                 scope, key, loaded.valuesOf(key), old, each.getValue(), writable, firstRead));
       }
     }
-    written &= changed.isEmpty();
+    onKeysChanged(changed);
     file = loaded;
     entries = after;
     dump = newDump;
@@ -190,24 +206,47 @@ final class WatchedMap {
             || !uncertainTexts.contains(entry.key() + " " + entry.value()));
   }
 
-  /** Returns whether the map must be written. */
-  boolean setWanted(Map<String, List<Occurrence>> overrides) {
-    written &= overrides.equals(wanted);
-    wanted = overrides;
+  Set<String> overriddenKeys() {
+    Set<String> keys = new HashSet<>(wanted.keySet());
+    keys.addAll(file == null ? Set.of() : MapFile.changedKeys(file.entries(), entries));
+    return keys;
+  }
+
+  void setWanted(String key, @Nullable List<Occurrence> occurrences) {
+    wanted.put(key, Optional.ofNullable(occurrences));
+    written = false;
+  }
+
+  boolean isOutdated() {
     if (!written && file != null) {
-      List<MapEntry> merged = file.merge(wanted);
+      List<MapEntry> merged = file.merge(entries, wanted);
       if (CommonEnds.ofText(entries, merged).coversAll(entries, merged)) {
-        entries = merged;
-        written = true;
-        failed = false;
+        onWritten(merged, /* incomplete= */ false);
       }
     }
     return !written && file != null;
   }
 
+  private void onWritten(List<MapEntry> result, boolean incomplete) {
+    onKeysChanged(wanted.keySet());
+    entries = result;
+    written = true;
+    failed = incomplete;
+    // What HAProxy has refused is tried again with the next change.
+    wanted = failed ? wanted : new HashMap<>();
+  }
+
+  private void onKeysChanged(Set<String> keys) {
+    if (unsavedKeys != null && unsavedKeys.size() + keys.size() <= MAX_UNSAVED_KEYS) {
+      unsavedKeys.addAll(keys);
+    } else {
+      unsavedKeys = null;
+    }
+  }
+
   void planWrite() {
     if (!written && file != null && dump != null) {
-      plan = new MapWrite(commands, dump, entries, file.merge(wanted), this::canAdd);
+      plan = new MapWrite(commands, dump, entries, file.merge(entries, wanted), this::canAdd);
       plannedKeys = plan.affectedKeys();
       dump = null;
     }
@@ -224,9 +263,7 @@ final class WatchedMap {
       plannedKeys = Set.of();
       abandonedVersions = result == null ? abandonedVersions + 1 : 0;
       if (result != null) {
-        entries = result;
-        written = true;
-        failed = write.hasFailed();
+        onWritten(result, write.hasFailed());
       }
     }
   }
@@ -236,31 +273,46 @@ final class WatchedMap {
     plan = null;
   }
 
-  void encodeBaseline(Encoder to) {
+  boolean needsCheckpoint() {
+    return unsavedKeys == null;
+  }
+
+  void encodeCheckpoint(Encoder to) {
     to.putName(baselineProblem)
         .putAll(
             Objects.requireNonNull(file).entries(),
             each -> to.putText(each.key()).putText(each.value()));
+    encodeKeys(MapFile.changedKeys(file.entries(), entries), to);
+    unsavedKeys = new HashSet<>();
   }
 
-  void decodeBaseline(Decoder from) {
+  void decodeCheckpoint(Decoder from) {
     baselineProblem = from.getName();
     file = new MapFile(from.getAll(() -> MapEntry.unplaced(from.getText(), from.getText())));
+    entries = file.entries();
+    decodeKeys(from);
   }
 
   void encode(Encoder to) {
-    MapFile loaded = Objects.requireNonNull(file);
-    to.putAll(
-        loaded.occurrences(entries, MapFile.changedKeys(loaded.entries(), entries)).entrySet(),
-        each -> Occurrence.encode(each.getValue(), to.putText(each.getKey())));
+    encodeKeys(Objects.requireNonNull(unsavedKeys), to);
     to.putAll(plannedKeys, to::putText).putAll(uncertainTexts, to::putText);
   }
 
   void decode(Decoder from) {
-    Map<String, List<Occurrence>> differences = new HashMap<>();
-    from.forEachItem(() -> differences.put(from.getText(), Occurrence.decode(from)));
-    entries = Objects.requireNonNull(file).merge(differences);
+    decodeKeys(from);
     plannedKeys = Set.copyOf(from.getAll(from::getText));
     uncertainTexts.addAll(from.getAll(from::getText));
+  }
+
+  private void encodeKeys(Set<String> keys, Encoder to) {
+    to.putAll(
+        Objects.requireNonNull(file).occurrences(entries, keys).entrySet(),
+        each -> Occurrence.encode(each.getValue(), to.putText(each.getKey())));
+  }
+
+  private void decodeKeys(Decoder from) {
+    Map<String, Optional<List<Occurrence>>> saved = new LinkedHashMap<>();
+    from.forEachItem(() -> saved.put(from.getText(), Optional.of(Occurrence.decode(from))));
+    entries = Objects.requireNonNull(file).merge(entries, saved);
   }
 }

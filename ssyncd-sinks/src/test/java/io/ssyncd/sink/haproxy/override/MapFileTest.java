@@ -6,8 +6,10 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -22,6 +24,13 @@ class MapFileTest {
 
   private static Map<String, List<Occurrence>> differences(MapFile file, List<MapEntry> entries) {
     return file.occurrences(entries, MapFile.changedKeys(file.entries(), entries));
+  }
+
+  private static List<MapEntry> merge(MapFile file, Map<String, List<Occurrence>> overrides) {
+    return file.merge(
+        file.entries(),
+        overrides.entrySet().stream()
+            .collect(Collectors.toMap(Map.Entry::getKey, each -> Optional.of(each.getValue()))));
   }
 
   @Test
@@ -50,9 +59,9 @@ class MapFileTest {
     MapFile file = new MapFile(list("a 1", "^/ default"));
     var overrides =
         differences(file, file.place(file.entries(), list("a 1", "^/new x", "^/ default")));
-    assertThat(texts(new MapFile(list("z 0", "y 0", "^/ other", "a 1")).merge(overrides)))
+    assertThat(texts(merge(new MapFile(list("z 0", "y 0", "^/ other", "a 1")), overrides)))
         .containsExactly("z 0", "y 0", "^/new x", "^/ other", "a 1");
-    assertThat(texts(new MapFile(list("a 1", "b 2")).merge(overrides)))
+    assertThat(texts(merge(new MapFile(list("a 1", "b 2")), overrides)))
         .containsExactly("a 1", "b 2", "^/new x");
   }
 
@@ -72,7 +81,7 @@ class MapFileTest {
       List<MapEntry> next = new ArrayList<>(entries);
       next.add(1, MapEntry.unplaced("k" + i, "1"));
       entries = file.place(entries, next);
-      assertThat(texts(file.merge(differences(file, entries)))).isEqualTo(texts(next));
+      assertThat(texts(merge(file, differences(file, entries)))).isEqualTo(texts(next));
     }
   }
 
@@ -104,7 +113,7 @@ class MapFileTest {
             .entrySet()
             .removeIf(
                 each -> Occurrence.areAsConfigured(each.getValue(), file.valuesOf(each.getKey())));
-        entries = file.merge(replicated);
+        entries = merge(file, replicated);
         assertThat(texts(entries)).as("-Dssyncd.seed=%d", seed).isEqualTo(texts(next));
       }
     }

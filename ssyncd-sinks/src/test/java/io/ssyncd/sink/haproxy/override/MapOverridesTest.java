@@ -107,6 +107,8 @@ class MapOverridesTest extends OverrideFixture {
     assertBoth(agents);
 
     cluster.offer(new Mutation.ClearScope(new Scope(kind(), hosts.toString())));
+    one.outdatedKeys.addAll();
+    two.outdatedKeys.addAll();
     assertBoth(hosts, "a 1", "lone ", "b two words", "b shadowed");
   }
 
@@ -163,6 +165,10 @@ class MapOverridesTest extends OverrideFixture {
     assertThat(show(two, agents)).endsWith(texts.toArray(String[]::new));
     run(two, "del", patterns, "^/a b$");
     run(two, "del", patterns, "^/x");
+    for (String text : texts) {
+      run(two, "del", agents, text);
+    }
+    assertBoth(agents, "bad bot");
     assertBoth(patterns, "^/api api", "^/ default");
     assertThat(one.warnings() + two.warnings()).isEmpty();
   }

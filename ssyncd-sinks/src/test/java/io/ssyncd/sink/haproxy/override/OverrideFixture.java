@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.nft.MapGlobs;
@@ -17,10 +18,10 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ThrowingRunnable;
@@ -32,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 abstract class OverrideFixture {
   final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
   private final ProposalArbiter arbiter = new ProposalArbiter();
-  private final List<Balancer> balancers = new ArrayList<>();
+  private final List<Balancer> balancers = new CopyOnWriteArrayList<>();
 
   @TempDir Path directory;
   Balancer one;
@@ -50,6 +51,7 @@ abstract class OverrideFixture {
     volatile boolean caughtUp = true;
     volatile TableView replica = cluster.table();
     List<String> selection = List.of("*");
+    final OutdatedKeys outdatedKeys = new OutdatedKeys();
     OverrideSynchronizer daemon;
     OverrideSynchronizer.Status status;
 
@@ -70,6 +72,7 @@ abstract class OverrideFixture {
                   new MapGlobs(selection),
                   directory.resolve(name + "-data")),
               this,
+              outdatedKeys,
               () -> {});
     }
 
@@ -149,6 +152,7 @@ abstract class OverrideFixture {
                   System.currentTimeMillis());
           if (decision != null) {
             cluster.offer(decision);
+            balancers.forEach(each -> each.outdatedKeys.add((OpaqueKey) record.key()));
           }
         }
       }
