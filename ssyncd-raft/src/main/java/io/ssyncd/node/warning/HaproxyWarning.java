@@ -218,14 +218,16 @@ public enum HaproxyWarning implements WarningType {
           + " balancers, and survives reloads and restarts.",
       "When the work is done, set the servers to `ready` on any balancer, or run `ssyncdctl"
           + " overrides reset BACKEND/SERVER`."),
-  HAPROXY_AGENTS_EXCLUDED(
+  HAPROXY_SERVERS_EXCLUDED(
       Severity.NOTICE,
       WarningPrivacy.PUBLIC,
-      "Servers with an agent check are not replicated",
-      "Change such a server through its agent, or on every balancer.",
-      "An agent sets the same state and weight as an operator, so ssyncd leaves these servers"
-          + " alone.",
-      "Let the agent report `maint` or `drain`, or send the command to every balancer."),
+      "The states of some servers are not replicated",
+      "Change such a server on every balancer, or through its agent.",
+      "ssyncd leaves a server with an agent check alone, because an agent looks like an operator."
+          + " It also leaves a `disabled` server alone once `set server addr` has changed it,"
+          + " because addresses are not replicated.",
+      "Send commands for these servers to every balancer, or let the agent report `maint` or"
+          + " `drain`."),
   HAPROXY_OVERRIDES_SUPERSEDED(
       Severity.NOTICE,
       WarningPrivacy.PUBLIC,

@@ -4,7 +4,8 @@ import java.util.List;
 
 /**
  * One value of a key, and its position in a map. The position refers to the file's keys, so that it
- * survives edits of the file. A server's setting has exactly one occurrence.
+ * survives edits of the file. A server's setting has exactly one occurrence, whose anchor is empty,
+ * or the address at which a disabled server was enabled.
  *
  * @param value empty for an ACL
  * @param anchor the key of the file's entry that this one precedes; empty for the end of the map,
@@ -15,10 +16,6 @@ import java.util.List;
 record Occurrence(String value, String anchor, int duplicate, long rank) {
   /** The rank of an entry that stands where the file has it. */
   static final long IN_FILE = Long.MAX_VALUE;
-
-  static List<Occurrence> ofSetting(String value) {
-    return List.of(new Occurrence(value, "", 0, IN_FILE));
-  }
 
   static List<String> valuesOf(List<Occurrence> occurrences) {
     return occurrences.stream().map(Occurrence::value).toList();

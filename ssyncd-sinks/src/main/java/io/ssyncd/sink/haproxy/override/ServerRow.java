@@ -119,13 +119,13 @@ record ServerRow(
     return hasAgent
         ? List.of()
         : hasSrvRecord
-            ? List.of(ServerStates.STATE)
-            : List.of(ServerStates.STATE, ServerStates.WEIGHT);
+            ? List.of(ServerSetting.STATE)
+            : List.of(ServerSetting.STATE, ServerSetting.WEIGHT);
   }
 
   /** Returns the argument of {@code set server} for the state or the weight. */
   String valueOf(String setting) {
-    return setting.equals(ServerStates.STATE) ? state() : weight;
+    return setting.equals(ServerSetting.STATE) ? state() : weight;
   }
 
   String fullName() {

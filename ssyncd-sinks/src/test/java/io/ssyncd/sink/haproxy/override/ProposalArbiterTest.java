@@ -21,7 +21,7 @@ class ProposalArbiterTest {
         "a weight",
         member,
         changedMs,
-        Occurrence.ofSetting(value),
+        List.of(new Occurrence(value, "", 0, Occurrence.IN_FILE)),
         List.of("1"),
         List.of(),
         List.of());

@@ -70,7 +70,7 @@ class ServerOverridesTest extends OverrideFixture {
     settle();
     assertThat(List.of(show(one, "agent"), show(two, "agent")))
         .containsExactly("maint 1", "ready 1");
-    assertThat(two.warnings()).contains("haproxy-agents-excluded", "shop/agent");
+    assertThat(two.warnings()).contains("haproxy-servers-excluded", "shop/agent");
   }
 
   @Test
@@ -88,6 +88,37 @@ class ServerOverridesTest extends OverrideFixture {
     settle();
     assertThat(List.of(show(one, "slot1"), show(two, "slot2")))
         .containsExactly("maint 1", "ready 1");
+  }
+
+  @Test
+  void slotsThatShareAnAddressAfterAReloadFollowItsOverride() throws Exception {
+    one.haproxy.command("set server shop/slot2 addr 127.0.0.3");
+    settle();
+    one.run("disable server shop/slot1");
+    settle();
+    assertThat(List.of(show(one, "slot2"), show(two, "slot1"), show(two, "slot2")))
+        .containsExactly("ready 1", "maint 1", "maint 1");
+  }
+
+  @Test
+  void aPlaceholderIsNeverEnabledWithoutItsAddress() throws Exception {
+    String spares = BACKEND + "  server-template spare 2 127.0.0.9:9 disabled";
+    one.haproxy.configure(spares + "\n  server other 127.0.0.5:9 disabled");
+    two.haproxy.configure(spares + "\n  server other 127.0.0.9:9 disabled");
+    one.reload();
+    two.reload();
+    one.haproxy.command("set server shop/spare1 addr 127.0.0.2; enable server shop/spare1");
+    one.run("enable server shop/spare2");
+    assertBoth("spare2", "ready 1");
+    assertThat(List.of(show(one, "spare1"), show(two, "spare1")))
+        .containsExactly("ready 1", "maint 1");
+    assertThat(one.warnings()).contains("shop/spare1 (address set at run time)");
+    assertThat(two.isReady()).isTrue();
+
+    one.run("enable server shop/other");
+    settle();
+    assertThat(show(two, "other")).isEqualTo("maint 1");
+    assertThat(two.isReady()).isFalse();
   }
 
   @Test

@@ -21,7 +21,7 @@ class ServerStateFileFilterTest {
     ServerRow inMaintenance = row("a", 1, 0);
     return new ServerStateFileFilter(Set.of("shop"), List.of(row("a", 0, 50), row("b", 0, 900)))
         .forFirstRead(List.of(inMaintenance, row("b", 0, ageOfOtherServer)), NEW)
-        .test(inMaintenance, ServerStates.STATE);
+        .test(inMaintenance, ServerSetting.STATE);
   }
 
   @Test
