@@ -115,8 +115,9 @@ class RandomOverridesTest {
   // Each wait has its own timeout.
   @Timeout(value = 1, unit = TimeUnit.DAYS)
   void balancersConvergeAndKeepEveryChange() {
+    List<Step> all = List.of(Step.values());
     List<Step> weighted = new ArrayList<>();
-    for (Step step : Step.values()) {
+    for (Step step : all) {
       weighted.addAll(Collections.nCopies(step.percent, step));
     }
     Map<Step, Integer> counts = new EnumMap<>(Step.class);
@@ -126,7 +127,7 @@ class RandomOverridesTest {
       // With a seed for each round, a difference in timing does not alter the later rounds' steps.
       random.setSeed(seeds.nextLong());
       List<Step> steps = new ArrayList<>();
-      steps.add(round < Step.values().length ? Step.values()[round] : operator.pick(weighted));
+      steps.add(round < all.size() ? all.get(round) : operator.pick(weighted));
       for (int more = random.nextInt(3); more > 0; more--) {
         steps.add(operator.pick(weighted));
       }
