@@ -336,9 +336,9 @@ public final class SyncNode implements AutoCloseable {
    * @return the number of matching overrides in each backend or file
    * @throws LogUnavailableException if the outcome is unknown; repeat the reset
    */
-  public SortedMap<Scope, Integer> resetOverrides(Predicate<SessionKey> keyFilter, boolean dryRun)
+  public SortedMap<Scope, Integer> resetOverrides(Predicate<SessionRecord> filter, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
-    return requireStartedComponents().overrides.reset(keyFilter, dryRun);
+    return requireStartedComponents().overrides.reset(filter, dryRun);
   }
 
   /**

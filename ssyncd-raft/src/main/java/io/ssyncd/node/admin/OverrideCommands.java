@@ -7,7 +7,6 @@ import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
-import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
@@ -51,7 +50,7 @@ public final class OverrideCommands {
   }
 
   /** See {@code SyncNode.resetOverrides}. */
-  public SortedMap<Scope, Integer> reset(Predicate<SessionKey> keyFilter, boolean dryRun)
+  public SortedMap<Scope, Integer> reset(Predicate<SessionRecord> filter, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
     commitLocalChanges();
     proposer.awaitReadBarrier();
@@ -60,7 +59,7 @@ public final class OverrideCommands {
     for (Scope scope : table.counts().keySet()) {
       if (scope.kind().isOverride()) {
         for (SessionRecord record : table.records(scope)) {
-          if (keyFilter.test(record.key())) {
+          if (filter.test(record)) {
             deletes.add(new Mutation.Delete(record.key()));
             counts.merge(scope, 1, Integer::sum);
           }

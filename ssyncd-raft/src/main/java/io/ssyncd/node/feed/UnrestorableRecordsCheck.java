@@ -126,6 +126,9 @@ public final class UnrestorableRecordsCheck {
     if (table.stoppedFeeds().contains(feed)) {
       return "whose replication is stopped";
     }
+    if (feed.kind().isOverride() && promotionKinds.contains(feed.kind())) {
+      return "which this member's settings do not select (ssyncdctl overrides reset removes them)";
+    }
     return promotionKinds.contains(feed.kind())
         ? "which is not configured on this host"
         : "which the promotion.write setting excludes";

@@ -248,13 +248,22 @@ public enum HaproxyWarning implements WarningType {
           + " or file. The member is not ready.",
       "Correct the cause that the message names, or remove the change with `ssyncdctl overrides"
           + " reset`."),
+  HAPROXY_SELECTION_UNMATCHED(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A selected backend or file does not exist",
+      "Correct haproxy.server-states or haproxy.maps, and run ssyncdctl reload.",
+      "A name in `haproxy.server-states` or `haproxy.maps` matches nothing that HAProxy has loaded,"
+          + " so the run-time changes that it was meant for are not replicated.",
+      "Write each backend as in `haproxy.cfg`, and each file as `show map` or `show acl` prints"
+          + " it."),
   HAPROXY_OVERRIDES_UNREPLICATED(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "Run-time changes of this balancer are not replicated",
-      "Correct the cause that the message names.",
+      "Restore the quorum, or see the limits in the guide to run-time changes.",
       "A change is in force on this balancer only. It waits for a quorum, or cannot be written"
-          + " safely. The warning also appears if a pattern selects nothing, a map exceeds the"
+          + " safely. The warning also appears if a map exceeds the"
           + " limits or was edited before ssyncd could read it, or the state file cannot be saved.",
       "Correct the cause that the message names. See"
           + " [Run-time changes](../guides/haproxy-runtime.md#limits)."),

@@ -36,16 +36,13 @@ public final class OverrideHandlers {
   private void handleList(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
-    Predicate<SessionKey> filter = parseFilter(request, redactor);
+    Predicate<SessionRecord> filter = selectRecords(request, redactor);
     node.commitLocalOverrides();
     ObjectNode result = LocalReplicaRead.begin(node);
     boolean found = false;
     for (Scope scope : node.table().counts().keySet()) {
       if (scope.kind().isOverride()) {
-        List<SessionRecord> records =
-            node.table().records(scope).stream()
-                .filter(record -> filter.test(record.key()))
-                .toList();
+        List<SessionRecord> records = node.table().records(scope).stream().filter(filter).toList();
         for (SessionRecord record : RecordDisplayOrder.sortForDisplay(records, redactor)) {
           reply.sendItem(redactor.recordToJson(record));
           found = true;
@@ -66,12 +63,43 @@ public final class OverrideHandlers {
     }
     boolean dryRun = request.path("dryRun").asBoolean();
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
-    Map<Scope, Integer> counts = node.resetOverrides(parseFilter(request, redactor), dryRun);
+    if (request.path("targets").size() > 1) {
+      // In "reset FILE KEY", the key would be taken for a target, and the whole file be reset.
+      node.commitLocalOverrides();
+      for (int i = 0; i < request.path("targets").size(); i++) {
+        if (!hasOverrides(request.path("targets").path(i).asText(), redactor)) {
+          reply.sendError(
+              ExitCode.NOT_FOUND,
+              "target %d has no overrides, so nothing was reset. To select one key of a map, use --key"
+                  .formatted(i + 1));
+          return;
+        }
+      }
+    }
+    Map<Scope, Integer> counts = node.resetOverrides(selectRecords(request, redactor), dryRun);
     ObjectNode result = JsonNodeFactory.instance.objectNode().put("version", 1);
     PurgeHandler.putRecordCounts(result.put("result", dryRun ? "dry-run" : "done"), counts);
     reply.sendResult(
         FindAndHistoryHandlers.exitCodeForSearchResult(counts.keySet(), redactor),
         redactor.withSecretsSkippedFlag(result));
+  }
+
+  private boolean hasOverrides(String target, SecretRedactor redactor) {
+    return node.table().counts().keySet().stream()
+        .filter(scope -> scope.kind().isOverride() && target.startsWith(scope.name()))
+        .flatMap(scope -> node.table().records(scope).stream())
+        .anyMatch(record -> isInTarget(record.key(), target, redactor));
+  }
+
+  /**
+   * A reverted override differs from no balancer's files, and only waits for their confirmation.
+   */
+  private static Predicate<SessionRecord> selectRecords(
+      ObjectNode request, SecretRedactor redactor) {
+    Predicate<SessionKey> filter = parseFilter(request, redactor);
+    return record ->
+        filter.test(record.key())
+            && !redactor.valuesToJson(record).path("change").asText().equals("reverted");
   }
 
   /** The key is tested last, so that only the selected maps can count as skipped secrets. */

@@ -248,9 +248,11 @@ final class MapStates implements RuntimeState {
         selection.findGlobsMatchingNoMap(
             maps.keySet().stream().map(Scope::name).collect(Collectors.toSet()));
     if (!unmatched.isEmpty()) {
-      problems.add(
+      to.add(
+          HaproxyWarning.HAPROXY_SELECTION_UNMATCHED,
           "haproxy.maps lists %s, but HAProxy has loaded no such file. Write each name as HAProxy's \"show map\" or \"show acl\" prints it."
-              .formatted(Findings.list(unmatched)));
+              .formatted(Findings.list(unmatched)),
+          Readiness.READY);
     }
     if (!oversized.isEmpty()) {
       problems.add(

@@ -77,10 +77,14 @@ public final class OverrideEndpoints implements EndpointFactory {
     }
     List<String> values = Occurrence.valuesOf(override.occurrences());
     List<String> configured = override.configured();
-    String change =
-        values.isEmpty()
-            ? "deleted"
-            : configured.isEmpty() ? "added" : values.equals(configured) ? "moved" : "changed";
+    String change;
+    if (override.isReversion() && override.alsoReplaces().isEmpty()) {
+      change = "reverted";
+    } else if (values.isEmpty() || configured.isEmpty()) {
+      change = values.isEmpty() ? "deleted" : "added";
+    } else {
+      change = values.equals(configured) && !override.isReversion() ? "moved" : "changed";
+    }
     String summary =
         kind.hasSecretContents()
             ? change
@@ -91,7 +95,7 @@ public final class OverrideEndpoints implements EndpointFactory {
         "value", join(values),
         "configured", join(configured),
         "member", override.member(),
-        "supersededOn", String.join(", ", override.supersededOn()),
+        "supersededOn", override.isReversion() ? "" : String.join(", ", override.supersededOn()),
         "usedMs", record.usedMs());
   }
 

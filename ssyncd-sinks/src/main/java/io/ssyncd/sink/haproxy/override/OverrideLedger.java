@@ -70,16 +70,13 @@ final class OverrideLedger {
           Math.max(
               nowMs, 1 + (held == null ? replica.droppedAtMs(key).orElse(0) : held.changedMs()));
     }
-    Proposal.Type type = Proposal.Type.CHANGE;
     if (earlier != null) {
       changedMs = Math.max(changedMs, earlier.override().changedMs() + 1);
-      type = earlier.type() == type ? type : Proposal.Type.CHANGE_AFTER_RESET;
     }
+    boolean reverted = Occurrence.areAsConfigured(change.after(), change.configured());
     Proposal proposal =
         new Proposal(
-            Occurrence.areAsConfigured(change.after(), change.configured())
-                ? Proposal.Type.RESET
-                : type,
+            Proposal.Type.CHANGE,
             self,
             new OverrideRecord(
                 change.scope(),
@@ -89,19 +86,18 @@ final class OverrideLedger {
                 change.after(),
                 change.configured(),
                 List.of(),
-                List.of()));
+                reverted ? List.of(self) : List.of()));
     localOnly.remove(key);
     if (change.writable()
         && proposal.encode(new Encoder()).toArray().length <= Proposal.MAX_BYTES) {
       pending.put(key, proposal);
-    } else if (proposal.type() != Proposal.Type.RESET) {
+    } else if (!reverted) {
       localOnly.put(key, proposal);
     } else if (held != null || earlier != null) {
-      // A reset needs no values, so it fits even if the file's do not.
       pending.put(
           key,
           new Proposal(
-              Proposal.Type.RESET,
+              Proposal.Type.DELETE,
               self,
               new OverrideRecord(
                   change.scope(),
@@ -141,15 +137,15 @@ final class OverrideLedger {
     outdated.addAll();
   }
 
-  /**
-   * Returns what must be proposed, in order. At the record limit, resets come first to make room.
-   */
+  /** Returns what must be proposed, in order. At the record limit, what makes room comes first. */
   List<Proposal> listProposals(boolean atLimit) {
     List<Proposal> all = new ArrayList<>(pending.values());
-    if (atLimit) {
-      all.sort(Comparator.comparing(each -> each.type() != Proposal.Type.RESET));
-    }
     all.addAll(reports.values());
+    if (atLimit) {
+      all.sort(
+          Comparator.comparing(
+              each -> each.type() == Proposal.Type.CHANGE && !each.override().isReversion()));
+    }
     return all;
   }
 
@@ -190,11 +186,12 @@ final class OverrideLedger {
           local != null ? local.override() : OverrideRecord.of(replica.get(key));
       String text = override == null ? key.key().latin1() : override.key();
       boolean applies;
-      if (override == null || state.isTemporarilyAbsent(key.scope(), text)) {
+      if (override == null
+          || (state.isTemporarilyAbsent(key.scope(), text) && !override.isReversion())) {
         applies = false;
       } else if (local != null) {
         applies =
-            local.type() != Proposal.Type.RESET
+            !override.isReversion()
                 && override.configured().equals(state.configured(key.scope(), text));
       } else {
         applies =
@@ -237,13 +234,17 @@ final class OverrideLedger {
       Set<String> balancers) {
     boolean reportedAsSuperseded = held.supersededOn().contains(self);
     boolean loadedBeforeChange = startedMs < held.changedMs() && !held.member().equals(self);
-    if (configured != null && (held.replaces(configured) || loadedBeforeChange)) {
+    boolean redundant =
+        configured != null && Occurrence.areAsConfigured(held.occurrences(), configured);
+    if (configured != null && !redundant && (held.replaces(configured) || loadedBeforeChange)) {
       if (reportedAsSuperseded || !held.replaces(configured)) {
         reports.put(key, new Proposal(Proposal.Type.APPLIES, self, held.alsoReplacing(configured)));
       }
       return true;
     }
-    superseded.computeIfAbsent(key.scope(), scope -> new HashSet<>()).add(key);
+    if (!redundant && !held.isReversion()) {
+      superseded.computeIfAbsent(key.scope(), scope -> new HashSet<>()).add(key);
+    }
     // The second case arises when the last balancer with the old files leaves the cluster.
     if (!reportedAsSuperseded || held.supersededOn().containsAll(balancers)) {
       reports.put(key, new Proposal(Proposal.Type.SUPERSEDED, self, held));

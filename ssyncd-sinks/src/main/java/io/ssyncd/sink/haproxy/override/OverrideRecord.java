@@ -26,7 +26,8 @@ import org.jspecify.annotations.Nullable;
  * @param occurrences the values that apply; empty if the key was deleted
  * @param configured the values that the files of that member had
  * @param alsoReplaces the hashes of other values that balancers had configured at that time
- * @param supersededOn the balancers that have loaded other values since, or lack the key
+ * @param supersededOn the balancers that do not need it, because they have loaded other values
+ *     since, have these values in their files, or lack the key
  */
 record OverrideRecord(
     Scope scope,
@@ -94,6 +95,15 @@ record OverrideRecord(
           (start + HexFormat.of().formatHex(sha256(bytes))).getBytes(StandardCharsets.ISO_8859_1);
     }
     return new OpaqueKey(scope, Bytes.of(bytes));
+  }
+
+  /**
+   * Returns whether the operator has restored the configured values. Such a record lasts until all
+   * balancers have confirmed that their files agree. It reaches a balancer with other files, and
+   * defeats the older change of one that is cut off.
+   */
+  boolean isReversion() {
+    return Occurrence.areAsConfigured(occurrences, configured);
   }
 
   static boolean isHashed(OpaqueKey key) {

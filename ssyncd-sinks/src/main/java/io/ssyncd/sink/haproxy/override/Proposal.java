@@ -15,15 +15,13 @@ record Proposal(Type type, String sender, OverrideRecord override) {
 
   /** The ordinals are sent and stored, so only append constants. */
   enum Type {
-    /** An operator has returned the key to its configured values. */
-    RESET,
-    /** An operator has changed the key. */
+    /** An operator has changed the key, possibly back to its configured values. */
     CHANGE,
-    /** Like {@link #CHANGE}, but follows the sender's own reset, which may commit at any time. */
-    CHANGE_AFTER_RESET,
+    /** An operator has restored configured values that no record can hold. */
+    DELETE,
     /** The override applies to the sender's configured values. */
     APPLIES,
-    /** The sender's files have superseded the override. */
+    /** The sender's files have superseded the override, or have the same values. */
     SUPERSEDED
   }
 

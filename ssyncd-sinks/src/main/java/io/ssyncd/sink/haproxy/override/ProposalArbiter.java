@@ -1,14 +1,11 @@
 package io.ssyncd.sink.haproxy.override;
 
 import io.ssyncd.session.Mutation;
-import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -19,17 +16,7 @@ import org.slf4j.LoggerFactory;
  * cannot undo what has happened since. Confined to the ingest thread.
  */
 final class ProposalArbiter {
-  private static final int MAX_RESETS = 65_536;
-
-  /** A deletion that entered the log within this time of a reset's decision is that reset. */
-  private static final long COMMIT_DELAY_MS = 1000;
-
   private static final Logger log = LoggerFactory.getLogger(ProposalArbiter.class);
-
-  private record Reset(long changedMs, long decidedMs) {}
-
-  /** The latest resets. The log shows when they were committed, which can be much later. */
-  private final Map<OpaqueKey, Reset> resets = new LinkedHashMap<>();
 
   private long loggedMs;
 
@@ -44,7 +31,7 @@ final class ProposalArbiter {
       Proposal proposal = Proposal.of(encoded);
       return switch (proposal.type()) {
         case APPLIES, SUPERSEDED -> decideReport(proposal, OverrideRecord.of(held), balancers);
-        case RESET, CHANGE, CHANGE_AFTER_RESET -> decideChange(proposal, held, state, nowMs);
+        case CHANGE, DELETE -> decideChange(proposal, held, state, nowMs);
       };
     } catch (IllegalArgumentException e) {
       log.warn("Ignoring an unreadable change to {}: {}", encoded.key().scope(), e.getMessage());
@@ -55,10 +42,9 @@ final class ProposalArbiter {
   private @Nullable Mutation decideChange(
       Proposal proposal, @Nullable SessionRecord held, TableView state, long nowMs) {
     OverrideRecord override = proposal.override();
-    OpaqueKey key = proposal.key();
-    if (override.changedMs() < (held == null ? findDeletionTime(proposal, state) : held.usedMs())) {
-      if (Math.abs(nowMs - loggedMs) >= 1000
-          && (held != null || proposal.type() != Proposal.Type.RESET)) {
+    long lastChangeMs = held == null ? state.droppedAtMs(proposal.key()).orElse(0) : held.usedMs();
+    if (override.changedMs() < lastChangeMs) {
+      if (Math.abs(nowMs - loggedMs) >= 1000) {
         loggedMs = nowMs;
         log.info(
             "A run-time change of {} to {} is discarded, because a later one exists.",
@@ -67,26 +53,9 @@ final class ProposalArbiter {
       }
       return null;
     }
-    resets.remove(key);
-    if (proposal.type() != Proposal.Type.RESET) {
-      return new Mutation.Put(override.toRecord());
-    }
-    resets.put(key, new Reset(override.changedMs(), nowMs));
-    if (resets.size() > MAX_RESETS) {
-      resets.remove(resets.keySet().iterator().next());
-    }
-    return held == null ? null : new Mutation.Delete(key);
-  }
-
-  /** Returns when the key last returned to its configured values, or 0 if that is unknown. */
-  private long findDeletionTime(Proposal proposal, TableView state) {
-    long committedMs = state.droppedAtMs(proposal.key()).orElse(0);
-    Reset reset = resets.get(proposal.key());
-    if (reset != null) {
-      return committedMs <= reset.decidedMs() + COMMIT_DELAY_MS ? reset.changedMs() : committedMs;
-    }
-    // An earlier leader may have committed the sender's own reset after the sender's next change.
-    return proposal.type() == Proposal.Type.CHANGE_AFTER_RESET ? 0 : committedMs;
+    return proposal.type() == Proposal.Type.CHANGE
+        ? new Mutation.Put(override.toRecord())
+        : new Mutation.Delete(proposal.key());
   }
 
   /** The record stays while any balancer runs with the old files, or is not heard from. */

@@ -222,7 +222,7 @@ final class ServerStates implements RuntimeState {
     List<String> unmatched = selection.findGlobsMatchingNoMap(backends);
     if (!unmatched.isEmpty()) {
       to.add(
-          HaproxyWarning.HAPROXY_OVERRIDES_UNREPLICATED,
+          HaproxyWarning.HAPROXY_SELECTION_UNMATCHED,
           "haproxy.server-states lists %s, but HAProxy has no such backend with servers."
               .formatted(Findings.list(unmatched)),
           Readiness.READY);

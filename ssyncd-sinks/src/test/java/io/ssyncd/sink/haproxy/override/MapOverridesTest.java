@@ -233,6 +233,19 @@ class MapOverridesTest extends OverrideFixture {
   }
 
   @Test
+  void aDeletionReachesABalancerThatHasLoadedTheEntryFromItsFile() throws Exception {
+    run(one, "add", agents, "worse");
+    settle();
+    Files.writeString(agents, "bad bot\nworse\n");
+    two.reload();
+    run(one, "del", agents, "worse");
+    Files.writeString(agents, "bad bot\n");
+    assertBoth(agents, "bad bot");
+    two.reload();
+    eventually(() -> assertThat(overrideCount()).isZero());
+  }
+
+  @Test
   void aRestartedDaemonRemembersTheFileThatHaproxyLoaded() throws Exception {
     run(one, "add", patterns, "x", "1");
     settle();

@@ -46,31 +46,13 @@ class ProposalArbiterTest {
   }
 
   @Test
-  void aResetCountsFromWhenItWasFoundAndNotFromItsCommit() {
-    assertThat(decide(Proposal.Type.RESET, weight("one", "1", 100), weight("one", "7", 50), 0))
-        .isInstanceOf(Mutation.Delete.class);
-    assertThat(decide(Proposal.Type.CHANGE_AFTER_RESET, weight("two", "3", 99), null, 5001))
-        .isNull();
-    // An operator's command has deleted the record again since.
-    assertThat(decide(Proposal.Type.CHANGE, weight("two", "3", 200), null, 9000)).isNull();
-    assertThat(decide(Proposal.Type.CHANGE, weight("two", "3", 200), null, 5001))
-        .isInstanceOf(Mutation.Put.class);
-  }
-
-  @Test
-  void aDelayedChangeOrResetLosesToWhatHappenedSince() {
+  void aDelayedChangeLosesToWhatHappenedSince() {
     assertThat(decide(Proposal.Type.CHANGE, weight("two", "3", 100), weight("one", "7", 101), 0))
         .isNull();
-    assertThat(decide(Proposal.Type.RESET, weight("two", "1", 100), weight("one", "7", 101), 0))
+    assertThat(decide(Proposal.Type.DELETE, weight("two", "1", 100), weight("one", "7", 101), 0))
         .isNull();
     assertThat(decide(Proposal.Type.CHANGE, weight("two", "3", 100), null, 101)).isNull();
     assertThat(decide(Proposal.Type.CHANGE, weight("two", "3", 100), null, 99))
-        .isInstanceOf(Mutation.Put.class);
-  }
-
-  @Test
-  void aChangeDoesNotLoseToTheLateCommitOfItsOwnPredecessor() {
-    assertThat(decide(Proposal.Type.CHANGE_AFTER_RESET, weight("two", "3", 100), null, 500))
         .isInstanceOf(Mutation.Put.class);
   }
 

@@ -61,7 +61,7 @@ class ServerOverridesTest extends OverrideFixture {
     two.run("set server shop/a state ready; set weight shop/a 10; disable server shop/b");
     assertBoth("a", "ready 10");
     assertBoth("b", "maint 1");
-    assertThat(overrideCount()).isZero();
+    eventually(() -> assertThat(overrideCount()).isZero());
   }
 
   @Test
@@ -190,6 +190,20 @@ class ServerOverridesTest extends OverrideFixture {
     assertThat(List.of(show(one, "a"), show(two, "a"))).containsExactly("ready 7", "maint 3");
     two.hasQuorum = true;
     assertBoth("a", "maint 7");
+  }
+
+  @Test
+  void aChangeWithoutAQuorumLosesToALaterReturnToTheFile() throws Exception {
+    one.run("set weight shop/a 7");
+    settle();
+    two.hasQuorum = false;
+    two.run("set weight shop/a 3");
+    two.poll();
+    one.run("set weight shop/a 10");
+    settle();
+    two.hasQuorum = true;
+    assertBoth("a", "ready 10");
+    eventually(() -> assertThat(overrideCount()).isZero());
   }
 
   @Test
