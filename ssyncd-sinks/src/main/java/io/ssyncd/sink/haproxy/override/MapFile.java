@@ -1,5 +1,6 @@
 package io.ssyncd.sink.haproxy.override;
 
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -15,6 +16,7 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +34,9 @@ final class MapFile {
 
   /** Built on first use, because most maps never change. */
   private @Nullable Map<String, List<MapEntry>> byKey;
+
+  /** Identifies the text that was parsed, or is empty. */
+  private String source = "";
 
   MapFile(List<MapEntry> loaded) {
     loaded.forEach(
@@ -60,7 +65,19 @@ final class MapFile {
             MapEntry.unplaced(contents.substring(key, keyEnd), contents.substring(value, textEnd)));
       }
     }
-    return new MapFile(loaded);
+    MapFile file = new MapFile(loaded);
+    file.source = fingerprint(contents, acl);
+    return file;
+  }
+
+  boolean isParsedFrom(String contents, boolean acl) {
+    return source.equals(fingerprint(contents, acl));
+  }
+
+  private static String fingerprint(String contents, boolean acl) {
+    CRC32C checksum = new CRC32C();
+    checksum.update(contents.getBytes(StandardCharsets.ISO_8859_1));
+    return acl + " " + contents.length() + " " + checksum.getValue() + " " + contents.hashCode();
   }
 
   /** Returns the first index whose character is, or is not, one of the given ones, or the end. */

@@ -36,9 +36,9 @@ final class MapStates implements RuntimeState {
 
   /**
    * The pause between two dumps, per entry. Listing an entry takes about 0.3 microseconds, so dumps
-   * use 1.5% of a core.
+   * use 2% of a core.
    */
-  private static final long PAUSE_NANOS_PER_ENTRY = 20_000;
+  private static final long PAUSE_NANOS_PER_ENTRY = 14_000;
 
   /** A map whose version or entry count has changed is read this many times sooner. */
   private static final int SPEED_UP = 8;
@@ -61,11 +61,19 @@ final class MapStates implements RuntimeState {
   private final Map<Scope, LastRead> lastReads = new HashMap<>();
   private final Set<Scope> oversized = new TreeSet<>();
   private int version;
+  private boolean hasRead;
+
+  /** The files of the previous process, until the first read. Most have not changed. */
+  private final Map<Scope, MapFile> previousFiles = new HashMap<>();
 
   /**
    * @param watchedSinceStart whether ssyncd has watched the process since its start
    */
-  MapStates(MapGlobs selection, boolean watchedSinceStart) {
+  MapStates(MapGlobs selection, @Nullable RuntimeState predecessor, boolean watchedSinceStart) {
+    if (predecessor instanceof MapStates before) {
+      before.maps.forEach(
+          (scope, map) -> map.inheritableFile().ifPresent(file -> previousFiles.put(scope, file)));
+    }
     this.selection = selection;
     this.watchedSinceStart = watchedSinceStart;
   }
@@ -77,7 +85,10 @@ final class MapStates implements RuntimeState {
       Predicate<Scope> force,
       Consumer<Change> to)
       throws IOException, InterruptedException {
-    return read(socket, process, force, to, MAX_READ_ATTEMPTS);
+    boolean changed = read(socket, process, force, to, MAX_READ_ATTEMPTS);
+    hasRead = true;
+    previousFiles.clear();
+    return changed;
   }
 
   private boolean read(
@@ -97,12 +108,13 @@ final class MapStates implements RuntimeState {
     for (Map.Entry<Scope, Listed> each : listed.entrySet()) {
       WatchedMap map =
           maps.computeIfAbsent(
-              each.getKey(), scope -> new WatchedMap(scope, each.getValue().commands()));
+              each.getKey(),
+              scope -> new WatchedMap(scope, each.getValue().commands(), previousFiles.get(scope)));
       map.discardPlan();
-      if (isDue(map.scope, each.getValue(), pauseNanos)
+      if ((hasRead && isDue(map.scope, each.getValue(), pauseNanos))
           || (force.test(map.scope) && !oversized.contains(map.scope))) {
-        String output = socket.dump(map.commands.plain("show"), WatchedMap.MAX_BYTES);
         lastReads.put(map.scope, new LastRead(each.getValue(), System.nanoTime()));
+        String output = socket.dump(map.commands.plain("show"), WatchedMap.MAX_BYTES);
         if (output == null) {
           changed |= oversized.add(map.scope);
         } else if (!map.matches(output) || oversized.contains(map.scope)) {
@@ -125,7 +137,7 @@ final class MapStates implements RuntimeState {
         repeat = true;
       }
     }
-    return (repeat && read(socket, process, scope -> false, to, attempts - 1)) || changed;
+    return (repeat && read(socket, process, force, to, attempts - 1)) || changed;
   }
 
   private boolean isDue(Scope scope, Listed listed, long pauseNanos) {
@@ -182,7 +194,10 @@ final class MapStates implements RuntimeState {
 
   @Override
   public boolean isTemporarilyAbsent(Scope scope, String key) {
-    return oversized.contains(scope) || !selection.match(scope.name());
+    WatchedMap map = maps.get(scope);
+    return map == null
+        ? !selection.match(scope.name())
+        : map.file() == null || oversized.contains(scope);
   }
 
   @Override
@@ -313,12 +328,14 @@ final class MapStates implements RuntimeState {
   @Override
   public void decode(Decoder checkpoint, Decoder from) {
     Map<String, WatchedMap> saved = new HashMap<>();
+    hasRead = true;
     checkpoint.forEachItem(
         () -> {
           WatchedMap map =
               new WatchedMap(
                   new Scope(Kind.HAPROXY_MAP, checkpoint.getName()),
-                  new MapCommands(checkpoint.getText(), checkpoint.getBoolean()));
+                  new MapCommands(checkpoint.getText(), checkpoint.getBoolean()),
+                  null);
           map.decodeCheckpoint(checkpoint);
           saved.put(map.scope.name(), map);
         });

@@ -149,6 +149,12 @@ final class OverrideLedger {
     return all;
   }
 
+  Set<Scope> scopesWithOverrides(TableView replica) {
+    Set<Scope> scopes = new HashSet<>(replica.counts().keySet());
+    pending.keySet().forEach(key -> scopes.add(key.scope()));
+    return scopes;
+  }
+
   Set<Scope> supersededScopes() {
     return superseded.keySet();
   }

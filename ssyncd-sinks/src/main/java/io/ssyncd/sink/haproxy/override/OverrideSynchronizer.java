@@ -69,6 +69,7 @@ final class OverrideSynchronizer implements AutoCloseable {
   private final long openedNanos = System.nanoTime();
   private final OverrideLedger ledger;
   private final OutdatedKeys outdatedKeys;
+  private final Runnable wakeUp;
 
   /**
    * Stays open between polls, so that a process that a reload has replaced can be read once more.
@@ -112,6 +113,7 @@ final class OverrideSynchronizer implements AutoCloseable {
   OverrideSynchronizer(
       OverrideConfig config, ProposalChannel channel, OutdatedKeys outdatedKeys, Runnable wakeUp) {
     this.outdatedKeys = outdatedKeys;
+    this.wakeUp = wakeUp;
     this.config = config;
     this.channel = channel;
     sender = new ProposalSender(config.kind(), channel, wakeUp);
@@ -124,7 +126,7 @@ final class OverrideSynchronizer implements AutoCloseable {
   private RuntimeState newState(@Nullable RuntimeState predecessor, boolean watchedSinceStart) {
     return config.kind() == Kind.HAPROXY_SERVER
         ? new ServerStates(config.selection(), predecessor, readAtReload)
-        : new MapStates(config.selection(), watchedSinceStart);
+        : new MapStates(config.selection(), predecessor, watchedSinceStart);
   }
 
   /**
@@ -138,15 +140,14 @@ final class OverrideSynchronizer implements AutoCloseable {
       AdminSocket.ProcessInfo process = connect();
       long startedMs = System.currentTimeMillis() - process.uptime().toMillis();
       AdminSocket haproxy = Objects.requireNonNull(socket);
+      boolean mayWrite =
+          channel.isCaughtUp() || (!writtenBeforeRestart && channel.loadLastKnownState());
       if (readAll || !written || ledger.pendingCount() < MAX_PENDING) {
-        read(haproxy, process, scope -> readAll);
+        Set<Scope> urgent = written ? Set.of() : ledger.scopesWithOverrides(channel.state());
+        read(haproxy, process, scope -> readAll || urgent.contains(scope));
       }
       propose();
-      if (channel.isCaughtUp() || (!writtenBeforeRestart && channel.loadLastKnownState())) {
-        applied = apply(haproxy, process, startedMs);
-      } else {
-        applied = writtenBeforeRestart;
-      }
+      applied = mayWrite ? apply(haproxy, process, startedMs) : writtenBeforeRestart;
       socketProblem = null;
       connectedNanos = System.nanoTime();
     } catch (IOException e) {
@@ -199,6 +200,8 @@ final class OverrideSynchronizer implements AutoCloseable {
       writtenBeforeRestart = false;
       checkpointIsDue = true;
       ledger.onProcessReplaced();
+      // The first read skips the maps without overrides, so that they do not prolong the hold.
+      wakeUp.run();
     }
     return process;
   }

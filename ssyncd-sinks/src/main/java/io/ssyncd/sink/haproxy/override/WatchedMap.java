@@ -39,6 +39,7 @@ final class WatchedMap {
   boolean failed;
 
   private @Nullable MapFile file;
+  private @Nullable MapFile previousFile;
 
   /** The entries as last read or written. */
   private List<MapEntry> entries = List.of();
@@ -64,7 +65,11 @@ final class WatchedMap {
   private @Nullable MapWrite plan;
   private int abandonedVersions;
 
-  WatchedMap(Scope scope, MapCommands commands) {
+  /**
+   * @param previousFile what the previous process had loaded, if it is known
+   */
+  WatchedMap(Scope scope, MapCommands commands, @Nullable MapFile previousFile) {
+    this.previousFile = previousFile;
     this.scope = scope;
     this.commands = commands;
   }
@@ -72,6 +77,10 @@ final class WatchedMap {
   /** Returns what HAProxy loaded, or null before the first read. */
   @Nullable MapFile file() {
     return file;
+  }
+
+  Optional<MapFile> inheritableFile() {
+    return Optional.ofNullable(file != null ? file : previousFile);
   }
 
   int size() {
@@ -128,6 +137,7 @@ final class WatchedMap {
     }
     onKeysChanged(changed);
     file = loaded;
+    previousFile = null;
     entries = after;
     dump = newDump;
     plannedKeys = Set.of();
@@ -141,7 +151,10 @@ final class WatchedMap {
     String problem;
     try {
       LoadedFile onDisk = LoadedFile.read(scope.name(), started, MAX_BYTES);
-      MapFile parsed = MapFile.parse(onDisk.contents(), commands.acl());
+      MapFile parsed =
+          previousFile != null && previousFile.isParsedFrom(onDisk.contents(), commands.acl())
+              ? previousFile
+              : MapFile.parse(onDisk.contents(), commands.acl());
       if (parsed != null && (!onDisk.changed() || isShown(parsed.entries(), first))) {
         return parsed;
       }
