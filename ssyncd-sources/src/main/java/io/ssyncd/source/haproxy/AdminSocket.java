@@ -181,19 +181,27 @@ public final class AdminSocket implements Closeable {
     if (!isQuotable(text)) {
       throw new IllegalArgumentException("an argument is empty, or has a line break or a NUL");
     }
-    StringBuilder quoted = new StringBuilder();
+    StringBuilder quoted = null;
+    int copied = 0;
     for (int i = 0; i < text.length(); i++) {
       char next = text.charAt(i);
-      quoted.append(" \t;\\<".indexOf(next) < 0 ? "" : "\\").append(next);
+      if (next == ' ' || next == '\t' || next == ';' || next == '\\' || next == '<') {
+        quoted = quoted == null ? new StringBuilder() : quoted;
+        quoted.append(text, copied, i).append('\\');
+        copied = i;
+      }
     }
-    return quoted.toString();
+    return quoted == null ? text : quoted.append(text, copied, text.length()).toString();
   }
 
   public static boolean isQuotable(String text) {
-    return !text.isEmpty()
-        && text.indexOf('\n') < 0
-        && text.indexOf('\r') < 0
-        && text.indexOf(0) < 0;
+    for (int i = 0; i < text.length(); i++) {
+      char next = text.charAt(i);
+      if (next == '\n' || next == '\r' || next == 0) {
+        return false;
+      }
+    }
+    return !text.isEmpty();
   }
 
   /** Pipelines commands with short responses, and returns each response without outer blanks. */

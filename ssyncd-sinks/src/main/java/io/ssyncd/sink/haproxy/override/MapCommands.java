@@ -1,6 +1,7 @@
 package io.ssyncd.sink.haproxy.override;
 
 import io.ssyncd.source.haproxy.AdminSocket;
+import java.util.function.Function;
 
 /**
  * Builds the admin socket's commands for one map or ACL. All text from files and from other members
@@ -47,17 +48,21 @@ record MapCommands(String name, boolean acl) {
         + AdminSocket.quote(name);
   }
 
-  String add(String version, MapEntry entry) {
-    if (!canAdd(entry)) {
-      throw new IllegalArgumentException("an entry of " + name + " cannot be written safely");
-    }
+  /**
+   * Returns a function that builds the {@code add} command for an entry that {@link #canAdd}
+   * accepts.
+   */
+  Function<MapEntry, String> adder(String version) {
     String add = versioned("add", version) + " ";
-    if (acl) {
-      return add + AdminSocket.quote(entry.key());
-    }
-    return entry.value().isEmpty()
-        ? add + "<<\n" + entry.key() + " \n"
-        : add + AdminSocket.quote(entry.key()) + " " + AdminSocket.quote(entry.value());
+    return entry -> {
+      String key = AdminSocket.quote(entry.key());
+      if (acl) {
+        return add + key;
+      }
+      return entry.value().isEmpty()
+          ? add + "<<\n" + entry.key() + " \n"
+          : add + key + " " + AdminSocket.quote(entry.value());
+    };
   }
 
   String get(String key) {

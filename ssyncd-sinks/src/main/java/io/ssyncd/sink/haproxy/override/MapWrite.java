@@ -154,8 +154,7 @@ final class MapWrite {
       throws IOException, InterruptedException {
     Iterator<String> responses =
         socket
-            .runAll(
-                entries.stream().filter(canAdd).map(each -> commands.add(version, each)).toList())
+            .runAll(entries.stream().filter(canAdd).map(commands.adder(version)).toList())
             .iterator();
     List<MapEntry> added = new ArrayList<>();
     for (MapEntry entry : entries) {

@@ -48,7 +48,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   private static final int LARGE_BATCH = 100;
 
   private static final Duration BATCH_GAP = Duration.ofMillis(200);
-  private static final Duration RETRY_DELAY = Duration.ofMillis(20);
+  private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
   private final OverrideConfig config;
   private final OutdatedKeys outdatedKeys = new OutdatedKeys();
@@ -60,6 +60,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   // The following fields are guarded by this object's monitor.
   private boolean pollRequested;
   private boolean readAll;
+  private @Nullable Instant appliedProcess;
   private boolean purged;
   private boolean closed;
   private long pollsStarted;
@@ -80,7 +81,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
 
   private void run(ProposalChannel proposals) {
     try (OverrideSynchronizer synchronizer =
-        new OverrideSynchronizer(config, proposals, outdatedKeys, this::requestPoll)) {
+        new OverrideSynchronizer(config, proposals, outdatedKeys, new PollListener())) {
       for (boolean last = false; !last; ) {
         boolean all;
         synchronized (this) {
@@ -102,6 +103,21 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
     }
   }
 
+  private final class PollListener implements OverrideSynchronizer.Listener {
+    @Override
+    public void requestPoll() {
+      OverrideEndpoint.this.requestPoll();
+    }
+
+    @Override
+    public void onApplied(Instant started) {
+      synchronized (OverrideEndpoint.this) {
+        appliedProcess = started;
+        OverrideEndpoint.this.notifyAll();
+      }
+    }
+  }
+
   /** Lets the parts of a large change arrive first, so that they take effect together. */
   private synchronized void awaitNextPoll() throws InterruptedException {
     long deadline = System.nanoTime() + (pollsStarted == 0 ? 0 : config.pollInterval().toNanos());
@@ -116,6 +132,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
 
   private synchronized void publish(OverrideSynchronizer.Status result) {
     status = result;
+    appliedProcess = result.applied();
     pollsEnded = pollsStarted;
     notifyAll();
   }
@@ -148,18 +165,16 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
    */
   public synchronized boolean awaitApplied(Instant started) throws InterruptedException {
     long deadline = System.nanoTime() + MAX_WAIT.toNanos();
-    OverrideSynchronizer.Status result = status;
-    while (result == null || !started.equals(result.applied())) {
-      result = pollNow(deadline);
-      if (result == null || !result.connected()) {
-        return false;
-      }
-      if (!started.equals(result.applied())) {
-        // The previous process has not been told to stop yet.
-        TimeUnit.NANOSECONDS.timedWait(this, RETRY_DELAY.toNanos());
+    while (!started.equals(appliedProcess) && System.nanoTime() < deadline) {
+      // The request repeats, because the previous process may not have been told to stop yet.
+      pollRequested = true;
+      notifyAll();
+      for (long end = System.nanoTime() + RETRY_DELAY.toNanos();
+          !started.equals(appliedProcess) && System.nanoTime() < end; ) {
+        TimeUnit.NANOSECONDS.timedWait(this, end - System.nanoTime());
       }
     }
-    return true;
+    return started.equals(appliedProcess);
   }
 
   @Override

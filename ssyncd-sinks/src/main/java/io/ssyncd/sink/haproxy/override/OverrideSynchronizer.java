@@ -62,6 +62,15 @@ final class OverrideSynchronizer implements AutoCloseable {
       int size,
       Findings findings) {}
 
+  /** No method may block. */
+  interface Listener {
+    /** Called on any thread. */
+    void requestPoll();
+
+    /** Reports during a poll that the process with this start time has been written. */
+    void onApplied(Instant started);
+  }
+
   private final OverrideConfig config;
   private final ProposalChannel channel;
   private final ProposalSender sender;
@@ -69,7 +78,7 @@ final class OverrideSynchronizer implements AutoCloseable {
   private final long openedNanos = System.nanoTime();
   private final OverrideLedger ledger;
   private final OutdatedKeys outdatedKeys;
-  private final Runnable wakeUp;
+  private final Listener listener;
 
   /**
    * Stays open between polls, so that a process that a reload has replaced can be read once more.
@@ -108,15 +117,17 @@ final class OverrideSynchronizer implements AutoCloseable {
 
   /**
    * @param outdatedKeys must receive each key that changes in the replica
-   * @param wakeUp requests another poll; called on any thread
    */
   OverrideSynchronizer(
-      OverrideConfig config, ProposalChannel channel, OutdatedKeys outdatedKeys, Runnable wakeUp) {
+      OverrideConfig config,
+      ProposalChannel channel,
+      OutdatedKeys outdatedKeys,
+      Listener listener) {
     this.outdatedKeys = outdatedKeys;
-    this.wakeUp = wakeUp;
+    this.listener = listener;
     this.config = config;
     this.channel = channel;
-    sender = new ProposalSender(config.kind(), channel, wakeUp);
+    sender = new ProposalSender(config.kind(), channel, listener::requestPoll);
     files = new StateFiles(config.directory(), config.kind());
     ledger = new OverrideLedger(config.kind(), channel.member(), outdatedKeys);
     state = newState(null, /* watchedSinceStart= */ false);
@@ -201,7 +212,7 @@ final class OverrideSynchronizer implements AutoCloseable {
       checkpointIsDue = true;
       ledger.onProcessReplaced();
       // The first read skips the maps without overrides, so that they do not prolong the hold.
-      wakeUp.run();
+      listener.requestPoll();
     }
     return process;
   }
@@ -247,6 +258,10 @@ final class OverrideSynchronizer implements AutoCloseable {
       unsaved = true;
       save();
       state.write(haproxy);
+      if (state.findOutdatedScopes().isEmpty()) {
+        // Held clients need not wait for the save and the read-back.
+        listener.onApplied(started);
+      }
       unsaved = true;
       save();
       read(haproxy, process, outdated::contains);

@@ -56,6 +56,9 @@ final class WatchedMap {
   /** The keys that may not have their wanted values yet. Empty stands for the file's entries. */
   private Map<String, Optional<List<Occurrence>>> wanted = new HashMap<>();
 
+  /** Caches {@link #entries} with {@link #wanted} applied. */
+  private @Nullable List<MapEntry> wantedEntries;
+
   /** Whether {@link #entries} reflects {@link #wanted} as far as HAProxy accepts it. */
   private boolean written = true;
 
@@ -139,6 +142,7 @@ final class WatchedMap {
     file = loaded;
     previousFile = null;
     entries = after;
+    wantedEntries = null;
     dump = newDump;
     plannedKeys = Set.of();
   }
@@ -227,12 +231,13 @@ final class WatchedMap {
 
   void setWanted(String key, @Nullable List<Occurrence> occurrences) {
     wanted.put(key, Optional.ofNullable(occurrences));
+    wantedEntries = null;
     written = false;
   }
 
   boolean isOutdated() {
     if (!written && file != null) {
-      List<MapEntry> merged = file.merge(entries, wanted);
+      List<MapEntry> merged = merge(file);
       if (CommonEnds.ofText(entries, merged).coversAll(entries, merged)) {
         onWritten(merged, /* incomplete= */ false);
       }
@@ -240,9 +245,15 @@ final class WatchedMap {
     return !written && file != null;
   }
 
+  private List<MapEntry> merge(MapFile loaded) {
+    wantedEntries = wantedEntries != null ? wantedEntries : loaded.merge(entries, wanted);
+    return wantedEntries;
+  }
+
   private void onWritten(List<MapEntry> result, boolean incomplete) {
     onKeysChanged(wanted.keySet());
     entries = result;
+    wantedEntries = null;
     written = true;
     failed = incomplete;
     // What HAProxy has refused is tried again with the next change.
@@ -259,7 +270,7 @@ final class WatchedMap {
 
   void planWrite() {
     if (!written && file != null && dump != null) {
-      plan = new MapWrite(commands, dump, entries, file.merge(entries, wanted), this::canAdd);
+      plan = new MapWrite(commands, dump, entries, merge(file), this::canAdd);
       plannedKeys = plan.affectedKeys();
       dump = null;
     }

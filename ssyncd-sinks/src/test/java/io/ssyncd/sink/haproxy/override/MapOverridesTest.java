@@ -85,7 +85,8 @@ class MapOverridesTest extends OverrideFixture {
       assertThat(
               socket.runAll(
                   lines.stream()
-                      .map(line -> commands.add(version, MapKeyFinder.splitAtFirstBlank(line)))
+                      .map(MapKeyFinder::splitAtFirstBlank)
+                      .map(commands.adder(version))
                       .toList()))
           .containsOnly("");
       assertThat(socket.run(commands.versioned("commit", version))).isBlank();

@@ -44,7 +44,7 @@ abstract class OverrideFixture {
   /** Returns the sections of haproxy.cfg, and writes the files that they name. */
   abstract String prepare() throws IOException;
 
-  final class Balancer implements ProposalChannel {
+  final class Balancer implements ProposalChannel, OverrideSynchronizer.Listener {
     final String name;
     final HaproxyProcess haproxy;
     volatile boolean hasQuorum = true;
@@ -73,7 +73,7 @@ abstract class OverrideFixture {
                   directory.resolve(name + "-data")),
               this,
               outdatedKeys,
-              () -> {});
+              this);
     }
 
     void stopDaemon() {
@@ -107,6 +107,12 @@ abstract class OverrideFixture {
     boolean isReady() {
       return !status.findings().readiness().isProblem();
     }
+
+    @Override
+    public void requestPoll() {}
+
+    @Override
+    public void onApplied(Instant started) {}
 
     @Override
     public TableView state() {
