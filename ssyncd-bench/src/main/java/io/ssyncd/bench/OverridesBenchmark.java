@@ -28,7 +28,10 @@ final class OverridesBenchmark {
   private static final int ENTRIES_PER_SERVER = 100;
   private static final int SERVERS_PER_BACKEND = 10;
   private static final int RELOADS = 3;
-  private static final int IDLE_SECONDS = Integer.getInteger("ssyncd.bench.seconds", 15);
+  private static final int IDLE_SECONDS = Integer.getInteger("ssyncd.bench.seconds", 30);
+
+  /** A daemon's compiler is busy at first, so both runs measure at the same age. */
+  private static final int WARM_UP_SECONDS = 3 * IDLE_SECONDS / 2;
 
   /** HAProxy 2.6 drops a payload that exceeds its buffer. */
   private static final int ENTRIES_PER_PAYLOAD = 150;
@@ -60,6 +63,7 @@ final class OverridesBenchmark {
     Files.writeString(map, lines(0, entries, "old"));
     try (HaproxyCluster cluster = startCluster("without")) {
       ObjectNode without = out.putObject("without");
+      TimeUnit.SECONDS.sleep(WARM_UP_SECONDS);
       measureIdleMembers(cluster, without);
       measureHold(cluster, without.putObject("holdMs"));
       System.err.println("bench:   without the settings " + without);
@@ -67,8 +71,9 @@ final class OverridesBenchmark {
     try (HaproxyCluster cluster =
         startCluster("with", "haproxy.server-states = [\"*\"]", "haproxy.maps = [\"*.map\"]")) {
       ObjectNode with = out.putObject("with");
-      measureDelays(cluster, rounds, with.putObject("delayMs"));
+      TimeUnit.SECONDS.sleep(WARM_UP_SECONDS);
       measureIdleMembers(cluster, with);
+      measureDelays(cluster, rounds, with.putObject("delayMs"));
       measureHold(cluster, with.putObject("holdMs"));
       System.err.println("bench:   with the settings " + with);
 

@@ -1,5 +1,6 @@
 package io.ssyncd.source.haproxy;
 
+import java.io.ByteArrayOutputStream;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.SocketAddress;
@@ -10,8 +11,11 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,6 +32,9 @@ public final class AdminSocket implements Closeable {
 
   /** A request of this size fits into the socket's buffer, so sending it cannot deadlock. */
   private static final int MAX_PIPELINED_BYTES = 8 << 10;
+
+  /** Exceeds the default size of a socket's buffer. */
+  private static final int LARGE_INPUT_BYTES = 256 << 10;
 
   private static final String PROMPT = "> ";
   private static final String RESPONSE_END = "\n" + PROMPT;
@@ -50,7 +57,7 @@ public final class AdminSocket implements Closeable {
       Pattern.compile("(?m)^Start_time_sec: (\\d{1,12}(?:\\.\\d{1,9})?)$");
 
   private final PeerSocket socket;
-  private final ByteBuffer input = ByteBuffer.allocate(PeerProtocol.MAX_MESSAGE_BYTES);
+  private ByteBuffer input = ByteBuffer.allocate(PeerProtocol.MAX_MESSAGE_BYTES);
 
   private Duration timeout = TIMEOUT;
 
@@ -166,9 +173,10 @@ public final class AdminSocket implements Closeable {
     }
   }
 
-  /** Sets the longest silence, for commands that can keep HAProxy busy. */
-  public void setTimeout(Duration newTimeout) {
-    timeout = newTimeout;
+  /** Prepares for large outputs, and for commands that keep HAProxy silent for the given time. */
+  public void expectLargeCommands(Duration longestSilence) {
+    timeout = longestSilence;
+    input = ByteBuffer.allocate(LARGE_INPUT_BYTES);
   }
 
   /**
@@ -236,34 +244,72 @@ public final class AdminSocket implements Closeable {
   /** Returns a command's exact output, or null if it exceeds the limit. */
   public @Nullable String dump(String command, int maxBytes)
       throws IOException, InterruptedException {
-    socket.sendAll(StandardCharsets.ISO_8859_1.encode(command + "\n"), deadline());
-    List<String> parts = new ArrayList<>();
-    long bytes = 0;
-    String tail = "";
-    while (!tail.endsWith(RESPONSE_END)) {
-      String part = receive();
-      bytes += part.length();
-      if (bytes <= maxBytes) {
-        parts.add(part);
-      }
-      tail = lastBytes(tail) + lastBytes(part);
-    }
+    ByteArrayOutputStream output = new ByteArrayOutputStream();
+    long bytes =
+        receiveOutput(
+            command,
+            part ->
+                output.write(part.array(), 0, Math.min(part.limit(), maxBytes - output.size())));
     return bytes > maxBytes
         ? null
-        : String.join("", parts).substring(0, (int) bytes - RESPONSE_END.length());
+        : new String(
+            output.toByteArray(),
+            0,
+            (int) bytes - RESPONSE_END.length(),
+            StandardCharsets.ISO_8859_1);
   }
 
-  private static String lastBytes(String text) {
-    return text.substring(Math.max(0, text.length() - RESPONSE_END.length()));
+  /**
+   * Returns whether a command's output has the given {@link #checksumOf checksum}. Keeps none of
+   * it.
+   */
+  public boolean hasOutput(String command, long checksum) throws IOException, InterruptedException {
+    CRC32C crc = new CRC32C();
+    long bytes = receiveOutput(command, part -> crc.update(part.array(), 0, part.limit()));
+    return (bytes << Integer.SIZE | crc.getValue()) == checksum;
+  }
+
+  /** Returns the length and the CRC of a {@link #dump}. */
+  public static long checksumOf(String output) {
+    CRC32C crc = new CRC32C();
+    crc.update(output.getBytes(StandardCharsets.ISO_8859_1));
+    crc.update(RESPONSE_END.getBytes(StandardCharsets.ISO_8859_1));
+    return (long) (output.length() + RESPONSE_END.length()) << Integer.SIZE | crc.getValue();
+  }
+
+  /** Passes on the output, including the final prompt, and returns its length. */
+  private long receiveOutput(String command, Consumer<ByteBuffer> consumer)
+      throws IOException, InterruptedException {
+    socket.sendAll(StandardCharsets.ISO_8859_1.encode(command + "\n"), deadline());
+    long bytes = 0;
+    for (String tail = ""; !tail.endsWith(RESPONSE_END); ) {
+      if (bytes > 0) {
+        // A wake-up for each of HAProxy's 16 kB buffers would cost both processes more CPU time.
+        TimeUnit.MILLISECONDS.sleep(1);
+      }
+      int length = receiveBytes();
+      consumer.accept(input.flip());
+      bytes += length;
+      int last = Math.min(length, RESPONSE_END.length());
+      tail =
+          tail.substring(Math.max(0, tail.length() - RESPONSE_END.length()))
+              + new String(input.array(), length - last, last, StandardCharsets.ISO_8859_1);
+    }
+    return bytes;
   }
 
   private String receive() throws IOException, InterruptedException {
+    int length = receiveBytes();
+    return new String(input.array(), 0, length, StandardCharsets.ISO_8859_1);
+  }
+
+  private int receiveBytes() throws IOException, InterruptedException {
     long deadline = deadline();
     int bytes;
     while ((bytes = socket.read(input.clear())) == 0) {
       socket.awaitBefore(SelectionKey.OP_READ, deadline);
     }
-    return new String(input.array(), 0, bytes, StandardCharsets.ISO_8859_1);
+    return bytes;
   }
 
   private long deadline() {

@@ -1,5 +1,6 @@
 package io.ssyncd.sink.haproxy.override;
 
+import io.ssyncd.source.haproxy.AdminSocket;
 import java.io.IOException;
 import java.util.HexFormat;
 import java.util.stream.IntStream;
@@ -10,6 +11,7 @@ import java.util.stream.IntStream;
 final class MapDump {
   private final String output;
   private final boolean acl;
+  private final long checksum;
 
   /** The offset of each entry, followed by the length of the output. */
   private final int[] starts;
@@ -21,6 +23,7 @@ final class MapDump {
     }
     this.output = output;
     this.acl = acl;
+    checksum = AdminSocket.checksumOf(output);
     IntStream.Builder offsets = IntStream.builder();
     for (int start = 0; start < output.length(); start = output.indexOf('\n', start) + 1) {
       if (startsEntry(output, start)) {
@@ -38,8 +41,10 @@ final class MapDump {
     return output.startsWith("0x", start) && end > start + 2 && output.startsWith(" ", end);
   }
 
-  String output() {
-    return output;
+  /** Returns whether HAProxy's output is still this one. */
+  boolean isCurrent(AdminSocket socket, MapCommands commands)
+      throws IOException, InterruptedException {
+    return socket.hasOutput(commands.plain("show"), checksum);
   }
 
   int size() {

@@ -36,9 +36,9 @@ final class MapStates implements RuntimeState {
 
   /**
    * The pause between two dumps, per entry. Listing an entry takes about 0.3 microseconds, so dumps
-   * use 2% of a core.
+   * use 1.5% of a core.
    */
-  private static final long PAUSE_NANOS_PER_ENTRY = 14_000;
+  private static final long PAUSE_NANOS_PER_ENTRY = 19_000;
 
   /** A map whose version or entry count has changed is read this many times sooner. */
   private static final int SPEED_UP = 8;
@@ -113,11 +113,17 @@ final class MapStates implements RuntimeState {
       map.discardPlan();
       if ((hasRead && isDue(map.scope, each.getValue(), pauseNanos))
           || (force.test(map.scope) && !oversized.contains(map.scope))) {
-        lastReads.put(map.scope, new LastRead(each.getValue(), System.nanoTime()));
+        LastRead last = lastReads.put(map.scope, new LastRead(each.getValue(), System.nanoTime()));
+        if (last != null
+            && last.listed().equals(each.getValue())
+            && !oversized.contains(map.scope)
+            && map.isUnchanged(socket)) {
+          continue;
+        }
         String output = socket.dump(map.commands.plain("show"), WatchedMap.MAX_BYTES);
         if (output == null) {
           changed |= oversized.add(map.scope);
-        } else if (!map.matches(output) || oversized.contains(map.scope)) {
+        } else {
           outputs.put(map, output);
         }
       }

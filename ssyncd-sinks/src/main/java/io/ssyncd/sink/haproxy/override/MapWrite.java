@@ -141,7 +141,7 @@ final class MapWrite {
     }
     String version = "@" + created.group(1);
     List<MapEntry> added = add(socket, version, wanted, new HashSet<>());
-    if (dump.output().equals(socket.dump(commands.plain("show"), WatchedMap.MAX_BYTES))
+    if (dump.isCurrent(socket, commands)
         && socket.run(commands.versioned("commit", version)).isBlank()) {
       return added;
     }

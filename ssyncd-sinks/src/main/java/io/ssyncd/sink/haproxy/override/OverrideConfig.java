@@ -4,7 +4,6 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.source.nft.MapGlobs;
 import java.net.SocketAddress;
 import java.nio.file.Path;
-import java.time.Duration;
 
 /**
  * The settings for one kind of overrides.
@@ -16,10 +15,5 @@ public record OverrideConfig(
     Kind kind, SocketAddress adminSocket, MapGlobs selection, Path directory) {
   String settingName() {
     return kind == Kind.HAPROXY_SERVER ? "haproxy.server-states" : "haproxy.maps";
-  }
-
-  /** Returns the pause between two polls. Large maps are not read at every poll. */
-  Duration pollInterval() {
-    return Duration.ofMillis(kind == Kind.HAPROXY_SERVER ? 400 : 500);
   }
 }

@@ -44,10 +44,14 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   /** The longest wait for a poll or a commit. The readiness check reports what takes longer. */
   private static final Duration MAX_WAIT = Duration.ofSeconds(3);
 
+  /** Large maps are not read at every poll. */
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
+
   /** A log entry with this many overrides is probably one part of a larger change. */
   private static final int LARGE_BATCH = 100;
 
-  private static final Duration BATCH_GAP = Duration.ofMillis(200);
+  private static final Duration BATCH_GAP = Duration.ofMillis(400);
+  private static final Duration MAX_SETTLING = Duration.ofSeconds(10);
   private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
   private final OverrideConfig config;
@@ -60,6 +64,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   // The following fields are guarded by this object's monitor.
   private boolean pollRequested;
   private boolean readAll;
+  private int holdsWaiting;
   private @Nullable Instant appliedProcess;
   private boolean purged;
   private boolean closed;
@@ -120,12 +125,15 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
 
   /** Lets the parts of a large change arrive first, so that they take effect together. */
   private synchronized void awaitNextPoll() throws InterruptedException {
-    long deadline = System.nanoTime() + (pollsStarted == 0 ? 0 : config.pollInterval().toNanos());
+    long deadline = System.nanoTime() + (pollsStarted == 0 ? 0 : POLL_INTERVAL.toNanos());
     while (!pollRequested && !closed && System.nanoTime() < deadline) {
       TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
     }
-    deadline = System.nanoTime() + MAX_WAIT.toNanos() / 2;
-    while (!closed && System.nanoTime() < Math.min(settledNanos, deadline)) {
+    deadline = System.nanoTime() + MAX_SETTLING.toNanos();
+    while (!closed
+        && !readAll
+        && holdsWaiting == 0
+        && System.nanoTime() < Math.min(settledNanos, deadline)) {
       TimeUnit.NANOSECONDS.timedWait(this, Math.min(settledNanos, deadline) - System.nanoTime());
     }
   }
@@ -165,14 +173,19 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
    */
   public synchronized boolean awaitApplied(Instant started) throws InterruptedException {
     long deadline = System.nanoTime() + MAX_WAIT.toNanos();
-    while (!started.equals(appliedProcess) && System.nanoTime() < deadline) {
-      // The request repeats, because the previous process may not have been told to stop yet.
-      pollRequested = true;
-      notifyAll();
-      for (long end = System.nanoTime() + RETRY_DELAY.toNanos();
-          !started.equals(appliedProcess) && System.nanoTime() < end; ) {
-        TimeUnit.NANOSECONDS.timedWait(this, end - System.nanoTime());
+    holdsWaiting++;
+    try {
+      while (!started.equals(appliedProcess) && System.nanoTime() < deadline) {
+        // The request repeats, because the previous process may not have been told to stop yet.
+        pollRequested = true;
+        notifyAll();
+        for (long end = System.nanoTime() + RETRY_DELAY.toNanos();
+            !started.equals(appliedProcess) && System.nanoTime() < end; ) {
+          TimeUnit.NANOSECONDS.timedWait(this, end - System.nanoTime());
+        }
       }
+    } finally {
+      holdsWaiting--;
     }
     return started.equals(appliedProcess);
   }

@@ -198,7 +198,7 @@ final class OverrideSynchronizer implements AutoCloseable {
     }
     AdminSocket opened = AdminSocket.open(config.adminSocket());
     socket = opened;
-    opened.setTimeout(SOCKET_TIMEOUT);
+    opened.expectLargeCommands(SOCKET_TIMEOUT);
     AdminSocket.ProcessInfo process = opened.process();
     if (process.stopping()) {
       throw new IOException("HAProxy is stopping");

@@ -3,11 +3,13 @@ package io.ssyncd.sink.haproxy.override;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.nft.MapGlobs;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * The columns of {@code show servers state} that concern overrides.
@@ -38,6 +40,12 @@ record ServerRow(
   private static final int HOST_NAME = 17;
   private static final int PORT = 18;
   private static final int SRV_RECORD = 19;
+
+  private static final int HASHED_COLUMNS =
+      IntStream.of(BACKEND, NAME, ADDRESS, ADMIN_STATE, WEIGHT, HOST_NAME, PORT, SRV_RECORD)
+          .map(column -> 1 << column)
+          .sum();
+  private static final long FNV_PRIME = 0x100000001b3L;
 
   // The other bits of the admin state are inherited from a tracked server.
   private static final int FORCED_MAINTENANCE = 0x01;
@@ -142,12 +150,16 @@ record ServerRow(
     return (adminState & DISABLED_IN_FILE) != 0;
   }
 
-  boolean hasSameSettings(ServerRow other) {
-    return adminState == other.adminState
-        && weight.equals(other.weight)
-        && name.equals(other.name)
-        && backend.equals(other.backend)
-        && address.equals(other.address)
-        && dnsName.equals(other.dnsName);
+  /** Hashes the columns of an output that an override depends on, which is cheaper than parsing. */
+  static long fingerprint(String output) {
+    long hash = 0;
+    int column = 0;
+    for (byte next : output.getBytes(StandardCharsets.ISO_8859_1)) {
+      column = next == '\n' ? 0 : next == ' ' ? Math.min(column + 1, Integer.SIZE - 1) : column;
+      if ((HASHED_COLUMNS >>> column & 1) != 0) {
+        hash = (hash ^ next) * FNV_PRIME;
+      }
+    }
+    return hash;
   }
 }

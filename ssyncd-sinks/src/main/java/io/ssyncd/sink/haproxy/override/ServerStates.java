@@ -9,6 +9,7 @@ import io.ssyncd.source.nft.MapGlobs;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -22,11 +23,13 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** The administrative states and weights of the servers in the selected backends. */
 final class ServerStates implements RuntimeState {
+  /** Suffices for about 200,000 servers. */
+  private static final int MAX_OUTPUT_BYTES = 16 << 20;
+
   private static final Pattern ADDRESS_KEY = Pattern.compile("[\\p{XDigit}.:]+:\\d+ \\w+");
 
   private final MapGlobs selection;
@@ -42,6 +45,16 @@ final class ServerStates implements RuntimeState {
   private Map<Scope, Map<String, String>> configuredByKey = Map.of();
   private final Map<Scope, Map<String, Occurrence>> wanted = new HashMap<>();
   private int version;
+  private @Nullable Long fingerprint;
+
+  /** What most polls would otherwise derive from all settings again. */
+  private record Summary(
+      List<ServerSetting> outdated,
+      Set<Scope> failed,
+      List<String> held,
+      SortedSet<String> excluded) {}
+
+  private @Nullable Summary summary;
 
   /**
    * @param predecessor the state of the previous process, if it is known
@@ -63,19 +76,22 @@ final class ServerStates implements RuntimeState {
       Predicate<Scope> force,
       Consumer<Change> to)
       throws IOException, InterruptedException {
-    return update(ServerRow.parseAll(socket.run("show servers state"), selection), process, to);
-  }
-
-  private boolean update(
-      List<ServerRow> newRows, AdminSocket.ProcessInfo process, Consumer<Change> to) {
-    if (newRows.size() == rows.size()
-        && !rows.isEmpty()
-        && IntStream.range(0, rows.size())
-            .allMatch(i -> rows.get(i).hasSameSettings(newRows.get(i)))) {
-      rows = newRows;
+    String output = socket.dump("show servers state", MAX_OUTPUT_BYTES);
+    if (output == null) {
+      throw new IOException("the list of servers exceeds " + (MAX_OUTPUT_BYTES >> 20) + " MiB");
+    }
+    Long newFingerprint = ServerRow.fingerprint(output);
+    // The ages in a process's last rows matter to its successor.
+    if (newFingerprint.equals(fingerprint) && !process.stopping()) {
       return false;
     }
-    boolean changed = !newRows.isEmpty() || !settings.isEmpty() || readSelection.isEmpty();
+    update(ServerRow.parseAll(output, selection), process, to);
+    fingerprint = newFingerprint;
+    return true;
+  }
+
+  private void update(
+      List<ServerRow> newRows, AdminSocket.ProcessInfo process, Consumer<Change> to) {
     Map<String, ServerSetting> updated = new LinkedHashMap<>();
     Map<ServerRow, String> identities = ServerRow.identify(newRows);
     BiPredicate<ServerRow, String> fromStateFile = stateFile.forFirstRead(newRows, process);
@@ -101,7 +117,8 @@ final class ServerStates implements RuntimeState {
     }
     rows = newRows;
     settings = updated;
-    version += changed ? 1 : 0;
+    version++;
+    summary = null;
     readSelection = selection.toString();
     backends = rows.stream().map(ServerRow::backend).collect(Collectors.toSet());
     configuredByKey = new HashMap<>();
@@ -110,7 +127,6 @@ final class ServerStates implements RuntimeState {
           configuredByKey.computeIfAbsent(setting.backend, scope -> new HashMap<>());
       setting.keys().forEach(key -> configured.put(key, setting.configured));
     }
-    return changed;
   }
 
   private Map<String, Occurrence> wantedFor(ServerSetting setting) {
@@ -150,6 +166,7 @@ final class ServerStates implements RuntimeState {
 
   @Override
   public void setWanted(Scope scope, String key, @Nullable List<Occurrence> occurrences) {
+    summary = null;
     Map<String, Occurrence> values = wanted.computeIfAbsent(scope, unused -> new HashMap<>());
     if (occurrences == null || occurrences.isEmpty()) {
       values.remove(key);
@@ -160,46 +177,57 @@ final class ServerStates implements RuntimeState {
 
   @Override
   public Set<Scope> findOutdatedScopes() {
-    return findOutdated().stream().map(each -> each.backend).collect(Collectors.toSet());
+    return summarize().outdated().stream().map(each -> each.backend).collect(Collectors.toSet());
   }
 
-  private List<ServerSetting> findOutdated() {
-    return settings.values().stream().filter(each -> each.isOutdated(wantedFor(each))).toList();
+  private Summary summarize() {
+    if (summary == null) {
+      Summary found =
+          new Summary(new ArrayList<>(), new HashSet<>(), new ArrayList<>(), new TreeSet<>());
+      for (ServerSetting setting : settings.values()) {
+        if (setting.isOutdated(wantedFor(setting))) {
+          found.outdated().add(setting);
+        }
+        if (setting.hasFailed(wantedFor(setting))) {
+          found.failed().add(setting.backend);
+        }
+        setting.describeHold().ifPresent(found.held()::add);
+        if (setting.isReaddressed()) {
+          found.excluded().add(setting.fullName() + " (address set at run time)");
+        }
+      }
+      rows.stream()
+          .filter(ServerRow::hasAgent)
+          .forEach(row -> found.excluded().add(row.fullName() + " (agent check)"));
+      summary = found;
+    }
+    return summary;
   }
 
   @Override
   public void planWrite() {
-    findOutdated().forEach(each -> each.planWrite(wantedFor(each)));
+    summarize().outdated().forEach(each -> each.planWrite(wantedFor(each)));
     // The next read must compare the settings, even if HAProxy's output is as before.
-    rows = List.of();
+    fingerprint = null;
   }
 
   @Override
   public void write(AdminSocket socket) throws IOException, InterruptedException {
-    List<ServerSetting> outdated = findOutdated();
+    List<ServerSetting> outdated = summarize().outdated();
     Iterator<String> responses =
         socket.runAll(outdated.stream().map(ServerSetting::plannedCommand).toList()).iterator();
     outdated.forEach(each -> each.onWritten(responses.next().isEmpty()));
+    summary = null;
   }
 
   @Override
   public Set<Scope> failedScopes() {
-    return settings.values().stream()
-        .filter(each -> each.hasFailed(wantedFor(each)))
-        .map(each -> each.backend)
-        .collect(Collectors.toSet());
+    return summarize().failed();
   }
 
   @Override
   public void report(Findings to) {
-    List<String> held = new ArrayList<>();
-    SortedSet<String> excluded = new TreeSet<>();
-    for (ServerSetting setting : settings.values()) {
-      setting.describeHold().ifPresent(held::add);
-      if (setting.isReaddressed()) {
-        excluded.add(setting.fullName() + " (address set at run time)");
-      }
-    }
+    List<String> held = summarize().held();
     if (!held.isEmpty()) {
       to.add(
           HaproxyWarning.HAPROXY_SERVERS_HELD,
@@ -208,9 +236,7 @@ final class ServerStates implements RuntimeState {
               + ".",
           Readiness.READY);
     }
-    rows.stream()
-        .filter(ServerRow::hasAgent)
-        .forEach(row -> excluded.add(row.fullName() + " (agent check)"));
+    SortedSet<String> excluded = summarize().excluded();
     if (!excluded.isEmpty()) {
       to.add(
           HaproxyWarning.HAPROXY_SERVERS_EXCLUDED,

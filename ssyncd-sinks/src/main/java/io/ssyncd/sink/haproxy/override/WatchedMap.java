@@ -97,8 +97,9 @@ final class WatchedMap {
     return file == null || !plannedKeys.isEmpty();
   }
 
-  boolean matches(String output) {
-    return dump != null && dump.output().equals(output);
+  /** Compares checksums, because a poll that keeps no output causes no garbage collection. */
+  boolean isUnchanged(AdminSocket socket) throws IOException, InterruptedException {
+    return dump != null && dump.isCurrent(socket, commands);
   }
 
   /**
