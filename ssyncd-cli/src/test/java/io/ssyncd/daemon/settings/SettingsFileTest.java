@@ -59,7 +59,8 @@ class SettingsFileTest {
     assertThat(settings.node().log().heartbeat()).isEqualTo(Duration.ofMillis(100));
     assertThat(settings.node().log().durability()).isEqualTo(Durability.FSYNC);
     assertThat(settings.node().promotion().write())
-        .containsExactly(Kind.HTTP, Kind.RECENT, Kind.NFT, Kind.HAPROXY);
+        .containsExactly(
+            Kind.HTTP, Kind.RECENT, Kind.NFT, Kind.HAPROXY, Kind.HAPROXY_SERVER, Kind.HAPROXY_MAP);
     assertThat(settings.node().promotion().deadline()).isEqualTo(Duration.ofSeconds(10));
     assertThat(settings.node().clockLimit()).isEqualTo(Duration.ofSeconds(1));
     assertThat(recent(settings).conntrack()).isEqualTo(Conntrack.AUTO);
@@ -507,13 +508,15 @@ class SettingsFileTest {
     assertThat(defaults.pause(Kind.HAPROXY)).isZero();
     assertThat(defaults.pause(Kind.HTTP)).hasSeconds(1);
     assertThat(defaults.cpuPercent()).isEqualTo(10);
-    assertThat(defaults.exemptFromCpuLimit()).containsExactly(Kind.HAPROXY);
+    assertThat(defaults.exemptFromCpuLimit())
+        .containsExactlyInAnyOrder(Kind.HAPROXY, Kind.HAPROXY_SERVER, Kind.HAPROXY_MAP);
 
     String explicit = "ssyncd { haproxy.materialise-interval = 1 s, follower.cpu-percent = 10 }";
     NodeConfig.Materialise limited =
         SettingsFile.read(file(MINIMAL_CONFIG + explicit)).node().materialise();
     assertThat(limited.pause(Kind.HAPROXY)).hasSeconds(1);
-    assertThat(limited.exemptFromCpuLimit()).isEmpty();
+    assertThat(limited.exemptFromCpuLimit())
+        .containsExactlyInAnyOrder(Kind.HAPROXY_SERVER, Kind.HAPROXY_MAP);
   }
 
   @Test

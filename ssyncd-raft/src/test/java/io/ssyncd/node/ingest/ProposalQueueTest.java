@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -73,6 +74,26 @@ class ProposalQueueTest {
   private void commit(byte[] batch) {
     apply(batch);
     run(queue::onBatchCommitted);
+  }
+
+  @Test
+  void anOverrideBeyondTheRecordLimitIsLeftWithItsSender() {
+    Scope file = new Scope(Kind.HAPROXY_MAP, "/etc/haproxy/blocked.acl");
+    List<SessionRecord> two =
+        Stream.of("a", "b")
+            .<SessionRecord>map(
+                key -> new OpaqueRecord(new OpaqueKey(file, Bytes.utf8(key)), 1, Bytes.EMPTY))
+            .toList();
+    CompletableFuture<Boolean> request =
+        queue.submit(file.kind(), (each, held, state) -> new Mutation.Put(each), two);
+    RecordLimiter limits =
+        new RecordLimiter(NodeConfig.Limits.of(Map.of(file.kind(), 1)), Long.MAX_VALUE, table);
+    limits.resetForNewBatch();
+    BatchBuilder batch = new BatchBuilder();
+    run(() -> queue.drainInto(batch, limits));
+    commit(batch.encode("lb1", 1, 1));
+    assertThat(request).isCompletedWithValue(false);
+    assertThat(table.count(file.kind())).isEqualTo(1);
   }
 
   @Test
