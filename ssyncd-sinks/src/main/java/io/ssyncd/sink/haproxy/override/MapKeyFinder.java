@@ -53,7 +53,7 @@ final class MapKeyFinder {
       return Set.of();
     }
     // Other match types cannot look up a key. A "set map" to the line's own value tests for it
-    // instead, and changes nothing unless another line has that key.
+    // instead, and changes nothing unless a different line has that key.
     boolean exact = EXACT_LOOKUP.matcher(types).find();
     if (!exact && (long) doubtful.size() * contents.size() > MAX_SCANNED_ENTRIES) {
       // So many lines come from a file or a payload, whose keys have no blanks.
@@ -61,7 +61,10 @@ final class MapKeyFinder {
     }
     List<Candidate> candidates = listCandidates(contents, doubtful);
     Map<String, Integer> claims = new HashMap<>();
-    candidates.forEach(each -> claims.merge(each.entry().key(), 1, Integer::sum));
+    candidates.stream()
+        .map(Candidate::entry)
+        .distinct()
+        .forEach(each -> claims.merge(each.key(), 1, Integer::sum));
     for (int i = 0; i < contents.size(); i++) {
       if (!doubtful.contains(i)) {
         claims.computeIfPresent(contents.get(i).key(), (key, count) -> count + 1);

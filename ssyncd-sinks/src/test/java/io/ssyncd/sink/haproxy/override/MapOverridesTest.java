@@ -175,6 +175,13 @@ class MapOverridesTest extends OverrideFixture {
   }
 
   @Test
+  void duplicatePatternsWithOneValueAreReplicated() throws Exception {
+    run(one, "add", patterns, "^/x", "two words");
+    run(one, "add", patterns, "^/x", "two words");
+    assertBoth(patterns, "^/api api", "^/ default", "^/x two words", "^/x two words");
+  }
+
+  @Test
   void aKeyThatStartsLikeAnotherEntryIsToldApart() throws Exception {
     run(one, "add", hosts, "b two", "more");
     settle();
