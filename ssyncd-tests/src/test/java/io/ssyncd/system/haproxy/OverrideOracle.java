@@ -152,7 +152,9 @@ final class OverrideOracle {
             (list, entries) -> {
               for (String key : knownKeys(list, entries)) {
                 List<List<String>> allowed = allowed(member, new Item(list, key), converged);
-                if (!allowed.isEmpty() && !allowed.contains(valuesOf(entries, key))) {
+                if (!allowed.isEmpty()
+                    && allowed.stream()
+                        .noneMatch(values -> match(values, valuesOf(entries, key), converged))) {
                   found.add(
                       "%s has %s for '%s' in %s, but must have one of %s."
                           .formatted(
@@ -176,6 +178,13 @@ final class OverrideOracle {
       }
     }
     return found;
+  }
+
+  /** A daemon moves an entry by appending a copy first, which changes no lookup. */
+  private static boolean match(List<String> expected, List<String> actual, boolean converged) {
+    return converged
+        ? expected.equals(actual)
+        : expected.stream().distinct().toList().equals(actual.stream().distinct().toList());
   }
 
   /** Returns the values that the key may have on the member, or nothing if it may have any. */
