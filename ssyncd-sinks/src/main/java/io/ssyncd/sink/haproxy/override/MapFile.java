@@ -1,5 +1,6 @@
 package io.ssyncd.sink.haproxy.override;
 
+import io.ssyncd.sink.haproxy.override.Occurrence.Anchor;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -26,6 +27,8 @@ import org.jspecify.annotations.Nullable;
 final class MapFile {
   /** The distance between the ranks of appended entries, which leaves room for insertions. */
   private static final long RANK_STEP = 1 << 20;
+
+  private static final long RANKS_PER_LINE = 1L << 38;
 
   /** HAProxy splits a line that exceeds its buffer, whose default size is twice as large. */
   private static final int MAX_LINE_BYTES = 8192;
@@ -110,7 +113,7 @@ final class MapFile {
   }
 
   /**
-   * Returns a list in which some keys are replaced. An entry whose anchor is gone moves to the end.
+   * Returns a list in which some keys are replaced.
    *
    * @param overrides the new occurrences of each key, or empty for the file's entries
    */
@@ -131,12 +134,31 @@ final class MapFile {
   }
 
   private MapEntry toEntry(String key, Occurrence occurrence) {
-    boolean inFile = occurrence.rank() == Occurrence.IN_FILE;
-    List<MapEntry> anchors = entriesOf(inFile ? key : occurrence.anchor());
-    return occurrence.duplicate() < anchors.size()
-        ? new MapEntry(
-            key, occurrence.value(), anchors.get(occurrence.duplicate()).line(), occurrence.rank())
-        : new MapEntry(key, occurrence.value(), entries.size(), inFile ? 0 : occurrence.rank());
+    Anchor anchor = occurrence.anchor();
+    long rank = occurrence.rank();
+    if (rank == Occurrence.IN_FILE && anchor.duplicate() < entriesOf(key).size()) {
+      return entriesOf(key).get(anchor.duplicate()).withValue(occurrence.value());
+    }
+    if (anchor.key().isEmpty()) {
+      return new MapEntry(
+          key, occurrence.value(), entries.size(), rank == Occurrence.IN_FILE ? 0 : rank);
+    }
+    int line = findLine(anchor);
+    if (line < 0) {
+      int previous = findLine(occurrence.previous());
+      line = previous >= 0 ? previous + 1 : Math.min(occurrence.line(), entries.size());
+      // The entries of removed anchors keep their order, and precede those of the next anchor.
+      rank -= (MapStates.MAX_ENTRIES - occurrence.line()) * RANKS_PER_LINE;
+    }
+    return new MapEntry(key, occurrence.value(), line, rank);
+  }
+
+  /** Returns -1 if an edit has removed the entry, or may have renumbered its duplicates. */
+  private int findLine(Anchor anchor) {
+    List<MapEntry> own = entriesOf(anchor.key());
+    return own.size() == anchor.count() && anchor.duplicate() < own.size()
+        ? own.get(anchor.duplicate()).line()
+        : -1;
   }
 
   /** Returns the occurrences of each of the keys, in the list's order. Absent keys come last. */
@@ -152,16 +174,27 @@ final class MapFile {
   }
 
   private Occurrence toOccurrence(MapEntry entry) {
-    if (entry.line() == entries.size()) {
-      return new Occurrence(entry.value(), "", 0, entry.rank());
+    int line = entry.line();
+    if (line == entries.size()) {
+      return new Occurrence(entry.value(), Anchor.NONE, Anchor.NONE, 0, entry.rank());
     }
-    MapEntry anchor = entries.get(entry.line());
-    int duplicate = Collections.binarySearch(entriesOf(anchor.key()), anchor, MapEntry.ORDER);
-    return new Occurrence(
-        entry.value(),
-        entry.rank() == Occurrence.IN_FILE ? "" : anchor.key(),
-        duplicate,
-        entry.rank());
+    Anchor anchor = anchorAt(line);
+    return entry.rank() == Occurrence.IN_FILE
+        ? new Occurrence(
+            entry.value(), new Anchor("", anchor.duplicate(), 0), Anchor.NONE, 0, entry.rank())
+        : new Occurrence(
+            entry.value(),
+            anchor,
+            line == 0 ? Anchor.NONE : anchorAt(line - 1),
+            line,
+            entry.rank());
+  }
+
+  private Anchor anchorAt(int line) {
+    MapEntry entry = entries.get(line);
+    List<MapEntry> own = entriesOf(entry.key());
+    return new Anchor(
+        entry.key(), Collections.binarySearch(own, entry, MapEntry.ORDER), own.size());
   }
 
   /** Returns the keys whose values or positions differ between two lists. */

@@ -132,8 +132,7 @@ final class ServerSetting {
   }
 
   private List<Occurrence> occurrences(String ofValue) {
-    return List.of(
-        new Occurrence(ofValue, name.equals(STATE) ? spareAddress : "", 0, Occurrence.IN_FILE));
+    return List.of(Occurrence.ofSetting(ofValue, name.equals(STATE) ? spareAddress : ""));
   }
 
   /** Until DNS responds, all slots of a template can have one address, and follow its override. */
@@ -148,9 +147,9 @@ final class ServerSetting {
 
   /** Enabling a placeholder would send clients nowhere. */
   private boolean isForOtherAddress(Occurrence override) {
-    return !override.anchor().isEmpty()
+    return !override.anchor().key().isEmpty()
         && !spareAddress.isEmpty()
-        && !override.anchor().equals(spareAddress);
+        && !override.anchor().key().equals(spareAddress);
   }
 
   boolean isOutdated(Map<String, Occurrence> wanted) {

@@ -61,8 +61,19 @@ class MapFileTest {
         differences(file, file.place(file.entries(), list("a 1", "^/new x", "^/ default")));
     assertThat(texts(merge(new MapFile(list("z 0", "y 0", "^/ other", "a 1")), overrides)))
         .containsExactly("z 0", "y 0", "^/new x", "^/ other", "a 1");
-    assertThat(texts(merge(new MapFile(list("a 1", "b 2")), overrides)))
-        .containsExactly("a 1", "b 2", "^/new x");
+    assertThat(texts(merge(new MapFile(list("z 0", "a 1", "b 2")), overrides)))
+        .containsExactly("z 0", "a 1", "^/new x", "b 2");
+    assertThat(texts(merge(new MapFile(list("b 2", "c 3")), overrides)))
+        .containsExactly("b 2", "^/new x", "c 3");
+  }
+
+  @Test
+  void entriesKeepTheirOrderWhenAnEditRemovesTheirAnchor() {
+    MapFile file = new MapFile(list("a 1", "b 2", "c 3"));
+    var overrides =
+        differences(file, file.place(file.entries(), list("a 1", "z 9", "b 2", "y 8", "c 3")));
+    assertThat(texts(merge(new MapFile(list("a 1", "c 3")), overrides)))
+        .containsExactly("a 1", "z 9", "y 8", "c 3");
   }
 
   @Test

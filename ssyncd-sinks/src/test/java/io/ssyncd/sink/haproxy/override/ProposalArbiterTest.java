@@ -21,7 +21,7 @@ class ProposalArbiterTest {
         "a weight",
         member,
         changedMs,
-        List.of(new Occurrence(value, "", 0, Occurrence.IN_FILE)),
+        List.of(Occurrence.ofSetting(value, "")),
         List.of("1"),
         List.of(),
         List.of());
@@ -75,6 +75,7 @@ class ProposalArbiterTest {
                 + "0000000137"
                 + "00000000"
                 + "00000000"
+                + "00000000".repeat(5)
                 + "7fffffffffffffff"
                 + "000000010000000131"
                 + "00000000"
