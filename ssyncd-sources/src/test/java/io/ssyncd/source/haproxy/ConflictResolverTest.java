@@ -285,6 +285,21 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
   }
 
   @Override
+  public boolean loadLastKnownState() {
+    return true;
+  }
+
+  @Override
+  public String member() {
+    return "lb1";
+  }
+
+  @Override
+  public Set<String> balancers() {
+    return Set.of(member());
+  }
+
+  @Override
   public boolean isLeader() {
     return false;
   }
