@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class PromotionTest extends PromotionFixture {
@@ -223,6 +224,17 @@ class PromotionTest extends PromotionFixture {
       cluster.log.elect(i % 2 == 0 ? "b" : "c");
       cluster.farmEndpoint("b").putRecord(session("k" + i, i));
     }
+    // On a busy host, the backlog of elections can stall a leader, which then hands over.
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () ->
+                Stream.of("a", "b", "c")
+                    .map(name -> cluster.node(name).status())
+                    .anyMatch(
+                        status ->
+                            status.role().equals("leader")
+                                && status.state() == NodeState.INGESTING));
     cluster.electAndAwaitIngest("a");
     await()
         .atMost(AWAIT_TIMEOUT)
