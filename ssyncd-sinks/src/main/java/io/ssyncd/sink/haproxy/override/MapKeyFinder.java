@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /**
  * Finds where the key ends in lines of a dump that have several blanks. A command can put blanks
@@ -70,14 +71,24 @@ final class MapKeyFinder {
         claims.computeIfPresent(contents.get(i).key(), (key, count) -> count + 1);
       }
     }
-    // The first split is not tested that way, because the test could undo a concurrent change.
+    Predicate<Candidate> harmless =
+        each ->
+            claims.getOrDefault(each.entry().key(), 0) == 1
+                && !each.entry().value().isEmpty()
+                && !MapCommands.looksLikeReference(each.entry().key());
+    Predicate<Candidate> hasBlank = each -> each.entry().key().indexOf(' ', 1) >= 0;
+    Set<Integer> undecidable =
+        candidates.stream()
+            .filter(hasBlank.and(harmless.negate()))
+            .map(Candidate::index)
+            .collect(Collectors.toSet());
+    // Testing a key that exists could undo a concurrent change, so the likeliest one is a last
+    // resort.
     Predicate<Candidate> testable =
         each ->
             exact
-                || (each.entry().key().indexOf(' ', 1) >= 0
-                    && claims.getOrDefault(each.entry().key(), 0) == 1
-                    && !each.entry().value().isEmpty()
-                    && !MapCommands.looksLikeReference(each.entry().key()));
+                || (harmless.test(each)
+                    && (hasBlank.test(each) || undecidable.contains(each.index())));
     Iterator<String> responses =
         socket
             .runAll(

@@ -164,7 +164,12 @@ class MapOverridesTest extends OverrideFixture {
           .contains("key=\"" + text + "\", value=\"" + text + "\"");
     }
     assertThat(show(two, agents)).endsWith(texts.toArray(String[]::new));
+    run(one, "add", patterns, "^/a b$", "again");
+    settle();
+    assertThat(show(two, patterns)).endsWith("^/a b$ again");
     run(two, "del", patterns, "^/a b$");
+    // HAProxy 3 deletes one duplicate at a time.
+    two.haproxy.command("del map " + quote(patterns) + " " + quote("^/a b$"));
     run(two, "del", patterns, "^/x");
     for (String text : texts) {
       run(two, "del", agents, text);
