@@ -83,7 +83,7 @@ class NewKindTest {
       assertShownBySsyncdctl(follower);
       ExternalCommand.ExitCodeAndOutput unknown = witness.runCtl("show", "custom");
       assertThat(unknown.exitCode()).isEqualTo(64);
-      assertThat(unknown.stderr()).contains("http, recent, nft or haproxy, not \"custom\"");
+      assertThat(unknown.stderr()).contains("haproxy-server or haproxy-map, not \"custom\"");
 
       assertThat(follower.runCtl("write", "custom", "--dry-run").assertSuccess().stderr())
           .contains("custom cellar: 2 to write");
