@@ -28,6 +28,7 @@ final class MapFile {
   /** The distance between the ranks of appended entries, which leaves room for insertions. */
   private static final long RANK_STEP = 1 << 20;
 
+  /** Separates the ranks of two removed anchors. It leaves room for 262,144 entries at each. */
   private static final long RANKS_PER_LINE = 1L << 38;
 
   /** HAProxy splits a line that exceeds its buffer, whose default size is twice as large. */
