@@ -107,9 +107,9 @@ public final class HandoverPreparation {
             (done, error) -> {
               if (error != null) {
                 log.warn(
-                    "The leader could not read its stick tables before a handover or reload, or"
-                        + " runs a release before 1.2.0 ({}). Entries that were cleared since its"
-                        + " last read may return.",
+                    "HAProxy's latest changes could not be committed before a handover, reload or"
+                        + " stop, or the leader runs a release before 1.2.0 ({}). Cleared entries"
+                        + " may return, and run-time changes may be replicated late.",
                     error.toString());
               }
               return null;
