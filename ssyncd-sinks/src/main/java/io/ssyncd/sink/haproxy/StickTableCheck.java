@@ -117,7 +117,7 @@ final class StickTableCheck {
                 + ". ")
         + (shared.isEmpty()
             ? "HAProxy shares no table with ssyncd. If it has none, add \"table unused type ip size"
-                  + " 1 expire 1m\" to the peers section."
+                + " 1 expire 1m\" to the peers section."
             : "HAProxy shares these tables: " + Findings.list(shared) + ".")
         + (patterns.equals("*") ? "" : " haproxy.tables selects: " + patterns + ".");
   }
