@@ -24,6 +24,7 @@
     <module>ssyncd-sinks</module>
     <module>ssyncd-files</module>
     <module>ssyncd-datasets</module>
+    <module>ssyncd-directories</module>
     <module>ssyncd-pound-simulator</module>
     <module>ssyncd-testkit</module>
     <module>ssyncd-cli</module>
@@ -65,6 +66,7 @@
     <config.version>1.4.10</config.version>
     <picocli.version>4.7.7</picocli.version>
     <conscrypt.version>2.9.0</conscrypt.version>
+    <sqlite.version>3.53.4.0</sqlite.version>
     <jnr-unixsocket.version>0.39.9</jnr-unixsocket.version>
     <asm.version>9.11.1</asm.version>
     <jackson.version>2.23.1</jackson.version>
@@ -160,6 +162,11 @@
       <dependency>
         <groupId>io.ssyncd</groupId>
         <artifactId>ssyncd-datasets</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.ssyncd</groupId>
+        <artifactId>ssyncd-directories</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
@@ -284,6 +291,11 @@
         <groupId>org.conscrypt</groupId>
         <artifactId>conscrypt-openjdk-uber</artifactId>
         <version>${conscrypt.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.xerial</groupId>
+        <artifactId>sqlite-jdbc</artifactId>
+        <version>${sqlite.version}</version>
       </dependency>
       <dependency>
         <groupId>com.github.jnr</groupId>

@@ -34,6 +34,10 @@
     </dependency>
     <dependency>
       <groupId>io.ssyncd</groupId>
+      <artifactId>ssyncd-directories</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.ssyncd</groupId>
       <artifactId>ssyncd-datasets</artifactId>
     </dependency>
     <dependency>

@@ -11,7 +11,7 @@ import java.util.function.LongSupplier;
  * digests of the session tables. The Raft log index is no substitute, because unrelated entries
  * advance it too. Thread-safe, and cheap to call often.
  */
-final class StickySessionActivityDetector implements BooleanSupplier {
+public final class StickySessionActivityDetector implements BooleanSupplier {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
   private static final Duration ACTIVITY_WINDOW = Duration.ofSeconds(1);
 
@@ -21,7 +21,7 @@ final class StickySessionActivityDetector implements BooleanSupplier {
   private long polledNanos;
   private long changedNanos;
 
-  StickySessionActivityDetector(TableView table, LongSupplier nanoClock) {
+  public StickySessionActivityDetector(TableView table, LongSupplier nanoClock) {
     this.table = table;
     this.nanoClock = nanoClock;
     this.changedNanos = nanoClock.getAsLong() - ACTIVITY_WINDOW.toNanos();

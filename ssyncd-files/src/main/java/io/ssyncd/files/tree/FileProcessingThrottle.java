@@ -16,7 +16,7 @@ import java.util.function.BooleanSupplier;
  *
  * <p>Thread-safe.
  */
-final class FileProcessingThrottle {
+public final class FileProcessingThrottle {
   private static final long MIN_WORK_NANOS = 200_000;
 
   /**
@@ -52,7 +52,7 @@ final class FileProcessingThrottle {
    * Sets the condition under which threads are throttled. It returns true while sessions are being
    * replicated.
    */
-  void setThrottlingCondition(BooleanSupplier isReplicatingSessions) {
+  public void setThrottlingCondition(BooleanSupplier isReplicatingSessions) {
     recordsActive = isReplicatingSessions;
   }
 
@@ -60,7 +60,7 @@ final class FileProcessingThrottle {
    * Yields the CPU if sessions are being replicated. Call this between files, or between the chunks
    * of a file.
    */
-  void yieldCpuToSessionReplication() {
+  public void yieldCpuToSessionReplication() {
     long[] until = NEXT_YIELD_NANOS.get();
     long before = System.nanoTime();
     if (before - until[0] < 0) {
@@ -81,7 +81,7 @@ final class FileProcessingThrottle {
    * directory}. While sessions are being replicated, yields the CPU, and flushes the file system
    * whenever the unflushed data exceeds {@link #MAX_UNSYNCED_BYTES}.
    */
-  void throttleAfterWrite(Path directory, int bytes) throws IOException {
+  public void throttleAfterWrite(Path directory, int bytes) throws IOException {
     if (unsyncedBytes.addAndGet(bytes + PAGE_BYTES) > MAX_UNSYNCED_BYTES) {
       unsyncedBytes.set(0);
       if (recordsActive.getAsBoolean()) {

@@ -1,0 +1,88 @@
+package io.ssyncd.directories.merge;
+
+import io.ssyncd.session.Bytes;
+import java.io.DataInput;
+import java.io.DataOutput;
+import java.io.IOException;
+
+/**
+ * What a path holds: everything that is replicated about a file, directory or symbolic link.
+ *
+ * @param data the SHA-256 hash of a file, or the target of a link. It is empty for a directory, and
+ *     for a kept file whose hash is unknown.
+ * @param size the size of a file; otherwise 0
+ * @param modifiedNanos the modification time. For a directory or link, it only decides conflicts.
+ * @param mode the permission, setgid and sticky bits; 0 for a link
+ * @param owner the user's name, or its number if it has no name
+ */
+public record Content(
+    Type type, Bytes data, long size, long modifiedNanos, int mode, String owner, String group) {
+
+  /** In a conflict, a later constant wins. The ordinals are stored and sent. */
+  public enum Type {
+    LINK,
+    FILE,
+    DIRECTORY
+  }
+
+  private static final Type[] TYPES = Type.values();
+
+  public boolean isDirectory() {
+    return type == Type.DIRECTORY;
+  }
+
+  public boolean isFile() {
+    return type == Type.FILE;
+  }
+
+  /** Returns whether the two differ at most in their attributes. */
+  public boolean hasSameData(Content other) {
+    return type == other.type && size == other.size && data.equals(other.data);
+  }
+
+  /** Returns whether an entry with this content also has the other one. */
+  public boolean isEquivalentTo(Content other) {
+    return hasSameData(other)
+        && mode == other.mode
+        && owner.equals(other.owner)
+        && group.equals(other.group)
+        && (!isFile() || modifiedNanos == other.modifiedNanos);
+  }
+
+  /** Returns the first 64 bits of a file's hash, or 0 if there is no hash. */
+  public long shortHash() {
+    long hash = 0;
+    for (int i = 0; isFile() && i < Math.min(Long.BYTES, data.length()); i++) {
+      hash = hash << 8 | (data.at(i) & 0xFF);
+    }
+    return hash;
+  }
+
+  public void writeTo(DataOutput out) throws IOException {
+    out.writeByte(type.ordinal());
+    out.writeShort(data.length());
+    out.write(data.toArray());
+    out.writeLong(size);
+    out.writeLong(modifiedNanos);
+    out.writeShort(mode);
+    out.writeUTF(owner);
+    out.writeUTF(group);
+  }
+
+  public static Content readFrom(DataInput in) throws IOException {
+    int type = in.readUnsignedByte();
+    if (type >= TYPES.length) {
+      throw new IOException("an entry has the unknown type " + type);
+    }
+    byte[] data = new byte[in.readUnsignedShort()];
+    in.readFully(data);
+    return new Content(
+        TYPES[type],
+        Bytes.of(data),
+        in.readLong(),
+        in.readLong(),
+        in.readUnsignedShort(),
+        in.readUTF(),
+        in.readUTF());
+  }
+}

@@ -1,0 +1,28 @@
+package io.ssyncd.directories.merge;
+
+/**
+ * Decides whether a member's unpublished deletions need an operator's confirmation. Replacements by
+ * older files count as deletions, and renames do not.
+ */
+public final class DeletionBrake {
+  /** Up to this many deletions in an hour are always allowed, unless they empty the directory. */
+  public static final int ALWAYS_ALLOWED = 100;
+
+  private DeletionBrake() {}
+
+  /**
+   * @param files the files in the index, which still include the waiting deletions
+   * @param waiting the deletions that are not yet published
+   * @param recent the deletions that were published in the last hour without confirmation
+   * @param emptied whether every file in the index is among the waiting deletions
+   */
+  public static boolean mustHold(
+      int maxDeletePercent, long files, long waiting, long recent, boolean emptied) {
+    if (maxDeletePercent >= 100 || waiting == 0) {
+      return false;
+    }
+    long total = waiting + recent;
+    return (emptied && waiting > 1)
+        || (total > ALWAYS_ALLOWED && total * 100 > (files + recent) * maxDeletePercent);
+  }
+}

@@ -1,0 +1,101 @@
+package io.ssyncd.directories.merge;
+
+import io.ssyncd.directories.KeptFile.Reason;
+import io.ssyncd.directories.merge.Version.Origin;
+import io.ssyncd.directories.merge.VersionVector.Dot;
+import java.util.Comparator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides what a path holds after a member has received another member's version of it.
+ *
+ * <p>The members converge because a merge joins the {@link Version#seen} vectors, and versions with
+ * equal vectors are ordered totally. Contents are not lost because a member keeps a displaced file
+ * for good, unless the winner's author had that file and replaced or deleted it.
+ */
+public final class MergeRules {
+  /** Orders concurrent versions. The greater one wins. */
+  private static final Comparator<Version> PREFERENCE =
+      Comparator.comparing(Version::origin)
+          .thenComparing(version -> version.content().isDirectory())
+          .thenComparingLong(version -> version.content().modifiedNanos())
+          .thenComparingLong(version -> version.dot().writer())
+          .thenComparingLong(version -> version.dot().counter());
+
+  private MergeRules() {}
+
+  /** Returns the version that replaces {@code local}. It equals {@code local} if nothing is new. */
+  public static Version merge(@Nullable Version local, Version remote) {
+    if (local == null || local.equals(remote)) {
+      return remote;
+    }
+    Version winner = remoteWins(local, remote) ? remote : local;
+    // If both sides hold the same data, whoever replaces the winner also replaces the loser.
+    boolean sameData =
+        !local.isTombstone()
+            && !remote.isTombstone()
+            && local.content().hasSameData(remote.content());
+    VersionVector history =
+        sameData || local.dot().equals(remote.dot())
+            ? local.history().join(remote.history())
+            : winner.history();
+    return new Version(
+        winner.origin(), winner.content(), winner.dot(), history, local.seen().join(remote.seen()));
+  }
+
+  private static boolean remoteWins(Version local, Version remote) {
+    boolean remoteKnowsLocal = remote.seen().contains(local.dot());
+    boolean localKnowsRemote = local.seen().contains(remote.dot());
+    if (remoteKnowsLocal != localKnowsRemote) {
+      return remoteKnowsLocal;
+    }
+    // Each side may have rejected the other's version, by resolving conflicts in another order.
+    if (remoteKnowsLocal) {
+      boolean remoteKnowsAll = remote.seen().containsAll(local.seen());
+      if (remoteKnowsAll != local.seen().containsAll(remote.seen())) {
+        return remoteKnowsAll;
+      }
+    }
+    return PREFERENCE.compare(remote, local) > 0;
+  }
+
+  /**
+   * Returns why the file or link of {@code local} must be kept when {@code next} replaces it, or
+   * null if no data is displaced.
+   */
+  public static @Nullable Reason reasonToKeep(@Nullable Version local, Version next) {
+    if (local == null || local.isTombstone() || local.content().isDirectory()) {
+      return null;
+    }
+    boolean sameData = local.content().hasSameData(next.content());
+    if (!next.isTombstone()) {
+      return sameData
+          ? null
+          : next.history().contains(local.dot()) ? Reason.REPLACED : Reason.CONFLICT;
+    }
+    // A restored backup brings back the very files that were deleted since. They are no conflicts.
+    if (next.history().contains(local.dot()) || (sameData && local.origin() == Origin.FOUND)) {
+      return next.origin() == Origin.MOVED ? Reason.MOVED : Reason.DELETED;
+    }
+    return Reason.CONFLICT;
+  }
+
+  /**
+   * Returns a version that makes a path a directory, because an entry inside it must survive. This
+   * applies when a directory that should be deleted or replaced is not empty, and when a new entry
+   * arrives whose parent was deleted or replaced here.
+   *
+   * @param directory the last version in which the path was a directory
+   * @param overruled the version that deleted or replaced the directory. The result has not
+   *     replaced it in any user's tree, so a file in that version is kept as the loser of a
+   *     conflict.
+   */
+  public static Version keepDirectory(Version directory, Version overruled, Dot dot) {
+    return new Version(
+        Origin.WRITTEN,
+        directory.content(),
+        dot,
+        VersionVector.EMPTY,
+        directory.seen().join(overruled.seen()).with(dot));
+  }
+}
