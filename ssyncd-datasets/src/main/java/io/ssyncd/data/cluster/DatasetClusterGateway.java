@@ -2,56 +2,38 @@ package io.ssyncd.data.cluster;
 
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.DatasetReplicationConfig;
-import io.ssyncd.data.stream.DatasetStreamClient;
-import io.ssyncd.data.stream.DatasetStreamServer;
-import io.ssyncd.data.stream.DatasetTls;
+import io.ssyncd.data.stream.DataClient;
+import io.ssyncd.data.stream.DataPort;
 import io.ssyncd.data.stream.TransferThrottle;
-import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.Outcome;
-import io.ssyncd.log.net.HostLookup;
-import io.ssyncd.log.net.SourceAddress;
-import io.ssyncd.log.tls.MemberName;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.session.Bytes;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
-import java.net.UnknownHostException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Gives this member's datasets access to the Raft log and to the other members. Thread-safe. */
 final class DatasetClusterGateway {
-  private static final Logger log = LoggerFactory.getLogger(DatasetClusterGateway.class);
-
   final DatasetReplicationConfig config;
   final String self;
   final ClusterLink link;
   final TransferThrottle throttle;
-  private final LogConfig logConfig;
+  final DataPort port;
   private final DatasetCatalogueTable table;
-  private final Optional<DatasetTls> tls;
 
   DatasetClusterGateway(
       DatasetReplicationConfig config,
-      LogConfig logConfig,
+      String self,
+      DataPort port,
       ClusterLink link,
       DatasetCatalogueTable table) {
     this.config = config;
-    this.self = logConfig.member();
+    this.self = self;
     this.link = link;
     this.throttle = new TransferThrottle(config.streams(), config.bytesPerSecond());
-    this.logConfig = logConfig;
+    this.port = port;
     this.table = table;
-    this.tls =
-        logConfig
-            .tls()
-            .map(files -> new DatasetTls(files, new MemberName(logConfig.cluster(), self)));
   }
 
   long currentLeaderEpoch() {
@@ -138,65 +120,10 @@ final class DatasetClusterGateway {
     return Optional.ofNullable(link.notices().get(memberName)).flatMap(DatasetMemberStatus::decode);
   }
 
-  DatasetStreamClient connect(String memberName) throws IOException {
-    String host =
-        link.host(memberName)
-            .orElseThrow(() -> new IOException(memberName + " is not a member of the cluster"));
-    int port = lastReportedStatus(memberName).map(DatasetMemberStatus::port).orElse(config.port());
-    InetAddress target = HostLookup.resolve(host).get(0);
-    return new DatasetStreamClient(
-        memberName, sourceAddressFor(target), new InetSocketAddress(target, port), tls());
-  }
-
-  private @Nullable InetSocketAddress sourceAddressFor(InetAddress target) throws IOException {
-    if (logConfig.listen().isEmpty()) {
-      return new InetSocketAddress(listenAddress(), 0);
-    }
-    List<InetAddress> candidates = new ArrayList<>(addressesOf(self));
-    candidates.add(listenAddress());
-    return SourceAddress.choose(candidates, target);
-  }
-
-  private InetAddress listenAddress() throws UnknownHostException {
-    return HostLookup.resolve(logConfig.listenAddress().host()).get(0);
-  }
-
-  DatasetStreamServer listenOnDataPort(DatasetStreamServer.Handler handler) throws IOException {
-    return new DatasetStreamServer(
-        new InetSocketAddress(listenAddress(), config.port()),
-        tls(),
-        this::acceptsConnectionsFrom,
-        handler);
-  }
-
-  private DatasetTls tls() throws DatasetException {
-    return tls.orElseThrow(
-        () ->
-            DatasetException.refused(
-                "datasets require TLS between members. Configure cluster.tls"));
-  }
-
-  private boolean acceptsConnectionsFrom(InetAddress address) {
-    return logConfig.allow().stream().anyMatch(range -> range.contains(address))
-        || balancerMembers().stream().anyMatch(each -> addressesOf(each.name()).contains(address));
-  }
-
-  /** Resolves a member's hosts in the cluster's member list and in the local configuration. */
-  private List<InetAddress> addressesOf(String member) {
-    return Stream.concat(
-            link.host(member).stream(),
-            Stream.ofNullable(logConfig.members().get(member)).map(LogConfig.MemberAddress::host))
-        .distinct()
-        .flatMap(host -> resolveOrEmpty(host).stream())
-        .toList();
-  }
-
-  private static List<InetAddress> resolveOrEmpty(String host) {
-    try {
-      return HostLookup.resolve(host);
-    } catch (UnknownHostException e) {
-      log.debug("Cannot resolve the host name {}.", host, e);
-      return List.of();
-    }
+  DataClient connect(String memberName) throws IOException {
+    return port.connect(
+        link,
+        memberName,
+        () -> lastReportedStatus(memberName).map(DatasetMemberStatus::port).orElse(config.port()));
   }
 }

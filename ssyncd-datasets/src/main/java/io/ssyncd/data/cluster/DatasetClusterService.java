@@ -8,6 +8,7 @@ import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.DatasetStatus;
 import io.ssyncd.data.Datasets;
 import io.ssyncd.data.Generation;
+import io.ssyncd.data.stream.DataPort;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
@@ -42,6 +43,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   private final DatasetReplicationConfig config;
   private final LogConfig logConfig;
+  private final DataPort port;
   private final Function<Dataset, DatasetDriver> drivers;
   private final DatasetApplicationLifecycle applications;
   private final DatasetCatalogueTable table = new DatasetCatalogueTable();
@@ -51,13 +53,24 @@ public final class DatasetClusterService implements ClusterService, Datasets {
     void run() throws IOException;
   }
 
-  /** Replication begins when the member starts. */
+  /** Creates a service that has the data port to itself. */
   public DatasetClusterService(
       DatasetReplicationConfig config,
       LogConfig logConfig,
       Function<Dataset, DatasetDriver> drivers,
       DatasetApplicationLifecycle applications) {
+    this(config, logConfig, new DataPort(config.port(), logConfig), drivers, applications);
+  }
+
+  /** Replication begins when the member starts. */
+  public DatasetClusterService(
+      DatasetReplicationConfig config,
+      LogConfig logConfig,
+      DataPort port,
+      Function<Dataset, DatasetDriver> drivers,
+      DatasetApplicationLifecycle applications) {
     this.config = config;
+    this.port = port;
     this.logConfig = logConfig;
     this.drivers = drivers;
     this.applications = applications;
@@ -81,7 +94,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   public void start(ClusterLink link) {
     supervisor =
         new DatasetSupervisor(
-            new DatasetClusterGateway(config, logConfig, link, table),
+            new DatasetClusterGateway(config, logConfig.member(), port, link, table),
             logConfig.self().witness() ? List.of() : config.sets(),
             drivers,
             applications);

@@ -4,6 +4,7 @@ import io.ssyncd.data.DatasetSnapshot;
 import io.ssyncd.data.Generation;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.SnapshotOffer;
+import io.ssyncd.data.stream.DataPort;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInput;
@@ -39,7 +40,7 @@ final class DatasetCodec {
    * The format version, which is the first byte of log entries, Raft snapshots, requests and member
    * status messages.
    */
-  static final int FORMAT = 1;
+  static final int FORMAT = DataPort.DATASETS;
 
   private DatasetCodec() {}
 

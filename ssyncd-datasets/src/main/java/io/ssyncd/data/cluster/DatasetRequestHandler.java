@@ -2,7 +2,7 @@ package io.ssyncd.data.cluster;
 
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.SnapshotOffer;
-import io.ssyncd.data.stream.DatasetStreamServer;
+import io.ssyncd.data.stream.DataPort;
 import java.io.DataInput;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -15,7 +15,7 @@ import java.util.concurrent.Future;
 /**
  * Handles the requests that other members send through a {@link RemoteDatasetClient}. Thread-safe.
  */
-final class DatasetRequestHandler implements DatasetStreamServer.Handler {
+final class DatasetRequestHandler implements DataPort.Handler {
   /**
    * How long another member's request may wait for a local disk operation. The limit keeps a hung
    * disk on this host from blocking that member's takeover of the dataset.

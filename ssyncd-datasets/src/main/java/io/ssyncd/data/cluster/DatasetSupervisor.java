@@ -5,7 +5,7 @@ import io.ssyncd.data.DatasetApplicationLifecycle;
 import io.ssyncd.data.DatasetDriver;
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.Generation;
-import io.ssyncd.data.stream.DatasetStreamServer;
+import io.ssyncd.data.stream.DataPort;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.DatasetWarning;
@@ -33,9 +33,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs dataset replication on a member that has started. Owns the worker thread of each dataset and
- * the port for snapshot transfers. Also sends the status of the datasets to the other members.
- * Thread-safe.
+ * Runs dataset replication on a member that has started. Owns the worker thread of each dataset,
+ * and serves snapshot transfers on the data port. Also sends the status of the datasets to the
+ * other members. Thread-safe.
  */
 final class DatasetSupervisor {
   private static final Logger log = LoggerFactory.getLogger(DatasetSupervisor.class);
@@ -58,7 +58,6 @@ final class DatasetSupervisor {
   private final ScheduledExecutorService scheduler =
       Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("data"));
   private final Map<String, List<Object>> lastObservedState = new HashMap<>();
-  private volatile @Nullable DatasetStreamServer server;
   private volatile @Nullable Warning listenFailure;
   private volatile long successorSeenNanos = System.nanoTime() - ELECTION_WAIT.toNanos();
 
@@ -82,6 +81,11 @@ final class DatasetSupervisor {
   void start() {
     if (!workers.isEmpty()) {
       workers.values().forEach(DatasetWorker::startThread);
+      cluster.port.serve(
+          DataPort.DATASETS,
+          cluster.link,
+          member -> !member.witness(),
+          new DatasetRequestHandler(cluster, workers));
       var unused =
           scheduler.scheduleWithFixedDelay(
               this::superviseWorkers, 0, TICK_MS, TimeUnit.MILLISECONDS);
@@ -129,15 +133,10 @@ final class DatasetSupervisor {
     }
   }
 
-  private synchronized void ensureListeningOnDataPort() {
-    DatasetStreamServer now = server;
+  private void ensureListeningOnDataPort() {
     try {
-      if (now != null && !now.isClosed()) {
-        now.closeStalledConnections();
-      } else if (!scheduler.isShutdown()) {
-        server = cluster.listenOnDataPort(new DatasetRequestHandler(cluster, workers));
-        listenFailure = null;
-      }
+      cluster.port.ensureListening();
+      listenFailure = null;
     } catch (IOException e) {
       listenFailure =
           DatasetWarning.DATA_PORT.createWarning(
@@ -263,9 +262,9 @@ final class DatasetSupervisor {
    */
   void close() {
     workers.values().forEach(DatasetWorker::stopPeriodicReplication);
-    DatasetStreamServer port = server;
     try {
-      if (port != null && System.nanoTime() - successorSeenNanos < ELECTION_WAIT.toNanos()) {
+      if (cluster.port.isListening()
+          && System.nanoTime() - successorSeenNanos < ELECTION_WAIT.toNanos()) {
         long began = System.nanoTime();
         BooleanSupplier allReleased =
             () -> workers.values().stream().noneMatch(DatasetWorker::stillHoldsLiveDataset);
@@ -273,7 +272,7 @@ final class DatasetSupervisor {
                 () ->
                     (allReleased.getAsBoolean()
                             || System.nanoTime() - began > ELECTION_WAIT.toNanos())
-                        && port.isIdle(),
+                        && cluster.port.isIdle(DataPort.DATASETS),
                 HANDOVER_TIMEOUT)
             || !allReleased.getAsBoolean()) {
           log.warn(
@@ -285,10 +284,8 @@ final class DatasetSupervisor {
       log.warn(
           "Stopped waiting for the next leader to pull the final snapshots of the datasets.", e);
     }
-    synchronized (this) {
-      scheduler.shutdownNow();
-      Optional.ofNullable(server).ifPresent(DatasetStreamServer::close);
-    }
+    scheduler.shutdownNow();
+    cluster.port.stopServing(DataPort.DATASETS);
     workers.values().forEach(DatasetWorker::close);
   }
 }

@@ -2,7 +2,7 @@ package io.ssyncd.data.cluster;
 
 import io.ssyncd.data.Generation;
 import io.ssyncd.data.SnapshotOffer;
-import io.ssyncd.data.stream.DatasetStreamClient;
+import io.ssyncd.data.stream.DataClient;
 import io.ssyncd.data.stream.TransferThrottle;
 import java.io.DataInput;
 import java.io.IOException;
@@ -44,7 +44,7 @@ final class RemoteDatasetClient implements AutoCloseable {
 
   private final DatasetClusterGateway cluster;
   private final String set;
-  private final DatasetStreamClient client;
+  private final DataClient client;
   private final TransferThrottle throttle;
   private final LongAdder pulledBytes;
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.SnapshotRetention;
+import io.ssyncd.data.stream.DataPort;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.node.ClusterLink;
 import java.io.OutputStream;
@@ -59,11 +60,15 @@ class DatasetRequestHandlerTest {
     return new DatasetClusterGateway(
         new DatasetReplicationConfig(
             7778, minute, new SnapshotRetention(0, 1, 0, 0), minute, 0, 0, 1, List.of()),
-        new LogConfig(
-            "lb1",
-            Path.of("unused"),
-            "ssyncd",
-            new TreeMap<>(Map.of("lb1", new LogConfig.MemberAddress("127.0.0.1", 7777, false)))),
+        "lb1",
+        new DataPort(
+            7778,
+            new LogConfig(
+                "lb1",
+                Path.of("unused"),
+                "ssyncd",
+                new TreeMap<>(
+                    Map.of("lb1", new LogConfig.MemberAddress("127.0.0.1", 7777, false))))),
         link,
         new DatasetCatalogueTable());
   }

@@ -220,8 +220,8 @@ final class DependencyRules {
       dependsOnlyOn("io.ssyncd.data.disk", "io.ssyncd.data", CONCURRENT, PROCESS, PROGRAM);
 
   @ArchTest
-  static final ArchRule datasetStreamsDependOnlyOnDatasetApiConcurrencyAndTls =
-      dependsOnlyOn("io.ssyncd.data.stream", "io.ssyncd.data", CONCURRENT, "io.ssyncd.log.tls");
+  static final ArchRule dataPortDependsOnlyOnDatasetApiAndTheLibrary =
+      dependsOnlyOn("io.ssyncd.data.stream", "io.ssyncd.data", LOG, "io.ssyncd.node");
 
   @ArchTest
   static final ArchRule sourcesSinksFilesAndDatasetsDoNotDependOnAtomixAdapter =

@@ -1,12 +1,10 @@
-package io.ssyncd.data.cluster;
+package io.ssyncd.data.stream;
 
+import static io.ssyncd.data.stream.DataPort.DATASETS;
+import static io.ssyncd.data.stream.DataPort.DIRECTORIES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.ssyncd.data.DatasetReplicationConfig;
-import io.ssyncd.data.SnapshotRetention;
-import io.ssyncd.data.stream.DatasetStreamClient;
-import io.ssyncd.data.stream.DatasetStreamServer;
 import io.ssyncd.log.AddressRange;
 import io.ssyncd.log.Committed;
 import io.ssyncd.log.LogConfig;
@@ -18,7 +16,6 @@ import io.ssyncd.session.Bytes;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -32,7 +29,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Member a fetches from member b, whose committed host is 127.0.0.2. */
 @Tag("long")
-class DatasetAddressesTest {
+class DataPortTest {
+  private static final DataPort.Handler ECHO = (member, request, to) -> to.write(request);
+
   @TempDir static Path directory;
 
   @BeforeAll
@@ -69,6 +68,48 @@ class DatasetAddressesTest {
         .containsExactly(1);
   }
 
+  @Test
+  void routesByTheFirstByteAndClosesWithTheLastService() throws IOException {
+    ClusterLink link = new CommittedHosts(Map.of("a", "127.0.0.1", "b", "127.0.0.2"));
+    DataPort server = port(config("b", "127.0.0.1"));
+    server.serve(DATASETS, link, any -> true, (member, request, to) -> to.write('s'));
+    server.serve(DIRECTORIES, link, any -> true, (member, request, to) -> to.write('d'));
+    server.ensureListening();
+    try (DataClient client = port(config("a", "127.0.0.1")).connect(link, "b", server::number)) {
+      assertThat(client.sendRequest(new byte[] {DATASETS})).containsExactly('s');
+      assertThat(server.isIdle(DATASETS)).isFalse();
+      assertThat(client.sendRequest(new byte[] {DIRECTORIES})).containsExactly('d');
+      assertThat(server.isIdle(DATASETS)).as("directories delay no shutdown").isTrue();
+
+      server.stopServing(DATASETS);
+      assertThat(client.sendRequest(new byte[] {DIRECTORIES})).containsExactly('d');
+      assertThatThrownBy(() -> client.sendRequest(new byte[] {DATASETS}))
+          .hasMessage("b: the member does not serve datasets");
+      assertThatThrownBy(() -> client.sendRequest(new byte[0])).hasMessageContaining("format 0");
+    } finally {
+      server.stopServing(DIRECTORIES);
+    }
+    server.ensureListening();
+    assertThat(server.isListening()).isFalse();
+  }
+
+  @Test
+  void addressThatOneServiceAcceptsGivesNoAccessToTheOther() throws IOException {
+    ClusterLink link = new CommittedHosts(Map.of("a", "127.0.0.1", "b", "127.0.0.2"));
+    DataPort server = port(config("b", "127.0.0.1"));
+    server.serve(DATASETS, link, member -> !member.name().equals("a"), ECHO);
+    server.serve(DIRECTORIES, link, any -> true, ECHO);
+    server.ensureListening();
+    try (DataClient client = port(config("a", "127.0.0.1")).connect(link, "b", server::number)) {
+      assertThat(client.sendRequest(new byte[] {DIRECTORIES})).containsExactly(DIRECTORIES);
+      assertThatThrownBy(() -> client.sendRequest(new byte[] {DATASETS}))
+          .hasMessageContaining("does not accept this request from 127.0.0.1");
+    } finally {
+      server.stopServing(DATASETS);
+      server.stopServing(DIRECTORIES);
+    }
+  }
+
   private static SortedMap<String, MemberAddress> members(String hostOfA, String hostOfB) {
     return new TreeMap<>(
         Map.of("a", new MemberAddress(hostOfA, 7777), "b", new MemberAddress(hostOfB, 7777)));
@@ -84,21 +125,18 @@ class DatasetAddressesTest {
 
   private static byte[] fetch(LogConfig client, LogConfig server, ClusterLink link)
       throws IOException {
-    try (DatasetStreamServer listening =
-            gateway(server, 0, link).listenOnDataPort((member, request, to) -> to.write(request));
-        DatasetStreamClient connection = gateway(client, listening.port(), link).connect("b")) {
-      return connection.sendRequest(new byte[] {1});
+    DataPort listening = port(server);
+    listening.serve(DATASETS, link, any -> true, ECHO);
+    listening.ensureListening();
+    try (DataClient connection = port(client).connect(link, "b", listening::number)) {
+      return connection.sendRequest(new byte[] {DATASETS});
+    } finally {
+      listening.stopServing(DATASETS);
     }
   }
 
-  private static DatasetClusterGateway gateway(LogConfig log, int port, ClusterLink link) {
-    Duration hour = Duration.ofHours(1);
-    return new DatasetClusterGateway(
-        new DatasetReplicationConfig(
-            port, hour, new SnapshotRetention(1, 1, 1, 1), hour, 0, 0, 1, List.of()),
-        log.withTls(TlsFiles.in(directory, log.member())),
-        link,
-        new DatasetCatalogueTable());
+  private static DataPort port(LogConfig log) {
+    return new DataPort(0, log.withTls(TlsFiles.in(directory, log.member())));
   }
 
   /** Provides only the member list, which is all that connections need. */

@@ -7,17 +7,24 @@ import io.ssyncd.log.tls.Authority;
 import io.ssyncd.log.tls.MemberName;
 import io.ssyncd.log.tls.TlsFiles;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.BeforeAll;
@@ -26,12 +33,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("long")
-class DatasetStreamTest {
+class DataStreamTest {
   private static final InetSocketAddress ANY =
       new InetSocketAddress(InetAddress.getLoopbackAddress(), 0);
+  private static final byte[] REQUEST = {1};
+  private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final byte[] LONG = "0123456".repeat(50_000).getBytes(StandardCharsets.UTF_8);
-  private static final DatasetStreamServer.Handler ECHO =
-      (member, request, to) -> to.write(request);
+  private static final DataPort.Handler ECHO = (member, request, to) -> to.write(request);
 
   @TempDir static Path dir;
 
@@ -48,27 +56,102 @@ class DatasetStreamTest {
             + Files.readString(dir.resolve("ours/ca.crt")));
   }
 
-  private static DatasetTls tls(String ca) {
-    return new DatasetTls(TlsFiles.in(dir.resolve(ca), "a"), new MemberName("test", "a"));
+  private static DataTls tls(String ca) {
+    return new DataTls(TlsFiles.in(dir.resolve(ca), "a"), new MemberName("test", "a"));
   }
 
-  private static byte[] sendRequest(DatasetStreamServer server, String expected, String ca)
+  private static byte[] sendRequest(DataServer server, String expected, String ca)
       throws IOException {
-    try (DatasetStreamClient client =
-        new DatasetStreamClient(
-            expected, ANY, new InetSocketAddress(ANY.getAddress(), server.port()), tls(ca))) {
+    try (DataClient client = client(server::port, expected, ca)) {
       return client.sendRequest(new byte[] {1});
+    }
+  }
+
+  private static DataClient client(IntSupplier port, String expected, String ca) {
+    return new DataClient(
+        expected,
+        () -> new DataClient.Route(ANY, new InetSocketAddress(ANY.getAddress(), port.getAsInt())),
+        tls(ca));
+  }
+
+  private static DataServer server(DataPort.Handler handler) throws IOException {
+    return new DataServer(ANY, tls("ours"), any -> Optional.of(handler));
+  }
+
+  @Test
+  void reusesAConnectionOnlyAfterACompleteResponse() throws IOException {
+    Set<Thread> connections = ConcurrentHashMap.newKeySet();
+    try (DataServer server =
+            server(
+                (member, request, to) -> {
+                  connections.add(Thread.currentThread());
+                  to.write(LONG);
+                  to.flush();
+                });
+        DataClient client = client(server::port, "a", "ours")) {
+      byte[] exact = client.sendRequest(REQUEST, TIMEOUT, in -> in.readNBytes(LONG.length));
+      assertThat(exact).isEqualTo(LONG);
+      int first = client.sendRequest(REQUEST, TIMEOUT, InputStream::read);
+      assertThat(first).isEqualTo(LONG[0]);
+      assertThat(connections).hasSize(1);
+
+      for (Exception failure : List.of(new IOException("full"), new IllegalStateException())) {
+        assertThatThrownBy(
+                () ->
+                    client.sendRequest(
+                        REQUEST,
+                        TIMEOUT,
+                        in -> {
+                          in.skipNBytes(10);
+                          if (failure instanceof IOException checked) {
+                            throw checked;
+                          }
+                          throw (RuntimeException) failure;
+                        }))
+            .isSameAs(failure);
+      }
+      assertThat(client.sendRequest(REQUEST)).isEqualTo(LONG);
+      assertThat(connections).hasSize(4);
+    }
+  }
+
+  @Test
+  void reportsAHandlersBugEvenAfterTheReaderHasAllItsData() throws IOException {
+    try (DataServer server =
+            server(
+                (member, request, to) -> {
+                  to.write(7);
+                  throw new IllegalStateException("an intentional failure of this test");
+                });
+        DataClient client = client(server::port, "a", "ours")) {
+      assertThatThrownBy(() -> client.sendRequest(REQUEST, TIMEOUT, InputStream::read))
+          .hasMessageStartingWith("a: internal error");
+    }
+  }
+
+  @Test
+  void restartOfTheServerOnAnotherPortCostsOneFailure() throws IOException {
+    AtomicInteger port = new AtomicInteger();
+    try (DataServer restarted = server(ECHO);
+        DataClient client = client(port::get, "a", "ours")) {
+      try (DataServer first = server(ECHO)) {
+        port.set(first.port());
+        // The nested request leaves a second connection in the pool.
+        client.sendRequest(
+            REQUEST, TIMEOUT, in -> List.of(in.readAllBytes(), client.sendRequest(REQUEST)));
+      }
+      port.set(restarted.port());
+
+      assertThatThrownBy(() -> client.sendRequest(REQUEST)).isInstanceOf(IOException.class);
+      assertThat(client.sendRequest(REQUEST)).isEqualTo(REQUEST);
     }
   }
 
   @Test
   void clientGetsErrorWhenServerFailsMidResponse() throws IOException {
     AtomicBoolean fails = new AtomicBoolean();
-    try (DatasetStreamServer server =
-        new DatasetStreamServer(
-            ANY,
-            tls("ours"),
-            any -> true,
+    try (DataServer server =
+        server(
             (member, request, to) -> {
               to.flush();
               to.write(LONG);
@@ -84,8 +167,8 @@ class DatasetStreamTest {
   @Test
   void requiresMutualAuthenticationAndKnownAddress() throws IOException {
     AtomicBoolean known = new AtomicBoolean(true);
-    try (DatasetStreamServer server =
-        new DatasetStreamServer(ANY, tls("ours"), any -> known.get(), ECHO)) {
+    try (DataServer server =
+        new DataServer(ANY, tls("ours"), any -> Optional.of(ECHO).filter(echo -> known.get()))) {
       assertThat(sendRequest(server, "a", "ours")).containsExactly(1);
       assertThatThrownBy(() -> sendRequest(server, "a", "theirs")).isInstanceOf(IOException.class);
       assertThatThrownBy(() -> sendRequest(server, "b", "ours"))
@@ -97,8 +180,8 @@ class DatasetStreamTest {
 
   @Test
   void selectsAesOnlyIfBothMembersHaveTheNativeCipher() throws Exception {
-    Consumer<SSLSocket> withNative = socket -> DatasetTls.setCipherPreference(socket, true);
-    Consumer<SSLSocket> withoutNative = socket -> DatasetTls.setCipherPreference(socket, false);
+    Consumer<SSLSocket> withNative = socket -> DataTls.setCipherPreference(socket, true);
+    Consumer<SSLSocket> withoutNative = socket -> DataTls.setCipherPreference(socket, false);
     Consumer<SSLSocket> firstRelease =
         socket ->
             socket.setEnabledCipherSuites(

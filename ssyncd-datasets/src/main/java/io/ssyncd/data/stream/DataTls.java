@@ -23,8 +23,8 @@ import org.slf4j.LoggerFactory;
  * Sets up mutual TLS 1.3 with this member's certificate files, and reloads the files when they
  * change. Thread-safe.
  */
-public final class DatasetTls {
-  private static final Logger log = LoggerFactory.getLogger(DatasetTls.class);
+final class DataTls {
+  private static final Logger log = LoggerFactory.getLogger(DataTls.class);
 
   private static final String AES = "TLS_AES_128_GCM_SHA256";
   private static final String CHACHA20 = "TLS_CHACHA20_POLY1305_SHA256";
@@ -35,24 +35,24 @@ public final class DatasetTls {
   private @Nullable SSLContext context;
 
   /** The files are first read at the first handshake. */
-  public DatasetTls(TlsFiles files, MemberName self) {
+  DataTls(TlsFiles files, MemberName self) {
     this.files = files;
     this.self = self;
   }
 
   /** Performs the client's TLS handshake. The peer may be any member of this cluster. */
-  DatasetConnection openAsClient(Socket tcpSocket) throws IOException {
+  DataConnection openAsClient(Socket tcpSocket) throws IOException {
     return handshake(tcpSocket, /* client= */ true);
   }
 
   /** Performs the server's TLS handshake. The peer may be any member of this cluster. */
-  DatasetConnection openAsServer(Socket tcpSocket) throws IOException {
+  DataConnection openAsServer(Socket tcpSocket) throws IOException {
     return handshake(tcpSocket, /* client= */ false);
   }
 
-  private DatasetConnection handshake(Socket tcpSocket, boolean client) throws IOException {
+  private DataConnection handshake(Socket tcpSocket, boolean client) throws IOException {
     tcpSocket.setTcpNoDelay(true);
-    tcpSocket.setSoTimeout((int) DatasetConnection.RESPONSE_TIMEOUT.toMillis());
+    tcpSocket.setSoTimeout((int) DataConnection.RESPONSE_TIMEOUT.toMillis());
 
     SSLSocket socket =
         (SSLSocket)
@@ -73,7 +73,7 @@ public final class DatasetTls {
       if (!peer.cluster().equals(self.cluster())) {
         throw new IOException(peer + " belongs to another cluster");
       }
-      return new DatasetConnection(tcpSocket, socket, peer.member());
+      return new DataConnection(tcpSocket, socket, peer.member());
     } catch (CertificateException e) {
       throw new IOException(e.getMessage(), e);
     }
