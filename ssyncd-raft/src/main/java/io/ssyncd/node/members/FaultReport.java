@@ -5,6 +5,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.DatasetWarning;
+import io.ssyncd.node.warning.DirectoryWarning;
 import io.ssyncd.node.warning.FileSetWarning;
 import io.ssyncd.node.warning.PoundWarning;
 import io.ssyncd.node.warning.RecordWarning;
@@ -50,6 +51,8 @@ public record FaultReport(List<Fault> listed, int total) {
           FileSetWarning.FILES_DIFFER,
           FileSetWarning.FILES_NOT_STARTED,
           FileSetWarning.FILES_ONE_COPY,
+          DirectoryWarning.DIRECTORY_DIFFERS,
+          DirectoryWarning.DIRECTORY_UNKNOWN_MEMBER,
           DatasetWarning.DATA_NOT_STARTED,
           DatasetWarning.DATA_NOT_LIVE);
 

@@ -37,9 +37,10 @@ import org.slf4j.LoggerFactory;
 public final class ClusterServiceRegistry {
   /**
    * The maximum number of cluster services. The number is limited because each service adds its
-   * status to the member's status message, which has a maximum size.
+   * status to the member's status message, which has a maximum size. It leaves room for one plug-in
+   * beside file sets, datasets and shared directories.
    */
-  public static final int MAX_SERVICES = 3;
+  public static final int MAX_SERVICES = 4;
 
   private static final Logger log = LoggerFactory.getLogger(ClusterServiceRegistry.class);
 

@@ -37,6 +37,7 @@ public final class WarningCatalogue {
               VipWarning.values(),
               ProbeWarning.values(),
               FileSetWarning.values(),
+              DirectoryWarning.values(),
               DatasetWarning.values(),
               HostWarning.values(),
               LegacyPairWarning.values())

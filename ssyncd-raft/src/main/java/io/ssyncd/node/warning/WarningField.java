@@ -17,8 +17,9 @@ public enum WarningField {
   SUBJECT(
       "subject",
       "The component that the warning is about: `http FARM` (a Pound farm), `recent` (the xt_recent"
-          + " tables), `nft` (the nftables maps), `files SET`, `dataset SET`, `vip`, `maintenance`,"
-          + " `cluster`, `config FILE:LINE KEY`, or the name of a plug-in's record kind."),
+          + " tables), `nft` (the nftables maps), `files SET`, `directory NAME`, `dataset SET`,"
+          + " `vip`, `maintenance`, `cluster`, `config FILE:LINE KEY`, or the name of a"
+          + " plug-in's record kind."),
   STATE("state", "`catching-up` or `not-ready`."),
   IMPACT(
       "impact",

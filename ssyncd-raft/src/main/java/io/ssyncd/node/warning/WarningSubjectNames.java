@@ -22,6 +22,10 @@ public final class WarningSubjectNames {
     return "files " + name;
   }
 
+  public static String subjectForDirectory(String name) {
+    return "directory " + name;
+  }
+
   public static String subjectForDataset(String name) {
     return "dataset " + name;
   }

@@ -10,6 +10,7 @@ public enum WarningTopic {
   VIP("The VIP and keepalived"),
   PROBES("Probes"),
   FILES("File sets"),
+  DIRECTORIES("Shared directories"),
   DATASETS("Datasets"),
   HOST("This host"),
   OLD_PAIR("Migration from a legacy pair");
