@@ -68,13 +68,17 @@ public final class MergeRules {
       return null;
     }
     boolean sameData = local.content().hasSameData(next.content());
+    // The dot alone is not enough, because a version also stands for concurrent writes of its data.
+    boolean superseded = next.history().containsAll(local.history());
     if (!next.isTombstone()) {
-      return sameData
-          ? null
-          : next.history().contains(local.dot()) ? Reason.REPLACED : Reason.CONFLICT;
+      return sameData ? null : superseded ? Reason.REPLACED : Reason.CONFLICT;
     }
     // A restored backup brings back the very files that were deleted since. They are no conflicts.
-    if (next.history().contains(local.dot()) || (sameData && local.origin() == Origin.FOUND)) {
+    boolean restored =
+        local.origin() == Origin.FOUND
+            && sameData
+            && local.content().modifiedNanos() == next.content().modifiedNanos();
+    if (superseded || restored) {
       return next.origin() == Origin.MOVED ? Reason.MOVED : Reason.DELETED;
     }
     return Reason.CONFLICT;

@@ -1,0 +1,98 @@
+package io.ssyncd.directories.merge;
+
+import static io.ssyncd.directories.merge.MergeRules.merge;
+import static io.ssyncd.directories.merge.MergeRules.reasonToKeep;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.directories.KeptFile.Reason;
+import io.ssyncd.directories.merge.Content.Type;
+import io.ssyncd.directories.merge.Version.Origin;
+import io.ssyncd.directories.merge.VersionVector.Dot;
+import io.ssyncd.session.Bytes;
+import org.junit.jupiter.api.Test;
+
+class MergeRulesTest {
+  private static final long A = 1;
+  private static final long B = 2;
+
+  private long counter;
+
+  @Test
+  void anEditWinsAgainstItsPredecessorDespiteAnEarlierTime() {
+    Version first = write(null, A, "one", 20);
+    Version second = write(first, B, "two", 10);
+    assertWins(second, first, Reason.REPLACED);
+  }
+
+  @Test
+  void theLaterTimeDecidesAConflictAndThenTheWriter() {
+    assertWins(write(null, A, "one", 20), write(null, B, "two", 10), Reason.CONFLICT);
+    assertWins(write(null, B, "two", 10), write(null, A, "one", 10), Reason.CONFLICT);
+  }
+
+  @Test
+  void equalContentsAreNoConflict() {
+    assertWins(write(null, A, "same", 20), write(null, B, "same", 10), null);
+  }
+
+  @Test
+  void anEditBeatsAConcurrentDeletion() {
+    Version base = write(null, A, "one", 20);
+    assertWins(delete(base, B), base, Reason.DELETED);
+    assertWins(write(base, A, "two", 10), delete(base, B), null);
+  }
+
+  @Test
+  void aDirectoryBeatsALaterFile() {
+    Content directory = new Content(Type.DIRECTORY, Bytes.EMPTY, 0, 10, 0755, "www", "www");
+    Version winner = Version.after(null, Origin.WRITTEN, directory, dot(A));
+    assertWins(winner, write(null, B, "two", 20), Reason.CONFLICT);
+  }
+
+  @Test
+  void keepsAWriteAsideIfOnlyAnEqualConcurrentWriteWasRemoved() {
+    Version theirs = write(null, B, "same", 20);
+    Version merged = merge(write(null, A, "same", 10), theirs);
+
+    assertWins(delete(theirs, B), merged, Reason.CONFLICT);
+    assertWins(write(theirs, B, "other", 30), merged, Reason.CONFLICT);
+    assertWins(delete(merged, B), merged, Reason.DELETED);
+  }
+
+  @Test
+  void trashesAFoundFileOnlyIfItIsTheDeletedOne() {
+    Version deleted = delete(write(null, A, "one", 10), A);
+
+    assertWins(deleted, found("one", 10), Reason.DELETED);
+    assertWins(deleted, found("one", 20), Reason.CONFLICT);
+    assertWins(deleted, found("two", 10), Reason.CONFLICT);
+  }
+
+  private static void assertWins(Version winner, Version loser, Reason reason) {
+    Version merged = merge(loser, winner);
+    assertThat(merged.dot()).isEqualTo(winner.dot());
+    assertThat(merge(winner, loser)).isEqualTo(merged);
+    assertThat(reasonToKeep(loser, merged)).isEqualTo(reason);
+    assertThat(reasonToKeep(winner, merged)).isNull();
+  }
+
+  private Version write(Version previous, long writer, String text, long modified) {
+    return Version.after(previous, Origin.WRITTEN, file(text, modified), dot(writer));
+  }
+
+  private Version delete(Version previous, long writer) {
+    return Version.after(previous, Origin.DELETED, previous.content(), dot(writer));
+  }
+
+  private Version found(String text, long modified) {
+    return Version.after(null, Origin.FOUND, file(text, modified), dot(B));
+  }
+
+  private Dot dot(long writer) {
+    return new Dot(writer, ++counter);
+  }
+
+  private static Content file(String text, long modified) {
+    return new Content(Type.FILE, Bytes.utf8(text), text.length(), modified, 0644, "www", "www");
+  }
+}

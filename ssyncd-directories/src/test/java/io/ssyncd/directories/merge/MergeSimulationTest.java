@@ -1,0 +1,161 @@
+package io.ssyncd.directories.merge;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Named.named;
+import static org.junit.jupiter.params.provider.Arguments.arguments;
+
+import io.ssyncd.directories.KeptFile.Reason;
+import io.ssyncd.directories.merge.SimulationOracle.Guarantee;
+import io.ssyncd.directories.merge.SimulationOracle.Violation;
+import io.ssyncd.directories.merge.Version.Origin;
+import io.ssyncd.directories.merge.VersionVector.Dot;
+import java.util.EnumSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Drives the merge rules through random histories of two to five members. {@code -Dssyncd.rounds}
+ * sets the number of histories. {@code -Dssyncd.seed} is the seed of the first one, and the others
+ * have the following seeds. A failure prints the history and the options that replay it exactly.
+ */
+class MergeSimulationTest {
+  private static final Logger log = LoggerFactory.getLogger(MergeSimulationTest.class);
+  private static final long SEED = Long.getLong("ssyncd.seed", System.nanoTime());
+  private static final int ROUNDS = Integer.getInteger("ssyncd.rounds", 3000);
+
+  @Test
+  @Timeout(value = 1, unit = TimeUnit.DAYS)
+  void membersConvergeAndLoseNothing() {
+    Map<String, Long> counts = new TreeMap<>();
+    for (int round = 0; round < ROUNDS; round++) {
+      new SimulatedHistory(SEED + round, new SimulatedRules(), counts).run();
+    }
+    log.info("{} histories from seed {} passed: {}", ROUNDS, SEED, counts);
+  }
+
+  @ParameterizedTest(name = "{0}")
+  @MethodSource("faults")
+  void detectsPlantedFault(SimulatedRules faulty, Guarantee expected) {
+    Set<Guarantee> violated = EnumSet.noneOf(Guarantee.class);
+    for (int seed = 0; seed < 20_000 && !violated.contains(expected); seed++) {
+      try {
+        new SimulatedHistory(seed, faulty, new TreeMap<>()).run();
+      } catch (Violation e) {
+        violated.add(e.guarantee);
+      }
+    }
+    assertThat(violated).contains(expected);
+  }
+
+  static Stream<Arguments> faults() {
+    return Stream.of(
+        fault(
+            "each member prefers its own version in a conflict",
+            Guarantee.CONVERGENCE,
+            new SimulatedRules() {
+              @Override
+              Version merge(Version local, Version remote) {
+                return local == null || remote.seen().contains(local.dot()) ? remote : local;
+              }
+            }),
+        fault(
+            "a kept directory does not overrule its deletion",
+            Guarantee.TERMINATION,
+            new SimulatedRules() {
+              @Override
+              Version keepDirectory(Version directory, Version overruled, Dot dot) {
+                return directory;
+              }
+            }),
+        fault(
+            "the loser of a conflict counts as replaced",
+            Guarantee.NO_LOSS,
+            new SimulatedRules() {
+              @Override
+              Reason reasonToKeep(Version local, Version next) {
+                return super.reasonToKeep(
+                    local,
+                    new Version(
+                        next.origin(), next.content(), next.dot(), next.seen(), next.seen()));
+              }
+            }),
+        fault(
+            "a file counts as replaced although an equal concurrent write was not",
+            Guarantee.NO_LOSS,
+            new SimulatedRules() {
+              @Override
+              Reason reasonToKeep(Version local, Version next) {
+                return local != null && next.history().contains(local.dot())
+                    ? Reason.REPLACED
+                    : super.reasonToKeep(local, next);
+              }
+            }),
+        fault(
+            "a kept directory counts as a user's replacement of the file",
+            Guarantee.NO_LOSS,
+            new SimulatedRules() {
+              @Override
+              Version keepDirectory(Version directory, Version overruled, Dot dot) {
+                return Version.after(overruled, Origin.WRITTEN, directory.content(), dot);
+              }
+            }),
+        fault(
+            "a file also beats its own deletion",
+            Guarantee.NO_RETURN,
+            new SimulatedRules() {
+              @Override
+              Version merge(Version local, Version remote) {
+                Version merged = super.merge(local, remote);
+                return local != null && !local.isTombstone() && remote.isTombstone()
+                    ? new Version(
+                        local.origin(),
+                        local.content(),
+                        local.dot(),
+                        local.history(),
+                        merged.seen())
+                    : merged;
+              }
+            }),
+        fault(
+            "every displaced file counts as a conflict",
+            Guarantee.NO_FALSE_CONFLICT,
+            new SimulatedRules() {
+              @Override
+              Reason reasonToKeep(Version local, Version next) {
+                return super.reasonToKeep(local, next) == null ? null : Reason.CONFLICT;
+              }
+            }),
+        fault(
+            "a restored backup counts as new writes",
+            Guarantee.HARMLESS_REJOIN,
+            new SimulatedRules() {
+              @Override
+              Origin originInFirstScan() {
+                return Origin.WRITTEN;
+              }
+            }),
+        fault(
+            "a directory is kept before the deletions of its children have arrived",
+            Guarantee.HARMLESS_REJOIN,
+            new SimulatedRules() {
+              @Override
+              boolean awaitsDeletionsOfChildren() {
+                return false;
+              }
+            }));
+  }
+
+  private static Arguments fault(String name, Guarantee violated, SimulatedRules rules) {
+    return arguments(named(name, rules), violated);
+  }
+}
