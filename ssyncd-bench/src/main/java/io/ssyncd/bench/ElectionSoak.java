@@ -65,7 +65,7 @@ final class ElectionSoak {
   }
 
   /** Waits for the status of every member, so that a crashed daemon fails the run. */
-  private static long highestTerm(DaemonCluster cluster) {
+  static long highestTerm(DaemonCluster cluster) {
     return cluster.members().stream()
         .map(member -> cluster.await("the status of " + member.name(), member::status))
         .mapToLong(status -> status.required("term").asLong())

@@ -8,8 +8,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
- * A process of a product that ssyncd is compared with, such as HAProxy or etcd. The process is
- * killed when this JVM exits.
+ * A process of a product that ssyncd is compared with, such as HAProxy or etcd. The process and its
+ * descendants are killed when this JVM exits.
  */
 final class MeasuredProcess implements AutoCloseable {
   private static final int EXIT_TIMEOUT_SECONDS = 10;
@@ -25,7 +25,7 @@ final class MeasuredProcess implements AutoCloseable {
             .redirectErrorStream(true)
             .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
             .start();
-    onShutdown = new Thread(process::destroyForcibly, "end-measured");
+    onShutdown = new Thread(this::kill, "end-measured");
     Runtime.getRuntime().addShutdownHook(onShutdown);
   }
 
@@ -58,9 +58,25 @@ final class MeasuredProcess implements AutoCloseable {
     }
   }
 
+  /** Sends SIGTERM and waits for the process to exit. */
+  void terminate() {
+    process.destroy();
+    awaitExit();
+  }
+
   @Override
   public void close() {
+    kill();
+    awaitExit();
+  }
+
+  private void kill() {
+    List<ProcessHandle> descendants = process.descendants().toList();
     process.destroyForcibly();
+    descendants.forEach(ProcessHandle::destroyForcibly);
+  }
+
+  private void awaitExit() {
     try {
       if (!process.waitFor(EXIT_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
         throw new IllegalStateException("pid " + process.pid() + " does not end");

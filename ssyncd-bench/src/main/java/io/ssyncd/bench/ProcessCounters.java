@@ -32,12 +32,33 @@ record ProcessCounters(
   static ProcessCounters read(long pid) throws IOException {
     Path process = Path.of("/proc", Long.toString(pid));
     Map<Path, Long> wakeUps = readWakeUps(process);
-    String stat = Files.readString(process.resolve("stat"));
-    // The name may contain spaces. After it, fields 11 to 14 are utime, stime, cutime and cstime.
-    String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
-    long ticks = Arrays.stream(fields, 11, 15).mapToLong(Long::parseLong).sum();
+    long ticks = readCpuTicks(pid);
     return new ProcessCounters(
         pid, System.nanoTime(), ticks, wakeUps, readField(process.resolve("io"), "write_bytes:"));
+  }
+
+  /** Returns the CPU time of a process and of its descendants, whether they have exited or not. */
+  static double cpuSecondsWithDescendants(long pid) throws IOException {
+    long ticks = readCpuTicks(pid);
+    for (ProcessHandle child : ProcessHandle.of(pid).orElseThrow().descendants().toList()) {
+      try {
+        ticks += readCpuTicks(child.pid());
+      } catch (IOException e) {
+        if (child.isAlive()) {
+          throw e;
+        }
+        // The child has exited, so its parent's counters now include it.
+        return cpuSecondsWithDescendants(pid);
+      }
+    }
+    return ticks / TICKS_PER_SECOND;
+  }
+
+  private static long readCpuTicks(long pid) throws IOException {
+    String stat = Files.readString(Path.of("/proc", Long.toString(pid), "stat"));
+    // The name may contain spaces. After it, fields 11 to 14 are utime, stime, cutime and cstime.
+    String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
+    return Arrays.stream(fields, 11, 15).mapToLong(Long::parseLong).sum();
   }
 
   /** Returns the usage since this reading. The wake-ups of threads that have exited are missing. */
@@ -98,10 +119,10 @@ record ProcessCounters(
     return wakeUps;
   }
 
-  private static long readField(Path file, String label) throws IOException {
+  static long readField(Path file, String label) throws IOException {
     for (String line : Files.readAllLines(file, StandardCharsets.ISO_8859_1)) {
       if (line.startsWith(label)) {
-        return Long.parseLong(line.substring(label.length()).strip());
+        return Long.parseLong(line.substring(label.length()).replace("kB", "").strip());
       }
     }
     throw new IOException(file + " has no " + label);

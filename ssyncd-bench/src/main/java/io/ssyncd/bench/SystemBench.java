@@ -8,11 +8,11 @@ import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.Locale;
 import java.util.stream.Stream;
 
@@ -82,6 +82,23 @@ public final class SystemBench {
             new DatasetCopyBenchmark(directory, configuredWorkloadSizes("1000")[0])
                 .run(configuredRoundCount(5), addResultSection("data"));
         case "data-large" -> runLargeDatasetBenchmark();
+        case "directories-first-copy" ->
+            passed &=
+                new DirectoryBenchmark(directory.resolve("dc"), configuredWorkloadSizes("50000")[0])
+                    .runFirstCopy(
+                        configuredRoundCount(1), addResultSection("directoriesFirstCopy"));
+        case "directories-sessions" ->
+            passed &=
+                new DirectorySessionsBenchmark(directory, configuredWorkloadSizes("50000")[0])
+                    .run(configuredRoundCount(1), addResultSection("directoriesSessions"));
+        case "directories-large" ->
+            passed &=
+                new DirectoryBenchmark(
+                        directory.resolve("dl"), configuredWorkloadSizes("1000000")[0])
+                    .runLarge(
+                        System.getProperty("ssyncd.bench.keep", ""),
+                        configuredRoundCount(3),
+                        addResultSection("directoriesLarge"));
         case "growth" -> new SessionScalingBenchmark(directory).run(addResultSection("growth"));
         case "failover" ->
             passed &=
@@ -158,7 +175,7 @@ public final class SystemBench {
 
   /**
    * Returns the sizes to benchmark, from the property {@code ssyncd.bench.sizes}. A size is a
-   * number of sessions, or of files in a dataset.
+   * number of sessions, or of files in a dataset or a shared directory.
    */
   static int[] configuredWorkloadSizes(String defaultValue) {
     return Arrays.stream(System.getProperty("ssyncd.bench.sizes", defaultValue).split(",", -1))
@@ -193,10 +210,13 @@ public final class SystemBench {
   }
 
   static void deleteRecursively(Path directory) throws IOException {
-    try (Stream<Path> files = Files.walk(directory)) {
-      for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-        Files.delete(file);
+    if (Files.isDirectory(directory, LinkOption.NOFOLLOW_LINKS)) {
+      try (Stream<Path> entries = Files.list(directory)) {
+        for (Path entry : entries.toList()) {
+          deleteRecursively(entry);
+        }
       }
     }
+    Files.delete(directory);
   }
 }
