@@ -23,8 +23,8 @@ public final class ConfigurationPage {
               + " local member.",
           "`ssyncd --check` validates the file and reports each error with its line and key."
               + " `ssyncdctl reload` applies changes to the running daemon, and lists the changed"
-              + " keys that need a restart. Adding or removing a file set (a replicated directory)"
-              + " needs a restart.",
+              + " keys that need a restart. Adding or removing a file set needs a restart, and so"
+              + " does any change to a shared directory.",
           "In key names, a word in capitals stands for a name that you choose. Write durations"
               + " like `500 ms`, `10 s`, `5 minutes` or `1 h`, and sizes like `160 MiB`.");
 

@@ -120,8 +120,8 @@ public final class ManPageGenerator {
             + " HAProxy's stick tables, Pound's HTTP sessions, xt_recent tables and nftables maps."
             + " The leader reads new sessions from its proxy and kernel. The other balancers write"
             + " those sessions to their own proxy and kernel, so that clients keep their backends"
-            + " after a failover. ssyncd can also replicate directories (file sets) and ZFS or"
-            + " btrfs datasets.");
+            + " after a failover. ssyncd can also replicate file sets, large shared directories,"
+            + " and ZFS or btrfs datasets.");
     page.appendParagraph(
         "By default, the daemon runs in the foreground and logs to standard error. Use ssyncdctl(1)"
             + " to inspect and control it.");

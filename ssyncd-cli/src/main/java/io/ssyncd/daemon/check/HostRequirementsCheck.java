@@ -46,11 +46,19 @@ public final class HostRequirementsCheck {
         subjects.add("file set " + set.name());
       }
     }
+    settings.localDirectories().forEach(each -> subjects.add("shared directory " + each.name()));
+    List<String> portUsers = new ArrayList<>();
     boolean datasets = !witness && settings.data().filter(d -> !d.sets().isEmpty()).isPresent();
     String listens = addresses.describeListenAddress();
     if (datasets) {
       settings.data().orElseThrow().sets().forEach(set -> subjects.add("dataset " + set.name()));
-      listens += ", and on port " + settings.data().orElseThrow().port() + " for datasets";
+      portUsers.add("datasets");
+    }
+    if (!settings.localDirectories().isEmpty()) {
+      portUsers.add("shared directories");
+    }
+    if (!portUsers.isEmpty()) {
+      listens += ", and on port " + settings.dataPort() + " for " + String.join(" and ", portUsers);
     }
     String role;
     if (subjects.isEmpty()) {

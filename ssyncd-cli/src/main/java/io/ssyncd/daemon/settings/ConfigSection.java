@@ -25,6 +25,8 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +35,8 @@ import org.jspecify.annotations.Nullable;
  * so that the operator sees all errors at once.
  */
 final class ConfigSection implements KindSettings {
+  private static final Pattern PERCENT = Pattern.compile("([0-9]{1,3}) ?%?");
+
   private final String path;
   private final @Nullable ConfigObject object;
 
@@ -193,6 +197,18 @@ final class ConfigSection implements KindSettings {
     int number = readAndStoreEffectiveValue(key, fallback, () -> valueAsConfig(key).getInt("v"));
     return checkRangeOrUseFallback(
         key, number, fallback, number >= min && number <= max, min + " and " + max);
+  }
+
+  int percent(String key, int fallback, int max) {
+    String text = string(key, fallback + " %");
+    keyRecorder.recordOptionalKey(
+        fullKeyPath(key), "percentage, 0 % to " + max + " %", fallback + " %");
+    Matcher percent = PERCENT.matcher(text);
+    if (percent.matches() && Integer.parseInt(percent.group(1)) <= max) {
+      return Integer.parseInt(percent.group(1));
+    }
+    wrong(key, "must be between 0 % and " + max + " %, not \"" + text + "\"");
+    return fallback;
   }
 
   long readSizeInBytes(String key, long fallback, long min, long max) {

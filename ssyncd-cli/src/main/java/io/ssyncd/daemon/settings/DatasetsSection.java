@@ -11,8 +11,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -21,8 +19,11 @@ import org.jspecify.annotations.Nullable;
  * does not check that the pools exist, because a missing pool must not stop session replication.
  */
 final class DatasetsSection {
+  static final int DEFAULT_PORT = 7778;
+  static final String TLS_REQUIRED =
+      "requires TLS; create certificates with ssyncd tls init and configure them in cluster.tls";
+
   private static final SnapshotRetention DEFAULT_RETENTION = new SnapshotRetention(0, 10, 24, 14);
-  private static final Pattern PERCENT = Pattern.compile("([0-9]{1,2}) ?%?");
   private static final long MIN_BYTES_PER_SECOND = 1000;
 
   private DatasetsSection() {}
@@ -38,17 +39,13 @@ final class DatasetsSection {
       ConfigSection data,
       @Nullable LogConfig clusterConfig,
       ReplicatedPathValidator reservedPaths) {
-    int port = data.integer("port", 7778, 1, 65535);
-    if (clusterConfig != null && clusterConfig.listenAddress().port() == port) {
-      data.wrong(
-          "port", "is " + port + ", which is already this member's Raft port; choose another port");
-    }
+    int port = readPort(data, clusterConfig);
     Duration second = Duration.ofSeconds(1);
     Duration every = data.duration("every", Duration.ofMinutes(1), second, Duration.ofDays(1));
     SnapshotRetention keep = readRetention(data.section("keep"));
     checkTotalSnapshotsToKeep(data, keep);
     Duration maxAbsence = data.duration("away", Duration.ofDays(7), second, Duration.ofDays(365));
-    int minFree = readMinFreePercent(data);
+    int minFree = data.percent("min-free", 10, 99);
     long limit = readBandwidthLimit(data);
     int streams = data.integer("streams", 2, 1, DatasetReplicationConfig.MAX_STREAMS);
     List<Dataset> sets =
@@ -57,14 +54,21 @@ final class DatasetsSection {
       data.wrong("sets", "has more than the maximum of " + Dataset.MAX_DATASETS + " datasets");
     }
     if (!sets.isEmpty() && clusterConfig != null && clusterConfig.tls().isEmpty()) {
-      data.wrong(
-          "sets",
-          "requires TLS; create certificates with ssyncd tls init and configure them in"
-              + " cluster.tls");
+      data.wrong("sets", TLS_REQUIRED);
     }
     data.reportUnknownKeys();
     return new DatasetReplicationConfig(
         port, every, keep, maxAbsence, minFree, limit, streams, sets);
+  }
+
+  /** Reads the port for datasets and shared directories. The section may be absent. */
+  static int readPort(ConfigSection data, @Nullable LogConfig clusterConfig) {
+    int port = data.integer("port", DEFAULT_PORT, 1, 65535);
+    if (clusterConfig != null && clusterConfig.listenAddress().port() == port) {
+      data.wrong(
+          "port", "is " + port + ", which is already this member's Raft port; choose another port");
+    }
+    return port;
   }
 
   private static SnapshotRetention readRetention(ConfigSection retentionSection) {
@@ -90,16 +94,6 @@ final class DatasetsSection {
               + " maximum is "
               + SnapshotRetention.MAX_GENERATIONS);
     }
-  }
-
-  private static int readMinFreePercent(ConfigSection data) {
-    String text = data.string("min-free", "10 %");
-    Matcher percent = PERCENT.matcher(text);
-    if (!percent.matches()) {
-      data.wrong("min-free", "must be between 0 % and 99 %, not \"" + text + "\"");
-      return 0;
-    }
-    return Integer.parseInt(percent.group(1));
   }
 
   private static long readBandwidthLimit(ConfigSection data) {

@@ -99,7 +99,7 @@ final class FilesSection {
       fileSetSection.wrong("collect", "must be one of [auto, by-hand], not \"" + collect + "\"");
     }
     List<String> only = readIncludePatterns(fileSetSection);
-    List<String> exclude = readExcludePatterns(fileSetSection, path);
+    List<String> exclude = readExcludePatterns(fileSetSection, path, "file set");
     Duration settle =
         fileSetSection.duration(
             "settle", Duration.ofSeconds(1), Duration.ofMillis(100), Duration.ofMinutes(10));
@@ -216,31 +216,35 @@ final class FilesSection {
   /**
    * Reads the exclude patterns. Rejects patterns that would match nothing or everything, because
    * such mistakes would go unnoticed.
+   *
+   * @param noun what error messages call the replicated directory
    */
-  private static List<String> readExcludePatterns(ConfigSection fileSetSection, Path path) {
-    List<String> exclude = fileSetSection.strings("exclude", List.of());
+  static List<String> readExcludePatterns(ConfigSection section, Path path, String noun) {
+    List<String> exclude = section.strings("exclude", List.of());
     if (exclude.size() > MAX_PATTERNS) {
-      fileSetSection.wrong("exclude", "has more than " + MAX_PATTERNS + " patterns");
+      section.wrong("exclude", "has more than " + MAX_PATTERNS + " patterns");
     }
     for (String each : exclude) {
       String what = "has \"" + each + "\"";
       if (each.matches("[*/]*")) {
-        fileSetSection.wrong("exclude", what + ", which would exclude the whole file set");
+        section.wrong("exclude", what + ", which would exclude the whole " + noun);
       } else if (each.contains("**")) {
-        fileSetSection.wrong(
+        section.wrong(
             "exclude",
             what
                 + ": ** is not supported; to exclude a directory and all its contents, write the"
                 + " directory's name");
       } else if (path.isAbsolute() && each.startsWith(path + "/")
           || List.of(each.split("/")).contains("..")) {
-        fileSetSection.wrong(
+        section.wrong(
             "exclude",
             what
-                + ": write the pattern relative to the file set's path, such as \"cache/\" or"
+                + ": write the pattern relative to the "
+                + noun
+                + "'s path, such as \"cache/\" or"
                 + " \"*.state\"");
       } else if (each.length() > MAX_PATTERN_LENGTH) {
-        fileSetSection.wrong(
+        section.wrong(
             "exclude", "has a pattern of more than " + MAX_PATTERN_LENGTH + " characters");
       }
     }

@@ -11,9 +11,9 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * Validates the paths of file sets and datasets. Other members can write to these paths, so a path
- * must not contain the daemon's own configuration or programs. Two paths must not overlap. Symbolic
- * links are followed.
+ * Validates the paths of file sets, datasets and shared directories. Other members can write to
+ * these paths, so a path must not contain the daemon's own configuration or programs. Two paths
+ * must not overlap. Symbolic links are followed.
  */
 final class ReplicatedPathValidator {
   /**

@@ -25,6 +25,7 @@ final class SettingDescriptions {
     describeProbeKeys();
     describeFileSetKeys();
     describeDatasetKeys();
+    describeDirectoryKeys();
     describeMiscellaneousKeys();
   }
 
@@ -310,8 +311,8 @@ final class SettingDescriptions {
   private static void describeDatasetKeys() {
     describeKey(
         "data.port",
-        "Sets the TCP port on which this member serves datasets to the other balancers. The daemon"
-            + " listens on the same IP address as for Raft traffic.");
+        "Sets the TCP port on which this member serves datasets and shared directories to"
+            + " the other members. The daemon listens on the same IP address as for Raft traffic.");
     describeKey(
         "data.every",
         "Sets how often the leader takes a snapshot of each ZFS or btrfs dataset that has changed."
@@ -364,6 +365,59 @@ final class SettingDescriptions {
         "Lists the mount points and nested subvolumes inside the dataset that you do not need"
             + " replicated. Give each path relative to the dataset. An unlisted mount point or"
             + " nested subvolume raises the warning data-nested.");
+  }
+
+  private static void describeDirectoryKeys() {
+    describeKey(
+        "directories.sets.NAME.path",
+        "Names the shared directory, which must exist. It must not be a system directory,"
+            + " contain ssyncd's own files, or overlap with another replicated directory. ssyncd"
+            + " keeps its own files in the subdirectory .ssyncd.");
+    describeKey(
+        "directories.sets.NAME.members",
+        "Lists the members that hold the directory. A witness holds it only if it is listed"
+            + " here.");
+    describeKey(
+        "directories.sets.NAME.receive-only",
+        "Lists the directory's members that never publish their local changes, such as a"
+            + " backup host.");
+    describeKey(
+        "directories.sets.NAME.exclude",
+        "Lists patterns for file names or relative paths that are not replicated; * and ?"
+            + " are wildcards. No name is excluded by default.");
+    describeKey(
+        "directories.sets.NAME.settle",
+        "Sets how long a closed file must stay unchanged before ssyncd publishes it.");
+    describeKey(
+        "directories.sets.NAME.big-file",
+        "Sets the size from which a file waits for big-settle instead of settle.");
+    describeKey(
+        "directories.sets.NAME.big-settle",
+        "Sets how long a big file must stay unchanged before ssyncd publishes it.");
+    describeKey(
+        "directories.sets.NAME.copy-open-after",
+        "Sets how long a file may stay open or keep changing, as a log does, before ssyncd"
+            + " publishes it anyway. The other members may then receive a partly written file.");
+    describeKey(
+        "directories.sets.NAME.rescan",
+        "Sets the interval of full scans, which find the changes that inotify did not"
+            + " report.");
+    describeKey(
+        "directories.sets.NAME.trash",
+        "Sets how long a member keeps the files that other members deleted or replaced. The"
+            + " losers of conflicts never expire.");
+    describeKey(
+        "directories.sets.NAME.max-delete",
+        "Sets the share of the files that a member may delete within an hour. Beyond this"
+            + " share and 100 files, the member holds its deletions until you run ssyncdctl"
+            + " directories confirm or restore. The value 100 % disables this check.");
+    describeKey(
+        "directories.sets.NAME.min-free",
+        "Sets the minimum free space in the directory's file system. If less space is free,"
+            + " the member fetches no files.");
+    describeKey(
+        "directories.sets.NAME.max-lag",
+        "Sets how far a member may lag behind the others before it counts as catching up.");
   }
 
   private static void describeMiscellaneousKeys() {

@@ -2,6 +2,7 @@ package io.ssyncd.daemon.settings;
 
 import io.ssyncd.daemon.hooks.HookConfig;
 import io.ssyncd.data.DatasetReplicationConfig;
+import io.ssyncd.directories.DirectoryConfig;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.AddressRange;
 import io.ssyncd.node.EndpointFactory;
@@ -31,6 +32,8 @@ import java.util.TreeMap;
  * @param legacy the settings for compatibility with the C++ ssyncd
  * @param files the file sets; empty without a section {@code files}
  * @param data the datasets; empty without a section {@code data}
+ * @param directories the shared directories, including those that this member does not hold
+ * @param dataPort the port for datasets and shared directories
  * @param warnings warnings about valid but risky settings, shown at every start and by {@code
  *     --check}
  * @param values the effective value of each key, such as {@code hooks.timeout}, including defaults;
@@ -46,11 +49,14 @@ public record Settings(
     Legacy legacy,
     Optional<List<FileSet>> files,
     Optional<DatasetReplicationConfig> data,
+    List<DirectoryConfig> directories,
+    int dataPort,
     List<Warning> warnings,
     SortedMap<String, String> values) {
 
   public Settings {
     kinds = List.copyOf(kinds);
+    directories = List.copyOf(directories);
     warnings = List.copyOf(warnings);
     SortedMap<String, String> unprefixedValues = new TreeMap<>();
     values.forEach((key, value) -> unprefixedValues.put(key.replaceFirst("^ssyncd\\.", ""), value));
@@ -71,8 +77,18 @@ public record Settings(
         legacy,
         files,
         data,
+        directories,
+        dataPort,
         newWarnings,
         values);
+  }
+
+  /** Returns the shared directories that this member holds. */
+  public List<DirectoryConfig> localDirectories() {
+    boolean witness = node.log().self().witness();
+    return directories.stream()
+        .filter(each -> each.members().isEmpty() ? !witness : each.members().contains(node.name()))
+        .toList();
   }
 
   /**

@@ -33,6 +33,7 @@ public final class SettingsDocumentation {
         promotion { probes { NAME {} }, probe-addresses { NAME = "127.0.0.1" } }
         files { sets { NAME { path = /srv/files } } }
         data { sets { NAME { zfs = tank/live, copies = tank/copies } } }
+        directories { sets { NAME { path = /srv/uploads } } }
       }
       """;
 

@@ -66,9 +66,11 @@ final class SettingsDocumentationOverrides {
     documentAsOptionalKey("files.sets.NAME.check", COMMAND, "");
     documentAsOptionalKey("files.sets.NAME.reload", COMMAND, "");
     documentAsOptionalKey("files.sets.NAME.collect", "one of auto, by-hand", "auto");
-    documentAsOptionalKey("data.min-free", "percentage, 0 % to 99 %", "10 %");
     documentAsOptionalKey("data.limit", "rate of at least 1 kB/s, or off", "50 MB/s");
     documentAsOptionalKey("data.sets.NAME.btrfs", "path", "");
+    documentAsOptionalKey("directories.sets.NAME.members", "list", "all balancers");
+    documentAsOptionalKey(
+        "directories.sets.NAME.copy-open-after", "duration, 1 s to 720 h, or off", "off");
     for (HookEvent event : HookEvent.values()) {
       documentAsOptionalKey("hooks." + event.configKey(), COMMAND, "");
     }

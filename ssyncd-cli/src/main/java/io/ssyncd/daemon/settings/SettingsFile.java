@@ -4,6 +4,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigObject;
 import io.ssyncd.daemon.hooks.HookConfig;
 import io.ssyncd.data.DatasetReplicationConfig;
+import io.ssyncd.directories.DirectoryConfig;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogConfig;
@@ -195,7 +196,9 @@ public final class SettingsFile {
     ConfigSection data = ssyncd.section("data");
     Optional<List<FileSet>> sets = Optional.empty();
     Optional<DatasetReplicationConfig> datasets = Optional.empty();
-    if (files.present() || data.present()) {
+    ConfigSection shared = ssyncd.section("directories");
+    List<DirectoryConfig> directories = List.of();
+    if (files.present() || data.present() || shared.present()) {
       ReplicatedPathValidator pathValidator =
           createPathValidator(ssyncd, dataDir, log, hooks, endpoints);
       if (files.present()) {
@@ -204,7 +207,12 @@ public final class SettingsFile {
       if (data.present()) {
         datasets = Optional.of(DatasetsSection.read(data, log.orElse(null), pathValidator));
       }
+      directories = new DirectoriesSection(log.orElse(null), pathValidator).read(shared);
     }
+    int dataPort =
+        data.present() || !directories.isEmpty()
+            ? DatasetsSection.readPort(data, log.orElse(null))
+            : DatasetsSection.DEFAULT_PORT;
     ssyncd.reportUnknownKeys();
     LogConfig logConfig = log.orElse(null);
     if (logConfig == null) {
@@ -241,6 +249,8 @@ public final class SettingsFile {
         legacy,
         sets,
         datasets,
+        directories,
+        dataPort,
         warnings,
         values);
   }
@@ -298,8 +308,8 @@ public final class SettingsFile {
   }
 
   /**
-   * Creates the validator for the paths of file sets and datasets. Those paths must not contain the
-   * daemon's configuration, keys, data directory or any program that the daemon runs.
+   * Creates the validator for the paths of all replicated directories. Those paths must not contain
+   * the daemon's configuration, keys, data directory or any program that the daemon runs.
    */
   private ReplicatedPathValidator createPathValidator(
       ConfigSection ssyncd,

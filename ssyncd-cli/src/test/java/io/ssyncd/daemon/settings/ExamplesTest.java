@@ -29,6 +29,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 class ExamplesTest {
   private static final Path EXAMPLES = Path.of("..", "deploy", "examples");
   private static final Path ACTIVE = EXAMPLES.resolve("haproxy-active.conf");
+  private static final Path SHARED = EXAMPLES.resolve("shared-directory.conf");
   private static final Path PACKAGED = Path.of("..", "deploy", "ssyncd.conf");
 
   @TempDir static Path etc;
@@ -49,7 +50,8 @@ class ExamplesTest {
   static List<Path> examples() throws IOException {
     try (Stream<Path> files = Files.list(EXAMPLES)) {
       return files
-          .filter(file -> file.toString().endsWith(".conf") && !file.equals(ACTIVE))
+          .filter(
+              file -> file.toString().endsWith(".conf") && !List.of(ACTIVE, SHARED).contains(file))
           .toList();
     }
   }
@@ -81,6 +83,13 @@ class ExamplesTest {
     Settings settings = read(ACTIVE);
     assertThat(settings.kind(HaproxyEndpoints.class).isActiveActive()).isTrue();
     assertThat(settings.node().promotion().vip()).isEmpty();
+    assertThat(settings.warnings()).isEmpty();
+  }
+
+  @Test
+  void sharedDirectoryExampleNeedsNoProxy() throws Exception {
+    Settings settings = read(SHARED);
+    assertThat(settings.localDirectories()).hasSize(1);
     assertThat(settings.warnings()).isEmpty();
   }
 
