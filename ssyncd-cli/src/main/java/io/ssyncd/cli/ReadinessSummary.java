@@ -117,7 +117,8 @@ public final class ReadinessSummary {
    */
   public static String describeImpact(ComponentReadiness component) {
     String name = component.componentName();
-    boolean stored = name.startsWith("files") || name.startsWith("dataset");
+    boolean stored =
+        name.startsWith("files") || name.startsWith("dataset") || name.startsWith("directory");
     return switch (component.failoverImpact()) {
       case "delay" -> "be delayed";
       case "outage" -> "make client requests fail";

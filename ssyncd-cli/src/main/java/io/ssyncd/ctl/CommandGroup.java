@@ -8,6 +8,7 @@ import io.ssyncd.ctl.cluster.QuitCommand;
 import io.ssyncd.ctl.cluster.ReloadCommand;
 import io.ssyncd.ctl.cluster.SwitchCommand;
 import io.ssyncd.ctl.data.DataCommand;
+import io.ssyncd.ctl.directories.DirectoriesCommand;
 import io.ssyncd.ctl.files.FilesCommand;
 import io.ssyncd.ctl.records.ClearCommand;
 import io.ssyncd.ctl.records.CountCommand;
@@ -67,6 +68,7 @@ enum CommandGroup {
       QuitCommand.class),
   OVERRIDES("Manage HAProxy's run-time changes", OverridesCommand.class),
   FILES("Manage file sets", FilesCommand.class),
+  DIRECTORIES("Manage shared directories", DirectoriesCommand.class),
   DATA("Manage datasets", DataCommand.class),
   SELECT_REPLICATION("Choose what is replicated", StartCommand.class, StopCommand.class),
   DELETE_RECORDS("Delete records", ClearCommand.class, PurgeCommand.class),

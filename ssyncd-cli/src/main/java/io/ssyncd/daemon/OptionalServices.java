@@ -5,6 +5,7 @@ import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.data.DatasetServiceFactory;
 import io.ssyncd.daemon.data.DatasetsNotConfiguredHandler;
+import io.ssyncd.daemon.directories.DirectoryControlAndMonitoring;
 import io.ssyncd.daemon.files.FileSetControlAndMonitoring;
 import io.ssyncd.daemon.files.FileSetsNotConfiguredHandler;
 import io.ssyncd.daemon.hooks.HookRunner;
@@ -52,6 +53,7 @@ final class OptionalServices implements AutoCloseable {
     Map<String, ControlHandler> handlers =
         new TreeMap<>(FileSetsNotConfiguredHandler.handlersByName());
     handlers.putAll(DatasetsNotConfiguredHandler.handlersByName());
+    handlers.putAll(DirectoryControlAndMonitoring.notConfiguredHandlers());
     parts.forEach(part -> handlers.putAll(part.controlHandlers()));
     return handlers;
   }

@@ -14,10 +14,12 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 
-/** Checks that a daemon without configured datasets loads no dataset classes. */
+/**
+ * Checks that a daemon without configured datasets or shared directories loads no code for them.
+ */
 class OptionalServicesTest {
   @Test
-  void loadsNoDatasetClassesWithoutDataSection() throws Exception {
+  void loadsNoDatasetOrSqliteClassesWithoutDataSection() throws Exception {
     List<URL> path = new ArrayList<>();
     for (String each : System.getProperty("java.class.path").split(":", -1)) {
       path.add(Path.of(each).toUri().toURL());
@@ -35,7 +37,7 @@ class OptionalServicesTest {
     }
     assertThat(loaded)
         .contains(OptionalServices.class.getName())
-        .noneMatch(name -> name.startsWith("io.ssyncd.data."));
+        .noneMatch(name -> name.startsWith("io.ssyncd.data.") || name.startsWith("org.sqlite."));
   }
 
   /** Runs the startup code of a daemon that has neither file sets nor datasets configured. */
@@ -53,7 +55,8 @@ class OptionalServicesTest {
         assertThat(parts.clusterServices()).isEmpty();
         assertThat(parts.statusSections()).isEmpty();
         assertThat(parts.extraTimeForLeadershipTransfer()).isZero();
-        assertThat(parts.controlHandlers()).containsKeys("data-status", "files-status");
+        assertThat(parts.controlHandlers())
+            .containsKeys("data-status", "files-status", "directories-status");
       }
     }
   }

@@ -74,6 +74,10 @@ public final class StatusResponse extends ClusterView {
     return mapArrayElements(field("data"), DatasetView::new);
   }
 
+  public List<DirectoryView> sharedDirectories() {
+    return mapArrayElements(field("directories"), DirectoryView::new);
+  }
+
   public List<String> membersAwaitingUpgrade() {
     return stringListField("awaited");
   }

@@ -74,6 +74,9 @@ final class StatusHeadline {
       sentences.add(
           "If the leader crashes, datasets lose the writes since their last replicated snapshot.");
     }
+    if (!status.sharedDirectories().isEmpty()) {
+      sentences.add("If a host is destroyed, shared directories lose its unreplicated files.");
+    }
     return String.join(" ", sentences);
   }
 

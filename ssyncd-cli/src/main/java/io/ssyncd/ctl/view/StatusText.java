@@ -104,6 +104,9 @@ public final class StatusText {
       appendLabeledLine(
           "Files   ", StatusSummary.describeFileSets(status, ColumnFormatter::abbreviateName));
     }
+    status
+        .sharedDirectories()
+        .forEach(set -> appendLabeledLine("Shared  ", DirectoryText.formatSummary(set)));
     status.datasets().forEach(set -> appendLabeledLine("Dataset ", DatasetText.formatSummary(set)));
     if (!status.membersAwaitingUpgrade().isEmpty()) {
       appendLabeledLine(

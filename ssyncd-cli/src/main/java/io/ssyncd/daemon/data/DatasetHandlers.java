@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.data;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.daemon.control.api.BackgroundCommandRunner;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -8,42 +9,21 @@ import io.ssyncd.data.Dataset;
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.DatasetStatus;
 import io.ssyncd.data.Datasets;
-import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Future;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 
-/**
- * Handles the control commands for datasets. A command can take hours, so each runs on its own
- * thread while the client receives progress messages. A client that disconnects frees its control
- * connection but does not cancel the command.
- */
+/** Handles the control commands for datasets. */
 final class DatasetHandlers {
   static final int MAX_CONCURRENT_COMMANDS = Dataset.MAX_DATASETS;
 
-  private static final long PROGRESS_INTERVAL_MS = 500;
-
   private final Datasets sets;
-
-  /** Runs each command on its own thread, and keeps no idle threads. */
-  private final ExecutorService commands =
-      new ThreadPoolExecutor(
-          0,
+  private final BackgroundCommandRunner runner =
+      new BackgroundCommandRunner(
+          "dataset",
           MAX_CONCURRENT_COMMANDS,
-          0,
-          TimeUnit.SECONDS,
-          new SynchronousQueue<>(),
-          Threads.daemonFactory("ssyncd-data-command"));
+          failure -> DatasetException.reasonOf(failure) == DatasetException.FailureReason.REFUSED);
 
   DatasetHandlers(Datasets sets) {
     this.sets = sets;
@@ -124,32 +104,6 @@ final class DatasetHandlers {
 
   private void runCommandAndReply(Callable<ObjectNode> command, ControlResponse reply)
       throws IOException, InterruptedException {
-    try {
-      reply.sendResult(ExitCode.OK, awaitWithProgress(commands.submit(command), reply));
-    } catch (RejectedExecutionException e) {
-      reply.sendError(
-          ExitCode.TRY_AGAIN,
-          MAX_CONCURRENT_COMMANDS + " dataset commands are already running. Try again later");
-    } catch (ExecutionException e) {
-      if (!(e.getCause() instanceof IOException failure)) {
-        throw new IllegalStateException("a dataset command failed unexpectedly", e.getCause());
-      }
-      boolean refused =
-          DatasetException.reasonOf(failure) == DatasetException.FailureReason.REFUSED;
-      reply.sendError(
-          refused ? ExitCode.REFUSED : ExitCode.TRY_AGAIN,
-          Objects.requireNonNullElse(failure.getMessage(), failure.toString()));
-    }
-  }
-
-  private static ObjectNode awaitWithProgress(Future<ObjectNode> result, ControlResponse reply)
-      throws IOException, InterruptedException, ExecutionException {
-    while (true) {
-      try {
-        return result.get(PROGRESS_INTERVAL_MS, TimeUnit.MILLISECONDS);
-      } catch (TimeoutException notYet) {
-        reply.sendProgress("waiting for the dataset command to finish");
-      }
-    }
+    runner.run(command, result -> ExitCode.OK, reply);
   }
 }

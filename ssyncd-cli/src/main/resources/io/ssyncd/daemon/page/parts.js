@@ -272,6 +272,19 @@ function files() {
     "No file sets are configured.");
 }
 
+function directories() {
+  const sets = status.directories ?? [];
+  at("shared").hidden = sets.length === 0;
+  const normal = { current: "up to date", "first-copy": "first copy", starting: "starting" };
+  const faults = { behind: "behind", held: "holding local changes", full: "disk full", "marker-missing": "marker missing" };
+  const state = set => normal[set.state] ?? ["b", { class: "bad" }, faults[set.state] ?? set.state];
+  table("directories", [["Directory"], ["State"], ["Files", "number"], ["To fetch", "number"], ["To publish", "number wide"],
+    ["Conflicts", "number wide"], ["Not replicated", "number wide"]],
+    sets.map(set => ["", set.receiveOnly ? `${set.name} (receive-only)` : set.name, state(set),
+      ...[set.files, set.toFetch, set.unpublished, set.conflicts, set.failed].map(count)]),
+    "This member holds no shared directory.");
+}
+
 // Each dataset, and below it its copies.
 function datasets() {
   const sets = status.data ?? [];
@@ -344,5 +357,5 @@ function feeds() {
 function show() {
   head();
   at("rest").hidden = status === null;
-  if (status && !silent) [answers, warnings, sessions, files, datasets, failovers, members, feeds].forEach(part => part());
+  if (status && !silent) [answers, warnings, sessions, files, directories, datasets, failovers, members, feeds].forEach(part => part());
 }

@@ -282,6 +282,11 @@ class StatusPageBrowserTest {
             + " subjects: [{ subject: 'nft', state: 'not-ready', reason: '<b>no map' }] } })";
     assertThat(textAfterScript(browser, unready, "members"))
         .contains("not readynft: <b>no map", "unknown");
+    String shared =
+        "status.directories = [{ name: '<img src=x>', state: '<b>odd', files: 1200, toFetch: 3,"
+            + " unpublished: 4, conflicts: 5, failed: 6 }]";
+    assertThat(textAfterScript(browser, shared, "directories"))
+        .endsWith("<img src=x><b>odd1,2003456");
     browser.awaitJavaScriptCondition(pageContainsScript(ALL_THE_SAME));
   }
 

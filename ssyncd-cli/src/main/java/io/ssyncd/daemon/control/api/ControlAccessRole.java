@@ -28,13 +28,17 @@ public enum ControlAccessRole {
    */
   SECRETS;
 
-  /** The commands that are read-only, regardless of their arguments. */
+  /**
+   * The commands that are read-only, regardless of their arguments. Those that list the files of a
+   * shared directory are left out, because the names are private.
+   */
   private static final Set<String> READ_ONLY_COMMANDS =
       Set.of(
           "count",
           "data-status",
           "diff",
           "digest",
+          "directories-status",
           "files-diff",
           "files-history",
           "files-status",

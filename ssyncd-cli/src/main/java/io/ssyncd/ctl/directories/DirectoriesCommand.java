@@ -1,0 +1,276 @@
+package io.ssyncd.ctl.directories;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.ctl.args.DurationArgument;
+import io.ssyncd.ctl.client.BaseCommand;
+import io.ssyncd.ctl.client.CliContext;
+import io.ssyncd.ctl.client.ControlException;
+import io.ssyncd.ctl.view.DirectoryText;
+import java.time.Duration;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * Implements {@code ssyncdctl directories} and its subcommands. Without a subcommand, it runs
+ * {@code directories status}.
+ */
+@Command(
+    name = "directories",
+    subcommands = {
+      DirectoriesCommand.Status.class,
+      DirectoriesCommand.Conflicts.class,
+      DirectoriesCommand.Trash.class,
+      DirectoriesCommand.Restore.class,
+      DirectoriesCommand.Confirm.class,
+      DirectoriesCommand.Verify.class
+    },
+    description = "Inspects and manages shared directories.")
+public final class DirectoriesCommand extends BaseCommand {
+  private static final String NAME = "The shared directory's name (default: the only one).";
+  private static final String PATH =
+      "A file or subdirectory, absolute or relative to the shared directory.";
+
+  @Override
+  protected int run(CliContext context) throws ControlException {
+    return new Status().run(context);
+  }
+
+  private static ObjectNode request(String verb, String name) {
+    return CliContext.newRequest("directories-" + verb).put("set", name);
+  }
+
+  /** The daemon sends progress messages until the command ends, so the client never times out. */
+  private static int send(
+      CliContext context, ObjectNode request, String activity, Function<JsonNode, String> formatter)
+      throws ControlException {
+    return context.printResponse(context.sendRequestAndShowProgress(request, activity), formatter);
+  }
+
+  @Command(
+      name = "status",
+      description = {
+        "Shows the state of the shared directories on this member.",
+        "During a first copy, it shows how many files are here and how many changes remain."
+      },
+      footer = {
+        "",
+        "Examples:",
+        "  ssyncdctl directories status",
+        "  ssyncdctl directories status uploads",
+        "",
+        "Exit codes: 0 up to date, every entry is replicated and all members respond;",
+        "65 any other state, or no such directory; 78 none is configured."
+      })
+  static final class Status extends BaseCommand {
+    @Parameters(
+        arity = "0..1",
+        paramLabel = "NAME",
+        description = "The shared directory's name (default: all).")
+    private String name = "";
+
+    @Override
+    protected int run(CliContext context) throws ControlException {
+      return context.printResponse(
+          context.sendRequest(request("status", name)), DirectoryText::formatStatus);
+    }
+  }
+
+  @Command(
+      name = "conflicts",
+      description = {
+        "Lists the files that lost a conflict, on all members.",
+        "They are kept until you dismiss them."
+      },
+      footer = {
+        "",
+        "Examples:",
+        "  ssyncdctl directories conflicts uploads",
+        "  ssyncdctl directories conflicts uploads avatars/7.png --dismiss",
+        "",
+        "Exit codes: 0 success; 65 refused; 75 incomplete, retry later."
+      })
+  static final class Conflicts extends BaseCommand {
+    @Parameters(index = "0", arity = "0..1", paramLabel = "NAME", description = NAME)
+    private String name = "";
+
+    @Parameters(index = "1", arity = "0..1", paramLabel = "PATH", description = PATH)
+    private String path = "";
+
+    @Option(names = "--dismiss", description = "Move these files to the trash, where they expire.")
+    private boolean dismiss;
+
+    @Override
+    protected int run(CliContext context) throws ControlException {
+      return send(
+          context,
+          request(dismiss ? "dismiss" : "conflicts", name).put("path", path),
+          dismiss ? "dismissing" : "listing",
+          json ->
+              dismiss
+                  ? DirectoryText.formatResult(json, "file", "moved to the trash")
+                  : DirectoryText.formatListing(json, "No conflicts were found."));
+    }
+  }
+
+  @Command(
+      name = "trash",
+      description = "Lists the deleted and replaced files that the members keep.",
+      footer = {
+        "",
+        "Examples:",
+        "  ssyncdctl directories trash uploads avatars",
+        "",
+        "Exit codes: 0 success; 65 refused; 75 incomplete, retry later."
+      })
+  static final class Trash extends BaseCommand {
+    @Parameters(index = "0", arity = "0..1", paramLabel = "NAME", description = NAME)
+    private String name = "";
+
+    @Parameters(index = "1", arity = "0..1", paramLabel = "PATH", description = PATH)
+    private String path = "";
+
+    @Override
+    protected int run(CliContext context) throws ControlException {
+      return send(
+          context,
+          request("trash", name).put("path", path),
+          "listing",
+          json -> DirectoryText.formatListing(json, "No files were found in the trash."));
+    }
+  }
+
+  @Command(
+      name = "restore",
+      description = {
+        "Brings back kept files, or reverts this member's held changes.",
+        "If PATH is a file, its newest kept copy replaces the current file, which is kept in turn."
+            + " If PATH is a subdirectory, its deleted files return. Restored files reach all"
+            + " members.",
+        "Without PATH, this member reverts its held changes, or refills a directory whose marker"
+            + " is missing. Check first that the directory is mounted."
+      },
+      footer = {
+        "",
+        "Examples:",
+        "  ssyncdctl directories restore uploads avatars/7.png",
+        "  ssyncdctl directories restore uploads . --since 2h   undo recent deletions",
+        "  ssyncdctl directories restore uploads                revert held changes",
+        "",
+        "Exit codes: 0 success; 1 no kept file matches; 65 refused; 75 incomplete."
+      })
+  static final class Restore extends BaseCommand {
+    @Parameters(index = "0", paramLabel = "NAME", description = "The shared directory's name.")
+    private String name = "";
+
+    @Parameters(
+        index = "1",
+        arity = "0..1",
+        paramLabel = "PATH",
+        description = PATH + " A dot selects all of it.")
+    private @Nullable String path;
+
+    @Option(
+        names = "--id",
+        paramLabel = "ID",
+        description = "Restore this copy, as listed by conflicts or trash, instead of the newest.")
+    private String id = "";
+
+    @Option(
+        names = "--since",
+        paramLabel = "DURATION",
+        converter = DurationArgument.RecordAgeConverter.class,
+        description = "Restore only files that were removed within this time, such as 2h.")
+    private @Nullable Duration since;
+
+    @Override
+    protected int run(CliContext context) throws ControlException {
+      if (path == null && id.isEmpty() && since == null) {
+        return send(
+            context,
+            request("refill", name),
+            "reverting",
+            json ->
+                DirectoryText.formatResult(
+                    json,
+                    "local change",
+                    "reverted. Missing files are being fetched; see ssyncdctl directories"
+                        + " status."));
+      }
+      if (path == null || path.isEmpty()) {
+        throw usageError("PATH is missing or empty; write a dot for the whole directory");
+      }
+      ObjectNode request = request("restore", name).put("path", path).put("id", id);
+      if (since != null) {
+        request.put("sinceSeconds", since.toSeconds());
+      }
+      return send(
+          context,
+          request,
+          "restoring",
+          json -> DirectoryText.formatResult(json, "file", "restored"));
+    }
+  }
+
+  @Command(
+      name = "confirm",
+      description = {
+        "Publishes a mass deletion that this member holds.",
+        "The other members then move these files to their trash."
+      },
+      footer = {
+        "",
+        "Examples:",
+        "  ssyncdctl directories confirm uploads",
+        "",
+        "Exit codes: 0 success; 65 refused; 75 retry later."
+      })
+  static final class Confirm extends BaseCommand {
+    @Parameters(arity = "0..1", paramLabel = "NAME", description = NAME)
+    private String name = "";
+
+    @Override
+    protected int run(CliContext context) throws ControlException {
+      return send(
+          context,
+          request("confirm", name),
+          "publishing",
+          json -> DirectoryText.formatResult(json, "held change", "published"));
+    }
+  }
+
+  @Command(
+      name = "verify",
+      description = {
+        "Compares the files on the disks of all members.",
+        "Every member reads every file, which can take hours. Interrupting the command does not"
+            + " stop the comparison."
+      },
+      footer = {
+        "",
+        "Examples:",
+        "  ssyncdctl directories verify uploads",
+        "  ssyncdctl directories verify uploads --quick",
+        "",
+        "Exit codes: 0 proven equal; 65 different; 75 the comparison is incomplete."
+      })
+  static final class Verify extends BaseCommand {
+    @Parameters(arity = "0..1", paramLabel = "NAME", description = NAME)
+    private String name = "";
+
+    @Option(names = "--quick", description = "Compare only sizes and attributes, not contents.")
+    private boolean quick;
+
+    @Override
+    protected int run(CliContext context) throws ControlException {
+      return send(
+          context,
+          request("verify", name).put("quick", quick),
+          "comparing",
+          DirectoryText::formatComparison);
+    }
+  }
+}

@@ -1,0 +1,67 @@
+package io.ssyncd.daemon.directories;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.prometheus.metrics.model.registry.MultiCollector;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.OptionalServiceControl;
+import io.ssyncd.daemon.metrics.DirectoryMetricsCollector;
+import io.ssyncd.directories.Directories;
+import io.ssyncd.node.Warning;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Provides the daemon's control commands, metrics, status and warnings for shared directories. */
+public final class DirectoryControlAndMonitoring implements OptionalServiceControl {
+  private final Directories directories;
+
+  /** Closing this object also closes the service. */
+  DirectoryControlAndMonitoring(Directories directories) {
+    this.directories = directories;
+  }
+
+  /** Returns the handlers of a daemon without shared directories, which respond with an error. */
+  public static Map<String, ControlHandler> notConfiguredHandlers() {
+    ControlHandler none =
+        (request, reply) ->
+            reply.sendError(
+                ExitCode.CONFIGURATION,
+                "no shared directories are configured. Add ssyncd.directories.sets.NAME { path ="
+                    + " ... } on all members, and restart them one at a time");
+    return Stream.of(
+            "status", "conflicts", "trash", "dismiss", "restore", "refill", "confirm", "verify")
+        .collect(Collectors.toMap(verb -> "directories-" + verb, verb -> none));
+  }
+
+  @Override
+  public Map<String, ControlHandler> controlHandlers() {
+    return new DirectoryHandlers(directories).handlersByName();
+  }
+
+  @Override
+  public MultiCollector metricsCollector() {
+    return new DirectoryMetricsCollector(directories::status);
+  }
+
+  @Override
+  public String statusFieldName() {
+    return "directories";
+  }
+
+  @Override
+  public JsonNode statusJson() {
+    return DirectoryJson.summaries(directories.status());
+  }
+
+  @Override
+  public List<Warning> warnings() {
+    return directories.warnings();
+  }
+
+  @Override
+  public void close() {
+    directories.close();
+  }
+}
