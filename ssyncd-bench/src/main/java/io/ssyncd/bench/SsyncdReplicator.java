@@ -128,7 +128,7 @@ final class SsyncdReplicator implements DirectoryReplicator {
     return member
         .sendRequest(ControlSocketClient.newRequest("directories-status"))
         .result()
-        .requiredAt("/directories/0");
+        .requiredAt("/sets/0");
   }
 
   /** Returns the size of a member's index, including its write-ahead log. */
