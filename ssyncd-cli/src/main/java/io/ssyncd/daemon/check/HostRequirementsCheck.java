@@ -1,12 +1,15 @@
 package io.ssyncd.daemon.check;
 
 import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.directories.DirectoryConfig;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.DirectoryWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.sink.nft.NftEndpoints;
+import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -32,6 +35,19 @@ public final class HostRequirementsCheck {
     for (EndpointFactory kind : settings.kinds()) {
       if (configuredFarmsAndTables().stream().anyMatch(feed -> feed.kind().equals(kind.kind()))) {
         all.addAll(kind.findMissingHostPrerequisites());
+      }
+    }
+    for (DirectoryConfig each : settings.localDirectories()) {
+      if (!Files.isWritable(each.path())) {
+        all.add(
+            DirectoryWarning.DIRECTORY_UNUSABLE.createWarning(
+                "Shared directory %s cannot be replicated, because %s %s. Create or mount it, list it in ReadWritePaths of the systemd drop-in deploy/systemd/directories.conf, and restart the daemon."
+                    .formatted(
+                        each.name(),
+                        each.path(),
+                        Files.exists(each.path())
+                            ? "is read-only for this process"
+                            : "does not exist or is hidden from this process")));
       }
     }
     return all;

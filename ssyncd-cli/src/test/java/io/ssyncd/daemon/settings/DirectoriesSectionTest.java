@@ -3,9 +3,12 @@ package io.ssyncd.daemon.settings;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.daemon.check.HostRequirementsCheck;
 import io.ssyncd.directories.DirectoryConfig;
 import io.ssyncd.log.tls.Authority;
+import io.ssyncd.node.warning.DirectoryWarning;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -89,6 +92,22 @@ class DirectoriesSectionTest {
     assertThat(read("w", "", "").localDirectories()).isEmpty();
     assertThat(read("w", "members = [a, w]", "").localDirectories()).hasSize(1);
     assertThat(read("a", "members = [b, w]", "").localDirectories()).isEmpty();
+  }
+
+  @Test
+  void checkReportsAMissingDirectoryOnlyOnItsMembers() throws Exception {
+    String keys = "path = DIR/later";
+    assertThat(new HostRequirementsCheck(read("w", keys, "")).warnings())
+        .noneMatch(DirectoryWarning.DIRECTORY_UNUSABLE::matches);
+    HostRequirementsCheck check = new HostRequirementsCheck(read("a", keys, ""));
+    assertThat(check.warnings())
+        .singleElement()
+        .satisfies(
+            warning -> assertThat(warning.text()).contains("does not exist", "directories.conf"));
+    assertThat(check.summarizeConfiguration())
+        .contains("will replicate shared directory up", "on port 7778 for shared directories");
+    Files.createDirectory(dir.resolve("later"));
+    assertThat(check.warnings()).isEmpty();
   }
 
   @ParameterizedTest
