@@ -30,11 +30,10 @@ public final class MergeRules {
       return remote;
     }
     Version winner = remoteWins(local, remote) ? remote : local;
-    // If both sides hold the same data, whoever replaces the winner also replaces the loser.
+    // If both sides hold the same data or none, the winner stands for both.
     boolean sameData =
-        !local.isTombstone()
-            && !remote.isTombstone()
-            && local.content().hasSameData(remote.content());
+        local.isTombstone() == remote.isTombstone()
+            && (local.isTombstone() || local.content().hasSameData(remote.content()));
     VersionVector history =
         sameData || local.dot().equals(remote.dot())
             ? local.history().join(remote.history())
@@ -54,6 +53,11 @@ public final class MergeRules {
       boolean remoteKnowsAll = remote.seen().containsAll(local.seen());
       if (remoteKnowsAll != local.seen().containsAll(remote.seen())) {
         return remoteKnowsAll;
+      }
+      // Histories give no total order, so they may only decide merges that enlarge the vectors.
+      boolean remoteReplacedLocal = remote.history().contains(local.dot());
+      if (!remoteKnowsAll && remoteReplacedLocal != local.history().contains(remote.dot())) {
+        return remoteReplacedLocal;
       }
     }
     return PREFERENCE.compare(remote, local) > 0;

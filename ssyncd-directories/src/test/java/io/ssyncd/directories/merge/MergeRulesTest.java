@@ -14,6 +14,7 @@ import org.junit.jupiter.api.Test;
 class MergeRulesTest {
   private static final long A = 1;
   private static final long B = 2;
+  private static final long C = 3;
 
   private long counter;
 
@@ -66,6 +67,16 @@ class MergeRulesTest {
     assertWins(deleted, found("one", 10), Reason.DELETED);
     assertWins(deleted, found("one", 20), Reason.CONFLICT);
     assertWins(deleted, found("two", 10), Reason.CONFLICT);
+  }
+
+  @Test
+  void aDeletedFileDoesNotReturnThroughAnUnrelatedDeletion() {
+    Version file = write(null, A, "one", 10);
+    Version unrelated = delete(write(null, C, "two", 20), C);
+    Version deleted = merge(delete(file, A), unrelated);
+    Version stale = merge(merge(file, unrelated), found("three", 30));
+
+    assertWins(deleted, stale, Reason.DELETED);
   }
 
   private static void assertWins(Version winner, Version loser, Reason reason) {
