@@ -49,11 +49,11 @@ public record Content(
         && (!isFile() || modifiedNanos == other.modifiedNanos);
   }
 
-  /** Returns the first 64 bits of a file's hash, or 0 if there is no hash. */
+  /** Returns 64 bits that equal data has in common, for looking it up. */
   public long shortHash() {
     long hash = 0;
-    for (int i = 0; isFile() && i < Math.min(Long.BYTES, data.length()); i++) {
-      hash = hash << 8 | (data.at(i) & 0xFF);
+    for (int i = 0; i < data.length(); i++) {
+      hash = hash * 1_000_003 + data.at(i);
     }
     return hash;
   }

@@ -13,12 +13,12 @@ import org.slf4j.LoggerFactory;
  * Atomically swaps a new file with an existing one, using renameat2(2). Unlike a plain rename, this
  * keeps the old file, so that the caller can inspect it.
  */
-final class AtomicFileExchange {
+public final class AtomicFileExchange {
   private static final Logger log = LoggerFactory.getLogger(AtomicFileExchange.class);
 
   private static final int AT_FDCWD = -100;
-  private static final int RENAME_NOREPLACE = 1;
-  private static final int RENAME_EXCHANGE = 2;
+  public static final int RENAME_NOREPLACE = 1;
+  public static final int RENAME_EXCHANGE = 2;
 
   /**
    * The maximum number of attempts to put a file in place. Each attempt tries two renames:
@@ -65,8 +65,15 @@ final class AtomicFileExchange {
   }
 
   private static int rename(Path from, Path to, int flags) {
+    return rename(AT_FDCWD, toCString(from), AT_FDCWD, toCString(to), flags);
+  }
+
+  /**
+   * Calls renameat2(2), and returns 0 or the error number. Both names must end with a zero byte.
+   */
+  public static int rename(int fromDirectory, byte[] from, int toDirectory, byte[] to, int flags) {
     try {
-      return LIBC.renameat2(AT_FDCWD, toCString(from), AT_FDCWD, toCString(to), flags) == 0
+      return LIBC.renameat2(fromDirectory, from, toDirectory, to, flags) == 0
           ? 0
           : LastError.getLastError(Runtime.getRuntime(LIBC));
     } catch (UnsatisfiedLinkError e) {

@@ -22,7 +22,7 @@ import java.util.regex.Pattern;
  * for open files. {@link FileSetScanner} recognizes the file {@code 4913} of vim, because its name
  * alone does not identify it.
  */
-final class FileSetExcludeRules {
+public final class FileSetExcludeRules {
   private static final Pattern TEMPORARY =
       Pattern.compile(
           String.join(
@@ -39,7 +39,7 @@ final class FileSetExcludeRules {
   private final List<Pattern> paths;
   private final List<Pattern> only;
 
-  FileSetExcludeRules(List<String> patterns) {
+  public FileSetExcludeRules(List<String> patterns) {
     this(patterns, List.of());
   }
 
@@ -80,6 +80,11 @@ final class FileSetExcludeRules {
   boolean isExcluded(String path) {
     String name = path.substring(path.lastIndexOf('/') + 1);
     return isTemporaryFileName(name) || isExcludedByConfig(path, name);
+  }
+
+  /** Like {@link #isExcluded}, but without the implicit rule for temporary files. */
+  public boolean isExcludedByConfig(String path) {
+    return isExcludedByConfig(path, path.substring(path.lastIndexOf('/') + 1));
   }
 
   private boolean isExcludedByConfig(String path, String name) {

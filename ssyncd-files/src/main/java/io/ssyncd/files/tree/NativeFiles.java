@@ -19,7 +19,7 @@ import org.slf4j.LoggerFactory;
  * File operations that Java lacks, called through libc. The constants are valid for Linux on every
  * architecture except Alpha, MIPS and SPARC.
  */
-final class NativeFiles {
+public final class NativeFiles {
   private static final Logger log = LoggerFactory.getLogger(NativeFiles.class);
 
   private static final int F_SETSIG = 10;
@@ -82,20 +82,36 @@ final class NativeFiles {
       return warnOnceThatWriterDetectionFailed(file);
     }
     try {
-      // Change the signal that the kernel sends if another process opens the file for writing while
-      // this process holds the read lease. The default signal, SIGIO, would kill the daemon,
-      // whereas SIGURG is ignored.
-      if (LIBC.fcntl(fd, F_SETSIG, SIGURG) < 0) {
-        return warnOnceThatWriterDetectionFailed(file);
-      }
-      if (LIBC.fcntl(fd, F_SETLEASE, F_RDLCK) < 0) {
-        return lastErrno() == Errno.EAGAIN.intValue() || warnOnceThatWriterDetectionFailed(file);
-      }
-      LIBC.fcntl(fd, F_SETLEASE, F_UNLCK);
-      return false;
+      return isBeingWritten(fd, file);
     } finally {
       LIBC.close(fd);
     }
+  }
+
+  /**
+   * Like {@link #isBeingWritten(Path)}, for a descriptor that is open only for reading.
+   *
+   * @param file names the file in the warning
+   */
+  public static boolean isBeingWritten(int fd, Path file) {
+    // Change the signal that the kernel sends if another process opens the file for writing while
+    // this process holds the read lease. The default signal, SIGIO, would kill the daemon,
+    // whereas SIGURG is ignored.
+    if (LIBC.fcntl(fd, F_SETSIG, SIGURG) < 0) {
+      return warnOnceThatWriterDetectionFailed(file);
+    }
+    if (LIBC.fcntl(fd, F_SETLEASE, F_RDLCK) < 0) {
+      return lastErrno() == Errno.EAGAIN.intValue() || warnOnceThatWriterDetectionFailed(file);
+    }
+    LIBC.fcntl(fd, F_SETLEASE, F_UNLCK);
+    return false;
+  }
+
+  /**
+   * Returns whether a test for writers has failed, so that partly written files may be published.
+   */
+  public static boolean hasWriterDetectionFailed() {
+    return LEASE_WARNING_LOGGED.get();
   }
 
   private static boolean warnOnceThatWriterDetectionFailed(Path file) {
@@ -111,7 +127,7 @@ final class NativeFiles {
   }
 
   /** Flushes all pending writes of the file system that contains the given path. */
-  static void syncFileSystem(Path file) throws IOException {
+  public static void syncFileSystem(Path file) throws IOException {
     int fd = LIBC.open(file.toString(), OpenFlags.O_CLOEXEC.intValue());
     if (fd < 0) {
       throw new IOException(file + " cannot be opened: " + describeErrno(lastErrno()));
@@ -203,7 +219,7 @@ final class NativeFiles {
         || lastErrno() == Errno.ENOENT.intValue();
   }
 
-  static int effectiveUid() {
+  public static int effectiveUid() {
     return LIBC.geteuid();
   }
 

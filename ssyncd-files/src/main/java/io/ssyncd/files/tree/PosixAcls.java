@@ -14,8 +14,8 @@ import java.nio.file.Path;
  * group more access. A file with an ACL is therefore not published, and keeps its ACL when a
  * version replaces it.
  */
-final class PosixAcls {
-  static final String ACCESS = "system.posix_acl_access";
+public final class PosixAcls {
+  public static final String ACCESS = "system.posix_acl_access";
   static final String DEFAULT = "system.posix_acl_default";
 
   // The header size of the extended attribute that stores an ACL. The format is little-endian: the
@@ -69,7 +69,7 @@ final class PosixAcls {
    * none. The directory may have inherited an ACL, or been changed by a recursive {@code chmod},
    * {@code chown} or {@code setfacl}.
    */
-  static void restrictDirectoryToDaemonUser(Path parent, String name) throws IOException {
+  public static void restrictDirectoryToDaemonUser(Path parent, String name) throws IOException {
     try (NativeFiles.Directory directory = NativeFiles.openDirectory(parent, name)) {
       Path path = directory.path();
       NativeFiles.removeExtendedAttribute(path, DEFAULT);

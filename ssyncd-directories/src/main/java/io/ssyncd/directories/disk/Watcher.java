@@ -1,0 +1,171 @@
+package io.ssyncd.directories.disk;
+
+import static io.ssyncd.directories.disk.SystemCalls.LIBC;
+
+import io.ssyncd.directories.RawPaths;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import jnr.constants.platform.Errno;
+import jnr.constants.platform.OpenFlags;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Watches the directories of a tree with inotify(7). Java's WatchService is not used, because it
+ * does not report that a file was closed, and overflows early. Thread-safe.
+ */
+public final class Watcher implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(Watcher.class);
+
+  private static final int IN_MODIFY = 0x2;
+  private static final int IN_ATTRIB = 0x4;
+  private static final int IN_CLOSE_WRITE = 0x8;
+  private static final int IN_MOVED_FROM = 0x40;
+  private static final int IN_MOVED_TO = 0x80;
+  private static final int IN_CREATE = 0x100;
+  private static final int IN_DELETE = 0x200;
+  private static final int IN_UNMOUNT = 0x2000;
+  private static final int IN_Q_OVERFLOW = 0x4000;
+  private static final int IN_IGNORED = 0x8000;
+  private static final int IN_EXCL_UNLINK = 0x4000000;
+  private static final int IN_ISDIR = 0x40000000;
+  private static final int MASK =
+      IN_MODIFY
+          | IN_ATTRIB
+          | IN_CLOSE_WRITE
+          | IN_MOVED_FROM
+          | IN_MOVED_TO
+          | IN_CREATE
+          | IN_DELETE
+          | IN_EXCL_UNLINK;
+  private static final int EVENT_HEADER_BYTES = 16;
+  private static final short POLLIN = 1;
+  private static final int UNWATCHED = -1;
+
+  private final byte[] events = new byte[64 * 1024];
+  private final Map<Integer, String> paths = new HashMap<>();
+  private final NavigableMap<String, Integer> watches = new TreeMap<>();
+  private int fd =
+      LIBC.inotify_init1(OpenFlags.O_CLOEXEC.intValue() | OpenFlags.O_NONBLOCK.intValue());
+
+  /** Receives events. They only name paths to inspect, and are never replayed. */
+  public interface Listener {
+    /**
+     * @param newDirectory whether a directory appeared, whose entries have caused no events
+     * @param renamed whether the entry was renamed, so that it may appear at another path
+     */
+    void changed(String path, boolean newDirectory, boolean renamed);
+
+    void eventsLost();
+  }
+
+  public Watcher() {
+    if (fd < 0) {
+      log.warn(
+          "Cannot use inotify ({}), so a shared directory is scanned every minute. Raise the sysctl"
+              + " fs.inotify.max_user_instances, and restart the daemon.",
+          Errno.valueOf(SystemCalls.errno()).description());
+    }
+  }
+
+  /** Watches a directory, or records it as unwatched. Call this before reading its entries. */
+  public synchronized void watch(String path, Descriptor directory) {
+    int watch =
+        Math.max(
+            UNWATCHED,
+            LIBC.inotify_add_watch(
+                fd, Descriptor.cString(directory.pinnedPath().toString()), MASK));
+    Integer replaced = watches.put(path, watch);
+    if (replaced != null && replaced != watch) {
+      release(replaced);
+    }
+    // The kernel returns the same watch for a directory that was renamed.
+    String formerPath = watch == UNWATCHED ? null : paths.put(watch, path);
+    if (formerPath != null && !formerPath.equals(path)) {
+      watches.remove(formerPath);
+    }
+  }
+
+  /** Forgets a directory that has left its path, and the directories below it. */
+  public synchronized void forget(String path) {
+    Integer own = watches.remove(path);
+    if (own != null) {
+      release(own);
+    }
+    Map<String, Integer> below = watches.subMap(path + "/", path + "0");
+    below.values().forEach(this::release);
+    below.clear();
+  }
+
+  private void release(int watch) {
+    if (paths.remove(watch) != null) {
+      LIBC.inotify_rm_watch(fd, watch);
+    }
+  }
+
+  /** Returns whether a directory is watched, or known to be unwatched. */
+  public synchronized boolean knows(String path) {
+    return watches.containsKey(path);
+  }
+
+  public synchronized int watchCount() {
+    return paths.size();
+  }
+
+  public synchronized int unwatchedCount() {
+    return watches.size() - paths.size();
+  }
+
+  public synchronized List<String> unwatched() {
+    return watches.entrySet().stream()
+        .filter(each -> each.getValue() == UNWATCHED)
+        .map(Map.Entry::getKey)
+        .toList();
+  }
+
+  /**
+   * Waits up to a second for events, and delivers them. One thread calls this and {@link #close}.
+   */
+  public void deliverEvents(Listener listener) {
+    ByteBuffer request = ByteBuffer.allocate(8).order(ByteOrder.nativeOrder());
+    // poll(2) ignores a negative descriptor, and then only sleeps.
+    LIBC.poll(request.putInt(fd).putShort(POLLIN).array(), 1, 1000);
+    ByteBuffer in = ByteBuffer.wrap(events).order(ByteOrder.nativeOrder());
+    long size;
+    do {
+      size = LIBC.read(fd, events, events.length);
+      for (int at = 0; at < size; at += EVENT_HEADER_BYTES + in.getInt(at + 12)) {
+        int mask = in.getInt(at + 4);
+        String directory = pathOf(in.getInt(at), (mask & IN_IGNORED) != 0);
+        if ((mask & (IN_Q_OVERFLOW | IN_UNMOUNT)) != 0) {
+          listener.eventsLost();
+        } else if (directory != null && in.getInt(at + 12) > 0) {
+          listener.changed(
+              RawPaths.child(directory, Descriptor.readCString(events, at + EVENT_HEADER_BYTES)),
+              (mask & IN_ISDIR) != 0 && (mask & (IN_CREATE | IN_MOVED_TO)) != 0,
+              (mask & IN_MOVED_FROM) != 0);
+        }
+      }
+    } while (size > events.length / 2);
+  }
+
+  private synchronized @Nullable String pathOf(int watch, boolean ended) {
+    String path = ended ? paths.remove(watch) : paths.get(watch);
+    if (ended && path != null) {
+      watches.remove(path);
+    }
+    return path;
+  }
+
+  @Override
+  public synchronized void close() {
+    LIBC.close(fd);
+    fd = -1;
+  }
+}

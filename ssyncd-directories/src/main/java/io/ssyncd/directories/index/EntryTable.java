@@ -1,0 +1,169 @@
+package io.ssyncd.directories.index;
+
+import io.ssyncd.directories.RawPaths;
+import io.ssyncd.directories.index.DirectoryIndex.Variable;
+import io.ssyncd.directories.merge.Content;
+import io.ssyncd.directories.merge.Version;
+import java.io.IOException;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The current version of every path. Each change gives the row a new sequence number, so the table
+ * is also the feed that other members read. The column {@code kind} is 0 for a tombstone, 1 for a
+ * file or link, and 2 for a directory.
+ */
+public final class EntryTable {
+  private static final String SELECT =
+      "SELECT seq, parent, name, fingerprint, time, version FROM entry ";
+
+  private final Database db;
+  private final Variables variables;
+
+  /**
+   * @param fingerprint the fingerprint of the entry on disk when it held this version
+   * @param time when this member stored the row, in milliseconds since the epoch
+   */
+  public record Row(long sequence, String path, long fingerprint, long time, Version version) {}
+
+  /**
+   * An entry of a directory, for a scan.
+   *
+   * @param fingerprint what the scan should find if nothing has changed since the last inspection
+   */
+  public record Child(String name, long fingerprint) {}
+
+  EntryTable(Database db, Variables variables) {
+    this.db = db;
+    this.variables = variables;
+  }
+
+  private static Row read(ResultSet row) throws SQLException, IOException {
+    return new Row(
+        row.getLong(1),
+        Database.path(row, 2),
+        row.getLong(4),
+        row.getLong(5),
+        Database.version(row, 6));
+  }
+
+  public @Nullable Row get(String path) {
+    return db.find(
+        SELECT + "WHERE parent = ? AND name = ?",
+        EntryTable::read,
+        RawPaths.parent(path),
+        RawPaths.name(path));
+  }
+
+  public List<Row> after(long sequence, int limit) {
+    return db.list(
+        SELECT + "WHERE seq > ? ORDER BY seq LIMIT ?", EntryTable::read, sequence, limit);
+  }
+
+  public @Nullable Row withSequence(long sequence) {
+    return db.find(SELECT + "WHERE seq = ?", EntryTable::read, sequence);
+  }
+
+  public long countAfter(long sequence) {
+    return db.number("SELECT count(*) FROM entry WHERE seq > ?", sequence);
+  }
+
+  public List<Row> directoriesAfter(long sequence, int limit) {
+    return db.list(
+        SELECT + "WHERE kind = 2 AND seq > ? ORDER BY seq LIMIT ?",
+        EntryTable::read,
+        sequence,
+        limit);
+  }
+
+  /** Returns a file that has the same data, if there is one. */
+  public @Nullable Row withData(Content content) {
+    Row row =
+        db.find(
+            SELECT + "WHERE hash = ? ORDER BY seq DESC LIMIT 1",
+            EntryTable::read,
+            content.shortHash());
+    return row != null && row.version().content().hasSameData(content) ? row : null;
+  }
+
+  /** Returns a page of a directory's entries that are live or held, sorted by name. */
+  public List<Child> children(String directory, String afterName, int limit) {
+    return db.list(
+        """
+        SELECT name, coalesce(held.fingerprint, entry.fingerprint)
+        FROM entry LEFT JOIN held USING(parent, name)
+        WHERE parent = ? AND name > ? AND (kind <> 0 OR held.fingerprint IS NOT NULL)
+        ORDER BY name LIMIT ?\
+        """,
+        row -> new Child(Database.raw(row, 1), row.getLong(2)),
+        directory,
+        afterName,
+        limit);
+  }
+
+  public boolean hasLiveChildren(String directory) {
+    return db.number("SELECT 1 FROM entry WHERE parent = ? AND kind <> 0 LIMIT 1", directory) != 0;
+  }
+
+  /**
+   * Stores a version under a new sequence number.
+   *
+   * @param replaced the current row of the path
+   */
+  public void put(String path, @Nullable Row replaced, Version version, long fingerprint) {
+    if (replaced != null) {
+      count(replaced.version(), -1);
+    }
+    count(version, 1);
+    Content live = version.live();
+    long now = System.currentTimeMillis();
+    variables.set(Variable.CHANGED, now);
+    db.update(
+        "INSERT OR REPLACE INTO entry VALUES(?, ?, ?, ?, ?, ?, ?, ?)",
+        variables.add(Variable.SEQUENCE, 1),
+        RawPaths.parent(path),
+        RawPaths.name(path),
+        live == null ? 0 : live.isDirectory() ? 2 : 1,
+        live == null || live.isDirectory() ? null : live.shortHash(),
+        fingerprint,
+        now,
+        version);
+  }
+
+  /** Records that the entry on disk still holds the row's version. Peers are not told. */
+  public void setFingerprint(Row row, long fingerprint) {
+    db.update("UPDATE entry SET fingerprint = ? WHERE seq = ?", fingerprint, row.sequence());
+  }
+
+  /** Removes a row without a tombstone, so that other members keep the entry. */
+  public void forget(Row row) {
+    count(row.version(), -1);
+    db.update("DELETE FROM entry WHERE seq = ?", row.sequence());
+  }
+
+  /** Removes some of the tombstones that are older than both limits, and returns their number. */
+  public int expireTombstones(long beforeTime, long upToSequence, int limit) {
+    List<Row> rows =
+        db.list(
+            SELECT + "INDEXED BY entry_tombstone WHERE kind = 0 AND time < ? AND seq <= ? LIMIT ?",
+            EntryTable::read,
+            beforeTime,
+            upToSequence,
+            limit);
+    for (Row row : rows) {
+      forget(row);
+      variables.set(Variable.EXPIRED, Math.max(variables.get(Variable.EXPIRED), row.sequence()));
+    }
+    return rows.size();
+  }
+
+  private void count(Version version, int sign) {
+    variables.add(Variable.ENTRIES, sign);
+    if (!version.isTombstone() && !version.content().isDirectory()) {
+      variables.add(Variable.FILES, sign);
+      variables.add(Variable.BYTES, sign * version.content().size());
+    }
+  }
+}

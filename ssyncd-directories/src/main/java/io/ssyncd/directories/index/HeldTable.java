@@ -1,0 +1,181 @@
+package io.ssyncd.directories.index;
+
+import io.ssyncd.directories.RawPaths;
+import io.ssyncd.directories.merge.Content;
+import java.io.IOException;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The local changes that are inspected but not yet published: deletions, replacements by older
+ * files, and all changes on a receive-only member. Times are from the monotonic clock.
+ */
+public final class HeldTable {
+  private static final String SELECT =
+      "SELECT parent, name, fingerprint, content, counts, wait, since FROM held ";
+  private static final String BELOW = "(parent = ?1 OR (parent >= ?2 AND parent < ?3))";
+  private static final String READY = "(wait = 0 OR (wait = 1 AND since < ?1))";
+  private static final String HOLD_ENTRIES =
+      "INSERT OR IGNORE INTO held SELECT parent, name, 0, NULL, hash, kind = 1, ?4, ?5 FROM entry"
+          + " WHERE kind <> 0 AND ";
+
+  private final Database db;
+
+  /** False only if the table is known to be empty, which saves a query for each file. */
+  private boolean mayHaveRows = true;
+
+  /** What a deletion waits for, because it may be half of a rename. The ordinals are stored. */
+  public enum Wait {
+    NOTHING,
+    /** The inspection of everything that was queued at about the same time. */
+    QUEUED_WORK,
+    END_OF_SCAN
+  }
+
+  /**
+   * @param content what is on disk, or null if the entry is absent
+   * @param counts whether the change counts towards {@code max-delete}
+   */
+  public record Held(
+      String path,
+      long fingerprint,
+      @Nullable Content content,
+      boolean counts,
+      Wait waitsFor,
+      long since) {}
+
+  /**
+   * The changes that may be published.
+   *
+   * @param counting those that count towards {@code max-delete}
+   * @param absentFiles the deleted files among them
+   */
+  public record Ready(long changes, long counting, long absentFiles) {}
+
+  HeldTable(Database db) {
+    this.db = db;
+  }
+
+  private static Held read(ResultSet row) throws SQLException, IOException {
+    return new Held(
+        Database.path(row, 1),
+        row.getLong(3),
+        Database.content(row, 4),
+        row.getBoolean(5),
+        Wait.values()[row.getInt(6)],
+        row.getLong(7));
+  }
+
+  public boolean isEmpty() {
+    mayHaveRows = mayHaveRows && db.number("SELECT 1 FROM held LIMIT 1") != 0;
+    return !mayHaveRows;
+  }
+
+  public long count() {
+    return db.number("SELECT count(*) FROM held");
+  }
+
+  public @Nullable Held get(String path) {
+    return !mayHaveRows
+        ? null
+        : db.find(
+            SELECT + "WHERE parent = ? AND name = ?",
+            HeldTable::read,
+            RawPaths.parent(path),
+            RawPaths.name(path));
+  }
+
+  /** Holds an entry that exists on disk. */
+  public void holdPresent(String path, long fingerprint, Content content, boolean counts) {
+    mayHaveRows = true;
+    db.update(
+        "INSERT OR REPLACE INTO held VALUES(?, ?, ?, ?, NULL, ?, 0, 0)",
+        RawPaths.parent(path),
+        RawPaths.name(path),
+        fingerprint,
+        content,
+        counts);
+  }
+
+  /** Holds the deletion of an entry, if the index has it. */
+  public void holdAbsent(String path, Wait wait, long now) {
+    mayHaveRows = true;
+    String parent = RawPaths.parent(path);
+    db.update(
+        "DELETE FROM held WHERE parent = ? AND name = ? AND fingerprint <> 0",
+        parent,
+        RawPaths.name(path));
+    db.update(
+        HOLD_ENTRIES + "parent = ?1 AND name = ?2", parent, RawPaths.name(path), null, wait, now);
+  }
+
+  /** Holds the deletion of everything below a directory. */
+  public void holdAbsentBelow(String path, Wait wait, long now) {
+    mayHaveRows = true;
+    db.update("DELETE FROM held WHERE fingerprint <> 0 AND " + BELOW, path, path + "/", path + "0");
+    db.update(HOLD_ENTRIES + BELOW, path, path + "/", path + "0", wait, now);
+  }
+
+  /** Returns the paths of a few absent entries that may have had this data. */
+  public List<String> absentWithData(Content content) {
+    return !mayHaveRows
+        ? List.of()
+        : db.list(
+            "SELECT parent, name FROM held WHERE hash = ? LIMIT 4",
+            row -> Database.path(row, 1),
+            content.shortHash());
+  }
+
+  public void remove(String path) {
+    if (mayHaveRows) {
+      db.update(
+          "DELETE FROM held WHERE parent = ? AND name = ?",
+          RawPaths.parent(path),
+          RawPaths.name(path));
+    }
+  }
+
+  public void clear() {
+    db.update("DELETE FROM held");
+  }
+
+  /** Makes all changes wait for the scan that follows a start. */
+  public void waitForScan() {
+    db.update("UPDATE held SET wait = 2");
+  }
+
+  public void scanEnded(long now) {
+    db.update("UPDATE held SET wait = 1, since = ? WHERE wait = 2", now);
+  }
+
+  /**
+   * @param inspectedUntil all work that was queued before this time is done
+   */
+  public Ready countReady(long inspectedUntil) {
+    return db.list(
+            "SELECT count(*), sum(counts), sum(counts AND fingerprint = 0) FROM held WHERE "
+                + READY,
+            row -> new Ready(row.getLong(1), row.getLong(2), row.getLong(3)),
+            inspectedUntil)
+        .get(0);
+  }
+
+  /**
+   * Returns a page of changes, in which the entries of a directory precede the directory.
+   *
+   * @param after the last path of the previous page, or null for the first page
+   */
+  public List<Held> page(@Nullable String after, int limit) {
+    String order = " ORDER BY parent DESC, name DESC LIMIT ?";
+    return after == null
+        ? db.list(SELECT + order, HeldTable::read, limit)
+        : db.list(
+            SELECT + "WHERE (parent, name) < (?, ?)" + order,
+            HeldTable::read,
+            RawPaths.parent(after),
+            RawPaths.name(after),
+            limit);
+  }
+}

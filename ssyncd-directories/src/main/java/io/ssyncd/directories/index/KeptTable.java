@@ -1,0 +1,101 @@
+package io.ssyncd.directories.index;
+
+import io.ssyncd.directories.KeptFile.Reason;
+import io.ssyncd.directories.merge.Content;
+import java.io.IOException;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** Lists the files in the trash and the losers of conflicts. The reason 0 is a conflict. */
+public final class KeptTable {
+  private static final String SELECT = "SELECT id, path, reason, time, content FROM kept ";
+
+  private final Database db;
+
+  /**
+   * @param time when the file was kept, in milliseconds since the epoch
+   */
+  public record Kept(long id, String path, Reason reason, long time, Content content) {}
+
+  public record Summary(long conflicts, long trashFiles, long trashBytes) {}
+
+  KeptTable(Database db) {
+    this.db = db;
+  }
+
+  private static Kept read(ResultSet row) throws SQLException, IOException {
+    return new Kept(
+        row.getLong(1),
+        Database.raw(row, 2),
+        Reason.values()[row.getInt(3)],
+        row.getLong(4),
+        Objects.requireNonNull(Database.content(row, 5)));
+  }
+
+  public void put(Kept kept) {
+    db.update(
+        "INSERT OR REPLACE INTO kept VALUES(?, ?, ?, ?, ?, ?, ?)",
+        kept.id(),
+        kept.path(),
+        kept.reason(),
+        kept.time(),
+        kept.content().shortHash(),
+        kept.content().size(),
+        kept.content());
+  }
+
+  public @Nullable Kept get(long id) {
+    return db.find(SELECT + "WHERE id = ?", KeptTable::read, id);
+  }
+
+  public void remove(long id) {
+    db.update("DELETE FROM kept WHERE id = ?", id);
+  }
+
+  public boolean isEmpty() {
+    return db.number("SELECT 1 FROM kept LIMIT 1") == 0;
+  }
+
+  /** Returns a few files that have the same data. */
+  public List<Kept> withData(Content content, int limit) {
+    return db
+        .list(
+            SELECT + "WHERE hash = ? ORDER BY id DESC LIMIT ?",
+            KeptTable::read,
+            content.shortHash(),
+            limit)
+        .stream()
+        .filter(each -> each.content().hasSameData(content))
+        .toList();
+  }
+
+  /** Returns the files that follow a position in the order of path and ID, up to a path. */
+  public List<Kept> page(String afterPath, long afterId, String beforePath, int limit) {
+    return db.list(
+        SELECT + "WHERE (path, id) > (?, ?) AND path < ? ORDER BY path, id LIMIT ?",
+        KeptTable::read,
+        afterPath,
+        afterId,
+        beforePath,
+        limit);
+  }
+
+  public List<Kept> trashBefore(long time, int limit) {
+    return db.list(SELECT + "WHERE reason <> 0 AND time < ? LIMIT ?", KeptTable::read, time, limit);
+  }
+
+  public List<Kept> conflictsAfter(long id, int limit) {
+    return db.list(
+        SELECT + "WHERE id > ? AND reason = 0 ORDER BY id LIMIT ?", KeptTable::read, id, limit);
+  }
+
+  public Summary summarize() {
+    return db.list(
+            "SELECT sum(reason = 0), sum(reason <> 0), sum(size * (reason <> 0)) FROM kept",
+            row -> new Summary(row.getLong(1), row.getLong(2), row.getLong(3)))
+        .get(0);
+  }
+}

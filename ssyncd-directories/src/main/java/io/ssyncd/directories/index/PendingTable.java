@@ -1,0 +1,168 @@
+package io.ssyncd.directories.index;
+
+import io.ssyncd.directories.DirectoryStatus;
+import io.ssyncd.directories.RawPaths;
+import io.ssyncd.directories.merge.MergeRules;
+import io.ssyncd.directories.merge.Version;
+import java.nio.charset.StandardCharsets;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The other members' versions that could not be installed when they were read: large files, and
+ * entries that need a retry. It holds at most one version for each path and peer. Times are from
+ * the monotonic clock, and are reset at each start.
+ */
+public final class PendingTable {
+  /** An error is reported from this attempt on, because a race with a local write can cause one. */
+  private static final int ATTEMPTS_BEFORE_REPORT = 2;
+
+  private static final String FAILED =
+      "(error IS NOT NULL AND attempts >= " + ATTEMPTS_BEFORE_REPORT + ")";
+
+  private final Database db;
+
+  /** False only if the table is known to be empty, which saves queries for each file. */
+  private boolean mayHaveRows = true;
+
+  /**
+   * A version that a peer has offered.
+   *
+   * @param sequence the peer's sequence number, by which the contents are requested
+   * @param since when the version became available
+   * @param attempts the number of failed attempts to install it
+   */
+  public record Offer(
+      String peer, long sequence, String path, Version version, long since, int attempts) {}
+
+  /**
+   * @param waiting the paths that have not failed
+   * @param oldest the earliest time of such a path, or {@code Long.MAX_VALUE}. A big file counts
+   *     only after several attempts, because its transfer may take long.
+   */
+  public record Summary(
+      long waiting, long oldest, long failed, List<DirectoryStatus.Failure> failures) {}
+
+  PendingTable(Database db) {
+    this.db = db;
+  }
+
+  public boolean isEmpty() {
+    mayHaveRows = mayHaveRows && db.number("SELECT 1 FROM pending LIMIT 1") != 0;
+    return !mayHaveRows;
+  }
+
+  public boolean contains(String path) {
+    return db.number("SELECT 1 FROM pending WHERE path = ? LIMIT 1", path) != 0;
+  }
+
+  /** Returns whether an offer below a directory may still succeed soon. */
+  public boolean hasRecentOfferBelow(String directory) {
+    return db.number(
+            "SELECT 1 FROM pending WHERE path > ? AND path < ? AND attempts < 5 LIMIT 1",
+            directory + "/",
+            directory + "0")
+        != 0;
+  }
+
+  public void put(Offer offer, boolean big, long due, @Nullable String error) {
+    mayHaveRows = true;
+    db.update(
+        "INSERT OR REPLACE INTO pending VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?)",
+        offer.path(),
+        offer.peer(),
+        offer.sequence(),
+        offer.version(),
+        big,
+        offer.since(),
+        due,
+        offer.attempts(),
+        error == null ? null : RawPaths.fromText(error));
+  }
+
+  /** Returns whether an offer is stored, and has not been replaced by a newer one. */
+  public boolean isCurrent(Offer offer) {
+    return offer.sequence()
+        == db.number(
+            "SELECT seq FROM pending WHERE path = ? AND peer = ?", offer.path(), offer.peer());
+  }
+
+  public void remove(Offer offer) {
+    if (mayHaveRows) {
+      db.update("DELETE FROM pending WHERE path = ? AND peer = ?", offer.path(), offer.peer());
+    }
+  }
+
+  /**
+   * Removes the offers for a path that a stored version has made obsolete, and retries the rest.
+   */
+  public void pathChanged(String path, Version stored) {
+    if (!mayHaveRows) {
+      return;
+    }
+    for (Offer offer : select("WHERE path = ?", path)) {
+      if (MergeRules.merge(stored, offer.version()).equals(stored)) {
+        remove(offer);
+      }
+    }
+    db.update("UPDATE pending SET due = 0 WHERE path = ? AND due > 0", path);
+  }
+
+  public List<Offer> due(String peer, boolean big, long now, int limit) {
+    return select(
+        "WHERE peer = ? AND big = ? AND due <= ? ORDER BY due, rowid LIMIT ?",
+        peer,
+        big,
+        now,
+        limit);
+  }
+
+  private List<Offer> select(String condition, Object... values) {
+    return db.list(
+        "SELECT peer, seq, path, version, since, attempts FROM pending " + condition,
+        row ->
+            new Offer(
+                Database.raw(row, 1),
+                row.getLong(2),
+                Database.raw(row, 3),
+                Database.version(row, 4),
+                row.getLong(5),
+                row.getInt(6)),
+        values);
+  }
+
+  public void restart(long now) {
+    db.update("UPDATE pending SET due = 0, since = ?", now);
+  }
+
+  public void removePeer(String peer) {
+    db.update("DELETE FROM pending WHERE peer = ?", peer);
+  }
+
+  public List<String> peers() {
+    return db.list("SELECT DISTINCT peer FROM pending", row -> Database.raw(row, 1));
+  }
+
+  /** Like {@link Summary#oldest}, but big files always count. */
+  public long oldestIncludingBig() {
+    return db.number(
+        "SELECT coalesce(min(since), ?) FROM pending WHERE NOT " + FAILED, Long.MAX_VALUE);
+  }
+
+  public Summary summarize(int examples) {
+    return new Summary(
+        db.number("SELECT count(DISTINCT path) FROM pending WHERE NOT " + FAILED),
+        db.number(
+            "SELECT coalesce(min(since), ?) FROM pending WHERE (NOT big OR attempts > 2) AND NOT "
+                + FAILED,
+            Long.MAX_VALUE),
+        db.number("SELECT count(DISTINCT path) FROM pending WHERE " + FAILED),
+        db.list(
+            "SELECT path, error FROM pending WHERE " + FAILED + " GROUP BY path LIMIT ?",
+            row ->
+                new DirectoryStatus.Failure(
+                    RawPaths.display(Database.raw(row, 1)),
+                    new String(row.getBytes(2), StandardCharsets.UTF_8)),
+            examples));
+  }
+}

@@ -1,0 +1,78 @@
+package io.ssyncd.directories.replica;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeSet;
+
+/** Holds each changed path once, until it is due. One thread takes from it. Thread-safe. */
+final class ChangeQueue {
+  /** Beyond this size, the queue drops new paths and asks for a full scan instead. */
+  static final int MAX_SIZE = 100_000;
+
+  private final Map<String, Change> byPath = new HashMap<>();
+  private final TreeSet<Change> byDue =
+      new TreeSet<>(
+          Comparator.<Change>comparingLong(each -> each.due).thenComparingLong(each -> each.order));
+  private final Runnable onOverflow;
+  private long nextOrder;
+  private int takenCount;
+  private long takenDue = Long.MAX_VALUE;
+
+  ChangeQueue(Runnable onOverflow) {
+    this.onOverflow = onOverflow;
+  }
+
+  synchronized void add(Change change) {
+    Change queued = byPath.get(change.path);
+    if (queued != null) {
+      byDue.remove(queued);
+      queued.absorb(change);
+    } else if (byPath.size() < MAX_SIZE) {
+      queued = change;
+      queued.order = nextOrder++;
+      byPath.put(queued.path, queued);
+    } else {
+      onOverflow.run();
+      return;
+    }
+    byDue.add(queued);
+    if (byDue.first().order == queued.order) {
+      notifyAll();
+    }
+  }
+
+  /**
+   * Returns the changes that are due, after waiting for them for up to a second. They count as in
+   * progress until the next call.
+   */
+  synchronized List<Change> take(int limit) {
+    takenCount = 0;
+    takenDue = Long.MAX_VALUE;
+    long end = Store.now() + 1000;
+    while (Math.min(end, oldestDue()) > Store.now()) {
+      Signal.waitOn(this, Math.min(end, oldestDue()) - Store.now());
+    }
+    List<Change> due = new ArrayList<>();
+    while (due.size() < limit && !byDue.isEmpty() && byDue.first().due <= Store.now()) {
+      Change next = byDue.first();
+      byDue.remove(next);
+      byPath.remove(next.path);
+      due.add(next);
+      takenDue = Math.min(takenDue, next.due);
+    }
+    takenCount = due.size();
+    return due;
+  }
+
+  /** Returns the earliest due time of the changes that are queued or in progress. */
+  synchronized long oldestDue() {
+    return byDue.isEmpty() ? takenDue : Math.min(takenDue, byDue.first().due);
+  }
+
+  synchronized int size() {
+    return byPath.size() + takenCount;
+  }
+}

@@ -1,0 +1,274 @@
+package io.ssyncd.directories.replica;
+
+import io.ssyncd.directories.Directories.RefusedException;
+import io.ssyncd.directories.Directories.Result;
+import io.ssyncd.directories.KeptFile.Reason;
+import io.ssyncd.directories.RawPaths;
+import io.ssyncd.directories.disk.Descriptor;
+import io.ssyncd.directories.disk.EntryStat;
+import io.ssyncd.directories.disk.Tree;
+import io.ssyncd.directories.index.DirectoryIndex;
+import io.ssyncd.directories.index.DirectoryIndex.Variable;
+import io.ssyncd.directories.index.EntryTable.Row;
+import io.ssyncd.directories.index.HeldTable.Held;
+import io.ssyncd.directories.index.HeldTable.Ready;
+import io.ssyncd.directories.index.HeldTable.Wait;
+import io.ssyncd.directories.index.KeptTable.Kept;
+import io.ssyncd.directories.merge.Content;
+import io.ssyncd.directories.merge.DeletionBrake;
+import io.ssyncd.directories.merge.Version;
+import io.ssyncd.directories.merge.Version.Origin;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Publishes the changes in the {@link HeldTable} unless the {@link DeletionBrake} holds them, and
+ * lets an operator confirm or revert them. Thread-safe.
+ */
+final class HeldChanges {
+  private static final Logger log = LoggerFactory.getLogger(HeldChanges.class);
+
+  /** Deletions wait until they pause, so that the brake sees a whole {@code rm -r} at once. */
+  private static final long QUIET_MS = 200;
+
+  private static final long MAX_WAIT_MS = 1_000;
+  private static final long MAX_BURST_WAIT_MS = 10_000;
+  private static final int BURST_SIZE = 20;
+
+  private final Store store;
+  private final DirectoryIndex index;
+  private final Publisher publisher;
+  private final KeptFiles keptFiles;
+
+  HeldChanges(Store store, Publisher publisher, KeptFiles keptFiles) {
+    this.store = store;
+    this.index = store.index;
+    this.publisher = publisher;
+    this.keptFiles = keptFiles;
+  }
+
+  /**
+   * Waits for held changes, and publishes those that may go out. One thread calls this in a loop.
+   */
+  void publishWhenQuiet() {
+    boolean waiting = store.locked(() -> !index.held.isEmpty() && index.get(Variable.BRAKE) == 0);
+    publisher.heldChanged.await(waiting && !store.receiveOnly ? 0 : 5_000);
+    long began = Store.now();
+    while (publisher.heldChanged.await(QUIET_MS)) {
+      long waited = Store.now() - began;
+      if (waited > MAX_BURST_WAIT_MS
+          || (waited > MAX_WAIT_MS && store.locked(index.held::count) <= BURST_SIZE)) {
+        break;
+      }
+      Signal.pause(QUIET_MS / 4);
+    }
+    if (!store.receiveOnly) {
+      long evaluated = Store.now();
+      long inspectedUntil = publisher.inspectedUntil();
+      Ready ready = store.locked(() -> readyUnlessBraked(inspectedUntil));
+      // Counting takes time in proportion to the table, which a large rename fills.
+      long countingMs = Store.now() - evaluated;
+      if (ready.changes() > 0) {
+        publish(inspectedUntil, ready.counting(), /* confirmed= */ false);
+      }
+      Signal.pause(Math.min(10 * countingMs, 5_000));
+    }
+  }
+
+  private Ready readyUnlessBraked(long inspectedUntil) {
+    Ready ready = index.held.countReady(inspectedUntil);
+    long files = index.get(Variable.FILES);
+    long brake = index.get(Variable.BRAKE);
+    boolean mustHold =
+        ready.counting() > 0
+            && DeletionBrake.mustHold(
+                store.config.maxDeletePercent(),
+                files,
+                ready.counting(),
+                index.recentDeletions(),
+                ready.absentFiles() >= files);
+    if (mustHold && brake == 0) {
+      log.warn(
+          "Directory {}: {} files were deleted or replaced by older ones. The other members keep"
+              + " them until you run ssyncdctl directories confirm or restore.",
+          store.config.name(),
+          ready.counting());
+      brake = ready.counting();
+    } else if (!mustHold && brake != 0 && index.held.count() * 2 < brake) {
+      // Time alone never releases the brake, but the return of most of the files does.
+      brake = 0;
+    }
+    index.set(Variable.BRAKE, brake);
+    return brake == 0 ? ready : new Ready(0, 0, 0);
+  }
+
+  Result confirm() throws IOException {
+    if (store.receiveOnly) {
+      throw new RefusedException(
+          store.self
+              + " is receive-only, so it cannot publish its changes. To revert them, run"
+              + " ssyncdctl directories restore "
+              + store.config.name());
+    }
+    if (store.locked(() -> index.get(Variable.BRAKE)) == 0) {
+      throw new RefusedException(
+          store.self + " holds no deletions. Run the command on the member that reports them");
+    }
+    long count = publish(Long.MAX_VALUE, Long.MAX_VALUE, /* confirmed= */ true);
+    try (Tree tree = store.openTree()) {
+      store.runLocked(() -> releaseBrake(tree));
+    }
+    return new Result(count, List.of());
+  }
+
+  private void releaseBrake(Tree tree) throws IOException {
+    index.set(Variable.BRAKE, 0);
+    index.forgetDeletions();
+    store.commit(tree);
+  }
+
+  /**
+   * Publishes held changes, and returns how many of them count towards {@code max-delete}.
+   *
+   * @param allowed the number that the brake has allowed; more may have been added since
+   */
+  private long publish(long inspectedUntil, long allowed, boolean confirmed) {
+    AtomicLong counted = new AtomicLong();
+    List<Held> page = store.locked(() -> index.held.page(null, Store.BATCH));
+    while (!page.isEmpty()) {
+      List<String> paths = page.stream().map(Held::path).toList();
+      try (Tree tree = store.openTree()) {
+        store.transaction(
+            tree,
+            () -> {
+              long before = counted.get();
+              for (String path : paths) {
+                Held held = index.held.get(path);
+                if (held != null
+                    && (confirmed || isReady(held, inspectedUntil))
+                    && (!held.counts() || counted.get() < allowed)
+                    && publishOne(tree, held)
+                    && held.counts()) {
+                  counted.incrementAndGet();
+                }
+              }
+              index.countDeletions(counted.get() - before);
+            });
+      }
+      store.throttleOrStop();
+      page = store.locked(() -> index.held.page(paths.get(paths.size() - 1), Store.BATCH));
+    }
+    return counted.get();
+  }
+
+  private static boolean isReady(Held held, long inspectedUntil) {
+    return held.waitsFor() == Wait.NOTHING
+        || (held.waitsFor() == Wait.QUEUED_WORK && held.since() < inspectedUntil);
+  }
+
+  private boolean publishOne(Tree tree, Held held) {
+    String path = held.path();
+    Row row = index.entries.get(path);
+    if (row == null || !isStillOnDisk(tree, held)) {
+      index.held.remove(path);
+      publisher.changed(path, true, false);
+      return false;
+    }
+    if (row.version().isLiveDirectory() && index.entries.hasLiveChildren(path)) {
+      return false;
+    }
+    Content content = held.content();
+    Version next =
+        content == null
+            ? Version.after(row.version(), Origin.DELETED, row.version().content(), index.nextDot())
+            : Version.after(row.version(), Origin.WRITTEN, content, index.nextDot());
+    store.put(path, row, next, held.fingerprint());
+    return true;
+  }
+
+  private boolean isStillOnDisk(Tree tree, Held held) {
+    try {
+      return EntryStat.fingerprintOf(tree.stat(held.path())) == held.fingerprint();
+    } catch (IOException e) {
+      publisher.failures.put(held.path(), String.valueOf(e.getMessage()));
+      return false;
+    }
+  }
+
+  /**
+   * Reverts all held changes. It sets the changed files aside and forgets their rows, so that the
+   * peers' versions are new to this member. One transaction does all of it, because the brake must
+   * not release a part of the changes.
+   */
+  Result revert() throws IOException {
+    if (store.locked(
+        () -> store.receiveOnly ? index.held.isEmpty() : index.get(Variable.BRAKE) == 0)) {
+      throw new RefusedException(
+          store.self
+              + " holds no changes to revert. To bring back a deleted or replaced file, give its"
+              + " path");
+    }
+    List<String> problems = new ArrayList<>();
+    AtomicLong count = new AtomicLong();
+    try (Tree tree = store.openTree()) {
+      store.runLocked(
+          () -> {
+            store.requireMarker(tree);
+            for (List<Held> page = index.held.page(null, Store.BATCH);
+                !page.isEmpty();
+                page = index.held.page(null, Store.BATCH)) {
+              for (Held held : page) {
+                revertOne(tree, held, problems);
+                count.addAndGet(held.counts() || store.receiveOnly ? 1 : 0);
+              }
+              keptFiles.writeCatalogues(tree);
+            }
+            tree.sync();
+            store.beginRefill();
+            releaseBrake(tree);
+          });
+    }
+    return new Result(count.get(), problems);
+  }
+
+  private void revertOne(Tree tree, Held held, List<String> problems) {
+    String path = held.path();
+    index.held.remove(path);
+    Row row = index.entries.get(path);
+    Content content = held.content();
+    try {
+      boolean unchanged = EntryStat.fingerprintOf(tree.stat(path)) == held.fingerprint();
+      Descriptor parent = tree.directory(RawPaths.parent(path));
+      if (!unchanged) {
+        publisher.changed(path, true, false);
+        return;
+      }
+      if (content != null && parent != null) {
+        if (!content.isDirectory()) {
+          keptFiles.keep(
+              tree,
+              parent,
+              RawPaths.name(path),
+              new Kept(
+                  KeptFiles.newId(), path, Reason.CONFLICT, System.currentTimeMillis(), content));
+        } else if (row == null || !row.version().isLiveDirectory()) {
+          parent.removeDirectory(RawPaths.name(path));
+        }
+        tree.syncLater(parent);
+        publisher.changed(path, false, false);
+      }
+      if (row != null) {
+        index.entries.forget(row);
+      }
+    } catch (IOException e) {
+      publisher.changed(path, true, false);
+      if (problems.size() < PathReports.EXAMPLES) {
+        problems.add(RawPaths.display(path) + " was not reverted: " + e.getMessage());
+      }
+    }
+  }
+}

@@ -1,0 +1,52 @@
+package io.ssyncd.directories.replica;
+
+import io.ssyncd.directories.disk.Staging.Staged;
+import io.ssyncd.directories.index.PendingTable.Offer;
+import io.ssyncd.directories.merge.Content;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/** The progress of one version on its way into the tree. One thread owns it. */
+final class Incoming {
+  enum Outcome {
+    /** The index has the version or a newer one, or the peer has withdrawn it. */
+    DONE,
+    NEEDS_CONTENTS,
+    /** The path has a local change, which must be published before the two can be merged. */
+    LOCAL_CHANGE,
+    /** The version would replace a directory that is not empty. */
+    NOT_EMPTY,
+    RETRY
+  }
+
+  final Offer offer;
+
+  /** Whether the version's content is a new local write, instead of a version to merge. */
+  boolean restored;
+
+  /** Whether the peer has no more deletions to offer for the entries of this directory. */
+  boolean mayKeepDirectory;
+
+  Outcome outcome = Outcome.RETRY;
+  @Nullable Staged staged;
+
+  /** Why the version cannot be installed, unless waiting will help. */
+  @Nullable String error;
+
+  Incoming(Offer offer) {
+    this.offer = offer;
+  }
+
+  String path() {
+    return offer.path();
+  }
+
+  Content content() {
+    return offer.version().content();
+  }
+
+  void fail(IOException cause) {
+    outcome = Outcome.RETRY;
+    error = String.valueOf(cause.getMessage());
+  }
+}

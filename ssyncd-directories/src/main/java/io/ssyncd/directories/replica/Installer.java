@@ -1,0 +1,337 @@
+package io.ssyncd.directories.replica;
+
+import io.ssyncd.directories.KeptFile.Reason;
+import io.ssyncd.directories.RawPaths;
+import io.ssyncd.directories.disk.ContentReader;
+import io.ssyncd.directories.disk.Descriptor;
+import io.ssyncd.directories.disk.EntryStat;
+import io.ssyncd.directories.disk.Staging;
+import io.ssyncd.directories.disk.Staging.Staged;
+import io.ssyncd.directories.disk.Tree;
+import io.ssyncd.directories.index.DirectoryIndex;
+import io.ssyncd.directories.index.EntryTable.Row;
+import io.ssyncd.directories.index.HeldTable.Held;
+import io.ssyncd.directories.index.IntentTable.Action;
+import io.ssyncd.directories.index.IntentTable.Intent;
+import io.ssyncd.directories.index.PendingTable.Offer;
+import io.ssyncd.directories.merge.Content;
+import io.ssyncd.directories.merge.MergeRules;
+import io.ssyncd.directories.merge.Version;
+import io.ssyncd.directories.merge.Version.Origin;
+import io.ssyncd.directories.replica.Incoming.Outcome;
+import io.ssyncd.session.Bytes;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Merges a batch of versions into the index, and decides how the tree must change. It never changes
+ * an entry that differs from the index, unless that difference is a held change. Not thread-safe.
+ */
+final class Installer {
+  private final Store store;
+  private final DirectoryIndex index;
+  private final Publisher publisher;
+  private final Tree tree;
+  private final Staging staging;
+  private final IntentRunner runner;
+
+  private final List<Step> steps = new ArrayList<>();
+
+  /** The paths that are directories once {@link #steps} have run. */
+  private final Set<String> directories = new HashSet<>();
+
+  private record Step(Incoming item, @Nullable Row row, Intent intent) {}
+
+  Installer(Store store, Publisher publisher, KeptFiles keptFiles, Tree tree, Staging staging) {
+    this.store = store;
+    this.index = store.index;
+    this.publisher = publisher;
+    this.tree = tree;
+    this.staging = staging;
+    this.runner = new IntentRunner(store, keptFiles, tree, staging);
+  }
+
+  /**
+   * Sets the outcome of each item. The paths must differ, and parents must precede their entries.
+   */
+  void install(List<Incoming> items) {
+    if (items.isEmpty()) {
+      return;
+    }
+    // Staged files are synced before the lock is taken, because that can take long.
+    store.sync(tree);
+    store.transaction(
+        tree,
+        () -> {
+          tree.forgetDirectory();
+          directories.clear();
+          for (Incoming item : items) {
+            item.error = null;
+            try {
+              item.outcome = merge(item);
+            } catch (IOException e) {
+              item.fail(e);
+            }
+          }
+          runSteps();
+        });
+  }
+
+  private Outcome merge(Incoming item) throws IOException {
+    Row row = index.entries.get(item.path());
+    Version local = row == null ? null : row.version();
+    Version next =
+        item.restored
+            ? Version.after(local, Origin.WRITTEN, item.content(), index.nextDot())
+            : MergeRules.merge(local, item.offer.version());
+    if (next.equals(local)) {
+      return Outcome.DONE;
+    }
+    if (row != null && next.dot().equals(row.version().dot())) {
+      // Only the vectors change, so a local change to the entry stays as it is.
+      index.entries.put(item.path(), row, next, row.fingerprint());
+      index.pending.pathChanged(item.path(), next);
+      return Outcome.DONE;
+    }
+    store.requireRoomFor(row);
+    return plan(item, row, next);
+  }
+
+  /** Plans the change that makes the path hold {@code next}. Running a step sets its outcome. */
+  private Outcome plan(Incoming item, @Nullable Row row, Version next) throws IOException {
+    String path = item.path();
+    Content target = next.live();
+    if (target != null) {
+      ContentReader.requireSafe(tree, path, target);
+      Staging.requireKnownAccounts(target);
+    }
+    EntryStat stat = tree.stat(path);
+    Content old = null;
+    Reason reason = null;
+    if (stat != null && row != null && stat.fingerprint() == row.fingerprint()) {
+      old = row.version().content();
+      reason = MergeRules.reasonToKeep(row.version(), next);
+    } else if (stat != null) {
+      Held held = index.held.get(path);
+      old = held != null && held.fingerprint() == stat.fingerprint() ? held.content() : null;
+      if (old == null) {
+        item.error = publisher.failures.get(path);
+        return Outcome.LOCAL_CHANGE;
+      }
+      reason =
+          old.isDirectory() || (target != null && old.hasSameData(target)) ? null : Reason.CONFLICT;
+    }
+    if (target == null ? old == null : old != null && old.isEquivalentTo(target)) {
+      if (target != null ? !ensureParent(item) : hasLiveChildren(row)) {
+        return Outcome.RETRY;
+      }
+      store.put(path, row, next, EntryStat.fingerprintOf(stat));
+      return Outcome.DONE;
+    }
+    // A change of attributes in place would also affect the file's other hard links.
+    boolean inPlace =
+        stat != null
+            && old != null
+            && target != null
+            && old.hasSameData(target)
+            && (stat.isDirectory() || (stat.isFile() && stat.links() == 1));
+    Action action = target == null ? Action.REMOVE : inPlace ? Action.SET_ATTRIBUTES : Action.PLACE;
+    Descriptor parent =
+        stat != null && stat.isFile() ? tree.directory(RawPaths.parent(path)) : null;
+    if (parent != null && tree.hasWriter(parent, RawPaths.name(path))) {
+      return Outcome.RETRY;
+    }
+    if (target != null && action == Action.PLACE && target.isFile() && item.staged == null) {
+      return isParentKnown(item) ? Outcome.NEEDS_CONTENTS : Outcome.RETRY;
+    }
+    if (target != null && !ensureParent(item)) {
+      return Outcome.RETRY;
+    }
+    if (target != null && action == Action.PLACE && item.staged == null) {
+      item.staged = staging.create(target);
+    }
+    long now = System.currentTimeMillis();
+    if (reason != null) {
+      // On a full disk, it is better to fail now than with a displaced file in the staging area.
+      tree.privateDirectory(KeptFiles.directory(reason, now));
+    }
+    Staged staged = action == Action.PLACE ? item.staged : null;
+    steps.add(
+        new Step(
+            item,
+            row,
+            new Intent(
+                KeptFiles.newId(),
+                path,
+                next,
+                action,
+                staged == null ? "" : staged.name(),
+                staged == null ? 0 : staged.identity(),
+                old,
+                stat == null ? 0 : stat.identity(),
+                reason,
+                now)));
+    if (next.isLiveDirectory()) {
+      directories.add(path);
+    } else {
+      directories.remove(path);
+    }
+    return Outcome.RETRY;
+  }
+
+  /** Avoids fetching a file whose directory could not be installed. */
+  private boolean isParentKnown(Incoming item) {
+    String parent = RawPaths.parent(item.path());
+    if (parent.isEmpty() || directories.contains(parent)) {
+      return true;
+    }
+    Row row = index.entries.get(parent);
+    item.error = row == null ? "its directory cannot be installed" : null;
+    return row != null;
+  }
+
+  /** Makes the item's parent a directory again if it was deleted or replaced here. */
+  private boolean ensureParent(Incoming item) throws IOException {
+    String path = RawPaths.parent(item.path());
+    if (path.isEmpty() || directories.contains(path)) {
+      return true;
+    }
+    if (steps.stream().anyMatch(step -> step.intent.path().equals(path))) {
+      runSteps();
+    }
+    Row row = index.entries.get(path);
+    Version next;
+    if (row != null && row.version().isLiveDirectory()) {
+      if (tree.directory(path) != null) {
+        directories.add(path);
+        return true;
+      }
+      next = row.version();
+    } else if (item.restored) {
+      next =
+          Version.after(
+              row == null ? null : row.version(),
+              Origin.WRITTEN,
+              directoryContent(path, row),
+              index.nextDot());
+    } else if (row == null || store.receiveOnly || index.pending.contains(path)) {
+      item.error = row == null ? "its directory cannot be installed" : null;
+      return false;
+    } else {
+      Version overruled = row.version();
+      Version directory =
+          new Version(
+              overruled.origin(),
+              directoryContent(path, row),
+              overruled.dot(),
+              overruled.history(),
+              overruled.seen());
+      next = MergeRules.keepDirectory(directory, overruled, index.nextDot());
+    }
+    Incoming parent = new Incoming(new Offer(store.self, 0, path, next, 0, 0));
+    parent.restored = item.restored;
+    parent.outcome = plan(parent, row, next);
+    runSteps();
+    discardStaged(parent);
+    if (parent.outcome == Outcome.LOCAL_CHANGE) {
+      publisher.changed(path, true, false);
+    }
+    item.error = parent.error;
+    return parent.outcome == Outcome.DONE;
+  }
+
+  /** Returns the attributes that a directory had last, or else those of its nearest ancestor. */
+  private Content directoryContent(String path, @Nullable Row row) {
+    if (row != null && row.version().content().isDirectory()) {
+      return row.version().content();
+    }
+    String parent = RawPaths.parent(path);
+    return parent.isEmpty()
+        ? ContentReader.describe(tree.rootStat(), Bytes.EMPTY, null)
+        : directoryContent(parent, index.entries.get(parent));
+  }
+
+  /**
+   * Records the intents, changes the tree, and commits the result. A failure here stops the store.
+   */
+  private void runSteps() {
+    if (steps.isEmpty()) {
+      return;
+    }
+    store.runLocked(
+        () -> {
+          tree.sync();
+          steps.forEach(step -> index.intents.add(step.intent));
+          store.commit(tree);
+          tree.forgetDirectory();
+          steps.forEach(this::runStep);
+          runner.commit();
+        });
+    steps.clear();
+    directories.clear();
+  }
+
+  private void runStep(Step step) {
+    Incoming item = step.item;
+    try {
+      boolean blocked = !step.intent.version().isLiveDirectory() && hasLiveChildren(step.row);
+      item.outcome = blocked ? Outcome.NOT_EMPTY : runner.run(step.intent, step.row);
+    } catch (IOException e) {
+      item.fail(e);
+    }
+    if (item.outcome == Outcome.DONE && step.intent.action() == Action.PLACE) {
+      item.staged = null;
+    } else if (item.outcome == Outcome.NOT_EMPTY
+        && item.mayKeepDirectory
+        && !index.pending.hasRecentOfferBelow(item.path())) {
+      keepDirectory(step);
+    }
+  }
+
+  /**
+   * Entries whose deletion is not yet published count too, because every live row needs its parent.
+   */
+  private boolean hasLiveChildren(@Nullable Row row) {
+    return row != null
+        && row.version().isLiveDirectory()
+        && index.entries.hasLiveChildren(row.path());
+  }
+
+  private void keepDirectory(Step step) {
+    Row row = step.row;
+    Version next = step.intent.version();
+    String path = step.intent.path();
+    if (!store.receiveOnly && row != null && row.version().isLiveDirectory()) {
+      store.put(
+          path,
+          row,
+          MergeRules.keepDirectory(row.version(), next, index.nextDot()),
+          row.fingerprint());
+      step.item.outcome = Outcome.DONE;
+    } else if (next.isTombstone()) {
+      // The directory stays as a local addition.
+      store.put(path, row, next, EntryStat.ABSENT);
+      publisher.changed(path, false, false);
+      step.item.outcome = Outcome.DONE;
+    } else {
+      step.item.error = "it would replace a directory that is not empty";
+    }
+  }
+
+  /** Removes what was staged for an item but not installed. */
+  void discardStaged(Incoming item) {
+    Staged staged = item.staged;
+    item.staged = null;
+    try {
+      if (staged != null) {
+        staging.discard(staged.name());
+      }
+    } catch (IOException e) {
+      item.fail(e);
+    }
+  }
+}

@@ -1,0 +1,289 @@
+package io.ssyncd.directories.replica;
+
+import io.ssyncd.directories.DirectoryNetwork;
+import io.ssyncd.directories.disk.Staging;
+import io.ssyncd.directories.disk.Tree;
+import io.ssyncd.directories.disk.Watcher;
+import io.ssyncd.directories.index.DirectoryIndex.Variable;
+import io.ssyncd.directories.index.HeldTable.Wait;
+import io.ssyncd.directories.replica.Publisher.Caller;
+import io.ssyncd.directories.replica.Scanner.Depth;
+import io.ssyncd.log.concurrent.Threads;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.LongAdder;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the threads of one open directory. Each kind of work that can take long has its own thread,
+ * so that no large file, scan or hung peer delays a new small file. The threads end when the {@link
+ * Store} stops.
+ */
+final class Replica implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(Replica.class);
+
+  /** Under steady writes, this pause lets many files share one commit. */
+  private static final long COMMIT_PAUSE_MS = 40;
+
+  private static final int MEDIUM_FILES_PER_COMMIT = 8;
+  private static final long UNWATCHED_SCAN_MS = 60_000;
+  private static final long CLEANUP_MS = 60_000;
+  private static final long LAZY_COMMIT_MS = 5_000;
+  private static final Duration TOMBSTONE_RETENTION = Duration.ofDays(90);
+
+  final Store store;
+  final HeldChanges heldChanges;
+  final Restorer restorer;
+  final Verifier verifier;
+  final StatusReporter reporter;
+  private final DirectoryNetwork network;
+  private final Watcher watcher = new Watcher();
+  private final Publisher publisher;
+  private final KeptFiles keptFiles;
+  private final Receiver receiver;
+  private final Feed feed;
+  private final Map<String, PeerReader> peers = new ConcurrentHashMap<>();
+  private long lastCommit = Store.now();
+
+  Replica(Store store, DirectoryNetwork network, LongAdder fetchedBytes) {
+    this.store = store;
+    this.network = network;
+    this.publisher = new Publisher(store, watcher);
+    this.keptFiles = new KeptFiles(store);
+    this.heldChanges = new HeldChanges(store, publisher, keptFiles);
+    this.receiver = new Receiver(store, publisher, keptFiles, network, fetchedBytes);
+    this.feed = new Feed(store);
+    this.restorer = new Restorer(store, publisher, keptFiles, network, fetchedBytes);
+    this.verifier = new Verifier(store, network);
+    this.reporter = new StatusReporter(store, publisher, watcher, peers.values(), fetchedBytes);
+  }
+
+  /** Completes the changes that a crash interrupted, and then starts to replicate. */
+  void start() {
+    run("watch", this::watch);
+    try (Tree tree = store.openTree()) {
+      Staging staging = new Staging(tree, store.throttle);
+      store.runLocked(
+          () -> {
+            new IntentRunner(store, keptFiles, tree, staging).recover();
+            staging.clean(/* temporaryToo= */ true);
+          });
+    }
+    run("scan", this::scanPeriodically);
+    repeat("publish", this::publishChanges);
+    repeat("scan-new", this::scanNewDirectories);
+    repeat(
+        "hash",
+        () ->
+            publisher.inspect(
+                publisher.mediumFiles.take(MEDIUM_FILES_PER_COMMIT), Caller.LARGE_FILES));
+    repeat("hash-big", () -> publisher.inspect(publisher.bigFiles.take(1), Caller.LARGE_FILES));
+    repeat("delete", heldChanges::publishWhenQuiet);
+    repeat("fetch", () -> fetchPending(false, receiver.mediumPending));
+    repeat("fetch-big", () -> fetchPending(true, receiver.bigPending));
+    repeat("clean", this::cleanUp);
+  }
+
+  private void run(String name, Store.Task task) {
+    Threads.startDaemon(
+        "directory-" + store.config.name() + "-" + name,
+        () -> {
+          try {
+            task.run();
+          } catch (IOException | RuntimeException e) {
+            store.stop(e);
+          }
+        });
+  }
+
+  private void repeat(String name, Store.Task task) {
+    run(
+        name,
+        () -> {
+          while (store.failure() == null) {
+            task.run();
+          }
+        });
+  }
+
+  private void watch() {
+    Watcher.Listener listener =
+        new Watcher.Listener() {
+          @Override
+          public void changed(String path, boolean newDirectory, boolean renamed) {
+            publisher.changed(path, newDirectory, renamed);
+          }
+
+          @Override
+          public void eventsLost() {
+            publisher.scanRequested.raise();
+          }
+        };
+    try (watcher) {
+      while (store.failure() == null) {
+        watcher.deliverEvents(listener);
+        // The kernel merges the repeated events of a file that is being written meanwhile.
+        Signal.pause(5);
+      }
+    }
+  }
+
+  private void publishChanges() {
+    List<Change> batch = publisher.changes.take(Store.BATCH);
+    publisher.inspect(batch, Caller.EVENTS);
+    if (!batch.isEmpty() && batch.size() < Store.BATCH) {
+      Signal.pause(COMMIT_PAUSE_MS);
+    }
+  }
+
+  private void scanNewDirectories() {
+    List<Change> batch = publisher.newDirectories.take(Store.BATCH);
+    if (!batch.isEmpty()) {
+      try (Scanner scanner =
+          new Scanner(store, publisher, watcher, Wait.QUEUED_WORK, batch.get(0).due)) {
+        batch.forEach(each -> scanner.scan(each.path, Depth.ALL_SUBDIRECTORIES));
+      }
+    }
+  }
+
+  private void scanPeriodically() {
+    try (Scanner scanner = new Scanner(store, publisher, watcher, Wait.END_OF_SCAN, Store.now())) {
+      scanner.resume();
+    }
+    long nextFullScan = 0;
+    long nextUnwatchedScan = 0;
+    while (store.failure() == null) {
+      boolean requested = publisher.scanRequested.await(nextFullScan == 0 ? 0 : 1_000);
+      if (requested || Store.now() >= nextFullScan || publisher.failures.needsScan()) {
+        reporter.setScanning(true);
+        scan(List.of(""), Depth.ALL_SUBDIRECTORIES);
+        reporter.setScanning(false);
+        nextFullScan = Store.now() + store.config.rescan().toMillis();
+        nextUnwatchedScan = Store.now() + UNWATCHED_SCAN_MS;
+      } else if (Store.now() >= nextUnwatchedScan) {
+        scan(watcher.unwatched(), Depth.CHANGED_ENTRIES);
+        nextUnwatchedScan = Store.now() + UNWATCHED_SCAN_MS;
+      }
+    }
+  }
+
+  private void scan(List<String> directories, Depth depth) {
+    try (Scanner scanner = new Scanner(store, publisher, watcher, Wait.END_OF_SCAN, Store.now())) {
+      directories.forEach(each -> scanner.scan(each, depth));
+    }
+    store.runLocked(
+        () -> {
+          store.index.held.scanEnded(Store.now());
+          if (store.index.get(Variable.FIRST_SCAN_ENDED) == 0) {
+            store.index.set(Variable.FIRST_SCAN_ENDED, System.currentTimeMillis());
+          }
+        });
+    publisher.heldChanged.raise();
+    // The cause of a failure may have gone without an event.
+    publisher.failures.paths().stream()
+        .filter(path -> !path.isEmpty())
+        .forEach(path -> publisher.changed(path, false, false));
+  }
+
+  private void fetchPending(boolean big, Signal added) {
+    boolean worked = false;
+    for (PeerReader reader : peers.values()) {
+      worked |= reader.isConnected() && receiver.retry(reader.peer, big, reader.isCaughtUp());
+    }
+    if (!worked) {
+      added.await(big ? 1_000 : 250);
+    }
+  }
+
+  private void cleanUp() {
+    try {
+      if (store.locked(() -> store.index.get(Variable.KEPT_UNREAD)) != 0) {
+        keptFiles.readCatalogues();
+      }
+      Signal.pause(CLEANUP_MS);
+      keptFiles.expireTrash();
+      keptFiles.forgetMissingConflicts();
+      try (Tree tree = store.openTree()) {
+        new Staging(tree, store.throttle).clean(/* temporaryToo= */ false);
+      }
+    } catch (IOException e) {
+      log.warn(
+          "Directory {}: cannot clean up .ssyncd, and will try again: {}",
+          store.config.name(),
+          e.getMessage());
+      Signal.pause(CLEANUP_MS);
+    }
+    List<String> members = network.peers();
+    long before = System.currentTimeMillis() - TOMBSTONE_RETENTION.toMillis();
+    while (store.locked(
+            () ->
+                store.index.entries.expireTombstones(
+                    before, store.index.acknowledgedByAll(members), Store.BATCH))
+        > 0) {
+      store.throttleOrStop();
+    }
+    store.runLocked(
+        () ->
+            store.index.pending.peers().stream()
+                .filter(peer -> !members.contains(peer))
+                .forEach(store.index.pending::removePeer));
+  }
+
+  /** Follows the member list, checks the marker and updates the status. Call this every second. */
+  void supervise() {
+    List<String> members = network.peers();
+    peers.keySet().retainAll(members);
+    for (String member : members) {
+      if (!peers.containsKey(member)) {
+        PeerReader reader = new PeerReader(member, store, receiver, network);
+        peers.put(member, reader);
+        run(
+            "from-" + member,
+            () -> {
+              while (store.failure() == null && reader.equals(peers.get(member))) {
+                reader.poll();
+              }
+            });
+      }
+    }
+    try (Tree tree = store.openTree()) {
+      store.runLocked(
+          () -> {
+            store.requireMarker(tree);
+            if (store.index.hasChanges() && Store.now() - lastCommit > LAZY_COMMIT_MS) {
+              store.commit(tree);
+              lastCommit = Store.now();
+            }
+          });
+    }
+    receiver.setFailedCount(reporter.refresh());
+  }
+
+  void handle(String peer, DataInputStream in, DataOutputStream out) throws IOException {
+    int type = in.readUnsignedByte();
+    switch (type) {
+      case Protocol.POLL -> feed.poll(peer, in, out);
+      case Protocol.FETCH -> feed.fetch(in, out);
+      case Protocol.LIST_KEPT -> restorer.servePage(in, out);
+      case Protocol.FETCH_KEPT -> restorer.serveContents(in, out);
+      case Protocol.DISMISS -> restorer.serveDismissal(in, out);
+      case Protocol.DIGEST_TREE, Protocol.DESCRIBE_GROUPS, Protocol.DESCRIBE_PATHS ->
+          verifier.serve(type, in, out);
+      default ->
+          throw new IOException("this release does not support directory requests of type " + type);
+    }
+  }
+
+  @Override
+  public void close() {
+    try (network) {
+      store.close();
+    }
+  }
+}

@@ -1,0 +1,186 @@
+package io.ssyncd.directories.replica;
+
+import io.ssyncd.directories.DirectoryConfig;
+import io.ssyncd.directories.DirectoryStatus;
+import io.ssyncd.directories.DirectoryStatus.Failure;
+import io.ssyncd.directories.DirectoryStatus.State;
+import io.ssyncd.directories.disk.Watcher;
+import io.ssyncd.directories.index.DirectoryIndex;
+import io.ssyncd.directories.index.DirectoryIndex.Variable;
+import io.ssyncd.directories.index.KeptTable;
+import io.ssyncd.directories.index.PendingTable;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Derives the status of an open directory. Reading the status never waits for the store's lock. */
+final class StatusReporter {
+  private final Store store;
+  private final DirectoryIndex index;
+  private final Publisher publisher;
+  private final Watcher watcher;
+  private final Collection<PeerReader> peers;
+  private final LongAdder fetchedBytes;
+  private volatile boolean scanning = true;
+  private volatile @Nullable Totals totals;
+
+  /** The store's lock guards the next two fields. */
+  private long countedChanges = -1;
+
+  private long nextCount;
+
+  /** What the tables held when they were last counted. */
+  private record Counts(long held, KeptTable.Summary kept, PendingTable.Summary pending) {}
+
+  private record Totals(
+      long files,
+      long bytes,
+      long entries,
+      boolean firstCopy,
+      boolean braked,
+      boolean full,
+      Counts counts) {}
+
+  /**
+   * @param peers a live view of the current peers
+   */
+  StatusReporter(
+      Store store,
+      Publisher publisher,
+      Watcher watcher,
+      Collection<PeerReader> peers,
+      LongAdder fetchedBytes) {
+    this.store = store;
+    this.index = store.index;
+    this.publisher = publisher;
+    this.watcher = watcher;
+    this.peers = peers;
+    this.fetchedBytes = fetchedBytes;
+  }
+
+  void setScanning(boolean running) {
+    scanning = running;
+  }
+
+  /** Reads the index, and returns the number of received entries that have failed. */
+  long refresh() {
+    boolean full = store.spareBytes() <= 0;
+    // The peers are read before the tables, to which their last pages may have added files.
+    boolean readAll =
+        peers.stream()
+                .allMatch(
+                    each ->
+                        each.hasReadEverything() || (each.wasContacted() && !each.isConnected()))
+            && (peers.isEmpty() || peers.stream().anyMatch(PeerReader::hasReadEverything));
+    long refills = store.refills();
+    return store.locked(
+        () -> {
+          Totals last = totals;
+          boolean mayEndFirstCopy =
+              index.get(Variable.FIRST_COPY) != 0
+                  && readAll
+                  && refills == store.refills()
+                  && index.get(Variable.FIRST_SCAN_ENDED) != 0;
+          boolean recount = index.changeCount() != countedChanges && Store.now() >= nextCount;
+          Counts counts = last == null || recount ? count() : last.counts;
+          // Under steady uploads, a few recent files are always pending.
+          if (mayEndFirstCopy
+              && index.changeCount() == countedChanges
+              && (counts.pending.waiting() == 0
+                  || index.pending.oldestIncludingBig() > Store.now() - 1_000)) {
+            index.set(Variable.FIRST_COPY, 0);
+          }
+          totals =
+              new Totals(
+                  index.get(Variable.FILES),
+                  index.get(Variable.BYTES),
+                  index.get(Variable.ENTRIES),
+                  index.get(Variable.FIRST_COPY) != 0,
+                  index.get(Variable.BRAKE) != 0,
+                  full,
+                  counts);
+          return counts.pending.failed();
+        });
+  }
+
+  /** Large tables are counted less often, so that counting takes at most 2% of the time. */
+  private Counts count() {
+    long began = Store.now();
+    countedChanges = index.changeCount();
+    Counts counts =
+        new Counts(
+            index.held.isEmpty() ? 0 : index.held.count(),
+            index.kept.summarize(),
+            index.pending.summarize(PathReports.EXAMPLES));
+    long tookMs = Store.now() - began;
+    nextCount = tookMs < 20 ? 0 : Store.now() + Math.min(50 * tookMs, 10_000);
+    return counts;
+  }
+
+  /** Returns null until the first {@link #refresh}. */
+  @Nullable DirectoryStatus status() {
+    Totals now = totals;
+    if (now == null) {
+      return null;
+    }
+    DirectoryConfig config = store.config;
+    PendingTable.Summary pending = now.counts.pending;
+    long behindSince =
+        peers.stream().mapToLong(PeerReader::behindSince).reduce(pending.oldest(), Math::min);
+    Duration lag = Duration.ofMillis(Math.max(0, Store.now() - behindSince));
+    List<DirectoryStatus.Peer> peerStates =
+        peers.stream()
+            .map(PeerReader::status)
+            .sorted(Comparator.comparing(DirectoryStatus.Peer::name))
+            .toList();
+    // During its first copy, a receive-only member holds the files that no peer has offered yet.
+    boolean holding = store.receiveOnly ? !now.firstCopy && now.counts.held > 0 : now.braked;
+    State state;
+    if (!peers.stream().allMatch(PeerReader::wasContacted)) {
+      state = State.STARTING;
+    } else if (now.full) {
+      state = State.FULL;
+    } else if (holding) {
+      state = State.HELD;
+    } else if (now.firstCopy) {
+      state = State.FIRST_COPY;
+    } else {
+      state = lag.compareTo(config.maxLag()) > 0 ? State.BEHIND : State.CURRENT;
+    }
+    return new DirectoryStatus(
+        config.name(),
+        config.path(),
+        state,
+        now.full
+            ? "less than " + config.minFreePercent() + "% of the file system is free (min-free)"
+            : "",
+        store.receiveOnly,
+        now.files,
+        now.bytes,
+        now.entries,
+        scanning,
+        publisher.queued() + (holding || store.receiveOnly ? 0 : now.counts.held),
+        // The peers relay each other's changes, so their backlogs mostly overlap.
+        pending.waiting()
+            + peerStates.stream().mapToLong(DirectoryStatus.Peer::toFetch).max().orElse(0),
+        lag,
+        holding ? now.counts.held : 0,
+        now.counts.kept.conflicts(),
+        now.counts.kept.trashFiles(),
+        now.counts.kept.trashBytes(),
+        watcher.watchCount(),
+        watcher.unwatchedCount(),
+        publisher.failures.size() + pending.failed(),
+        Stream.concat(publisher.failures.examples().stream(), pending.failures().stream())
+            .limit(PathReports.EXAMPLES)
+            .toList(),
+        publisher.openFiles.size(),
+        publisher.openFiles.examples().stream().map(Failure::path).toList(),
+        fetchedBytes.sum(),
+        peerStates);
+  }
+}

@@ -1,0 +1,335 @@
+package io.ssyncd.directories.replica;
+
+import io.ssyncd.directories.DirectoryConfig;
+import io.ssyncd.directories.RawPaths;
+import io.ssyncd.directories.disk.ContentReader;
+import io.ssyncd.directories.disk.EntryStat;
+import io.ssyncd.directories.disk.Marker;
+import io.ssyncd.directories.disk.Tree;
+import io.ssyncd.directories.index.DirectoryIndex;
+import io.ssyncd.directories.index.DirectoryIndex.Variable;
+import io.ssyncd.directories.index.EntryTable.Row;
+import io.ssyncd.directories.merge.Version;
+import io.ssyncd.directories.replica.StopException.Cause;
+import io.ssyncd.files.tree.FileProcessingThrottle;
+import io.ssyncd.files.tree.FileSetExcludeRules;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The index of an open directory, and the lock that guards it together with ssyncd's own changes to
+ * the tree. Files are read and transferred without the lock.
+ *
+ * <p>Any failure under the lock stops the store for good, because the transaction may be
+ * incomplete. Opening the directory again recovers, as it does after a crash.
+ */
+final class Store implements AutoCloseable {
+  /** The number of entries that are read, transferred or committed together. */
+  static final int BATCH = 500;
+
+  private static final long CLOCK_ORIGIN_NANOS = System.nanoTime();
+
+  final DirectoryConfig config;
+  final String self;
+  final boolean receiveOnly;
+  final FileProcessingThrottle throttle;
+
+  /** Must only be used inside {@link #locked} or {@link #transaction}. */
+  final DirectoryIndex index;
+
+  final long writer;
+
+  /** When an entry last changed before this store was opened, in milliseconds since the epoch. */
+  final long lastChangeBeforeOpen;
+
+  private final ReentrantLock lock = new ReentrantLock(true);
+  private final FileSetExcludeRules excludeRules;
+  private final EntryStat root;
+  private final Signal stopped;
+  private final Object commits = new Object();
+  private volatile long committedSequence;
+  private volatile long refills;
+  private volatile @Nullable Exception failure;
+
+  interface Work<T> {
+    T run() throws IOException;
+  }
+
+  interface Task {
+    void run() throws IOException;
+  }
+
+  /**
+   * Takes over an index, and checks or creates the tree's marker.
+   *
+   * @param stopped is raised when the store stops
+   */
+  Store(
+      DirectoryConfig config,
+      String self,
+      DirectoryIndex index,
+      FileProcessingThrottle throttle,
+      Signal stopped)
+      throws IOException {
+    this.config = config;
+    this.self = self;
+    this.receiveOnly = config.receiveOnly().contains(self);
+    this.index = index;
+    this.throttle = throttle;
+    this.stopped = stopped;
+    this.excludeRules =
+        new FileSetExcludeRules(config.exclude().stream().map(RawPaths::fromText).toList());
+    this.lastChangeBeforeOpen = index.get(Variable.CHANGED);
+    SecureRandom random = new SecureRandom();
+    try (Tree tree = new Tree(config.path())) {
+      root = tree.rootStat();
+      if (index.get(Variable.WRITER) == 0) {
+        index.set(Variable.WRITER, random.nextLong(1, Long.MAX_VALUE));
+        index.set(Variable.CREATED, System.currentTimeMillis());
+        index.set(Variable.FIRST_COPY, 1);
+        index.set(Variable.KEPT_UNREAD, 1);
+        indexMarker().create(tree);
+      }
+      writer = index.get(Variable.WRITER);
+      index.skipSequenceNumbers(random);
+      applySettings();
+      index.held.waitForScan();
+      index.pending.restart(now());
+      commit(tree);
+    }
+  }
+
+  /** Returns monotonic milliseconds, large enough that the age of any change can be subtracted. */
+  static long now() {
+    return (1L << 50) + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - CLOCK_ORIGIN_NANOS);
+  }
+
+  /** Returns a hash of the settings on which all members must agree. */
+  long settingsHash() {
+    return Stream.of(config.members(), config.receiveOnly(), config.exclude())
+        .map(names -> names.stream().sorted().toList())
+        .toList()
+        .hashCode();
+  }
+
+  /**
+   * Forgets newly excluded entries without deleting them anywhere, and asks for newly included
+   * ones.
+   */
+  private void applySettings() {
+    long settings = 2L * config.exclude().hashCode() + (receiveOnly ? 1 : 0);
+    if (settings != index.get(Variable.SETTINGS)) {
+      index.set(Variable.SETTINGS, settings);
+      for (List<Row> rows = index.entries.after(0, BATCH);
+          !rows.isEmpty();
+          rows = index.entries.after(rows.get(rows.size() - 1).sequence(), BATCH)) {
+        rows.stream().filter(row -> isExcluded(row.path())).forEach(index.entries::forget);
+      }
+      index.held.clear();
+      index.resetCursors();
+    } else if (receiveOnly) {
+      // A scan cannot notice that an added file is gone, because the file has no row.
+      index.held.clear();
+    }
+  }
+
+  boolean isExcluded(String path) {
+    if (path.equals(RawPaths.METADATA)) {
+      return true;
+    }
+    for (String at = path; !config.exclude().isEmpty() && !at.isEmpty(); at = RawPaths.parent(at)) {
+      if (excludeRules.isExcludedByConfig(at)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  Tree openTree() {
+    requireRunning();
+    try {
+      return new Tree(config.path());
+    } catch (IOException e) {
+      stop(e);
+      throw stoppedException();
+    }
+  }
+
+  /** After a failed sync, nothing that was written can be trusted, so the store stops. */
+  void sync(Tree tree) {
+    try {
+      tree.sync();
+    } catch (IOException e) {
+      stop(e);
+      throw stoppedException();
+    }
+  }
+
+  /** Call this between files, and between the chunks of a file. */
+  void throttleOrStop() {
+    requireRunning();
+    throttle.yieldCpuToSessionReplication();
+  }
+
+  ContentReader newReader(Tree tree) {
+    return new ContentReader(tree, this::throttleOrStop);
+  }
+
+  /** Reads the index, or makes changes that a crash may lose. These must not add or change rows. */
+  <T extends @Nullable Object> T locked(Work<T> work) {
+    lock.lock();
+    try {
+      requireRunning();
+      return work.run();
+    } catch (IOException | RuntimeException e) {
+      stop(e);
+      throw stoppedException();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  void runLocked(Task task) {
+    locked(
+        () -> {
+          task.run();
+          return true;
+        });
+  }
+
+  /** Runs a task that may change rows, which peers can read only after they are durable. */
+  void transaction(Tree tree, Task task) {
+    runLocked(
+        () -> {
+          task.run();
+          if (index.get(Variable.SEQUENCE) != committedSequence) {
+            commit(tree);
+          }
+        });
+  }
+
+  /** Commits the index, after checking that the tree is still the one that it describes. */
+  void commit(Tree tree) throws IOException {
+    requireMarker(tree);
+    long sequence = index.get(Variable.SEQUENCE);
+    if (sequence != committedSequence) {
+      index.set(Variable.GENERATION, index.get(Variable.GENERATION) + 1);
+      indexMarker().write(tree);
+    }
+    index.commit();
+    synchronized (commits) {
+      if (sequence != committedSequence) {
+        committedSequence = sequence;
+        commits.notifyAll();
+      }
+    }
+  }
+
+  private Marker indexMarker() {
+    return new Marker(index.get(Variable.WRITER), index.get(Variable.GENERATION));
+  }
+
+  /** The caller holds the lock. */
+  void requireMarker(Tree tree) throws IOException {
+    Marker marker = Marker.read(tree);
+    if (marker == null) {
+      throw new StopException(Cause.MARKER_MISSING, "the file .ssyncd/marker is missing");
+    }
+    if (!marker.matchesIndex(indexMarker())) {
+      throw new StopException(Cause.REJOIN, "the directory or its index was restored or replaced");
+    }
+    if (tree.rootStat().inode() != root.inode() || tree.rootStat().device() != root.device()) {
+      throw new StopException(Cause.CLOSED, "the directory was mounted again or copied");
+    }
+  }
+
+  /** Stores a version that the tree holds. The caller is inside a {@link #transaction}. */
+  void put(String path, @Nullable Row replaced, Version version, long fingerprint) {
+    index.entries.put(path, replaced, version, fingerprint);
+    index.held.remove(path);
+    index.pending.pathChanged(path, version);
+  }
+
+  /** Fails if the index has no room for another path. The caller holds the lock. */
+  void requireRoomFor(@Nullable Row row) throws IOException {
+    if (row == null && index.get(Variable.ENTRIES) >= DirectoryConfig.MAX_ENTRIES) {
+      throw new IOException(
+          "the index has reached its limit of " + DirectoryConfig.MAX_ENTRIES + " paths");
+    }
+  }
+
+  /** Makes this member fetch everything that it lacks. The caller holds the lock. */
+  @SuppressWarnings("NonAtomicVolatileUpdate") // The lock serializes the writers.
+  void beginRefill() {
+    index.resetCursors();
+    index.set(Variable.FIRST_COPY, 1);
+    refills++;
+  }
+
+  long refills() {
+    return refills;
+  }
+
+  /** Waits until a row after the given sequence number may exist, or until the timeout. */
+  void awaitCommitAfter(long sequence, long timeoutMs) {
+    long end = now() + timeoutMs;
+    synchronized (commits) {
+      while (committedSequence <= sequence && failure == null && now() < end) {
+        Signal.waitOn(commits, end - now());
+      }
+    }
+  }
+
+  /** Returns how many bytes may be fetched before the free space falls below {@code min-free}. */
+  long spareBytes() {
+    java.io.File directory = config.path().toFile();
+    return directory.getUsableSpace() - directory.getTotalSpace() / 100 * config.minFreePercent();
+  }
+
+  /** Stops all work. The first cause is kept. */
+  void stop(Exception cause) {
+    synchronized (commits) {
+      if (failure == null) {
+        failure = cause;
+      }
+      commits.notifyAll();
+    }
+    stopped.raise();
+  }
+
+  /** Returns why the store has stopped, or null if it is running. */
+  @Nullable Exception failure() {
+    return failure;
+  }
+
+  void requireRunning() {
+    if (failure != null) {
+      throw stoppedException();
+    }
+  }
+
+  private StopException stoppedException() {
+    return new StopException(
+        Cause.CLOSED, "replication has stopped: " + Objects.requireNonNull(failure).getMessage());
+  }
+
+  @Override
+  public void close() {
+    lock.lock();
+    try (index) {
+      boolean wasRunning = failure == null;
+      stop(new StopException(Cause.CLOSED, "the directory was closed"));
+      if (wasRunning) {
+        index.commit();
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+}
