@@ -29,7 +29,8 @@ public enum DirectoryWarning implements WarningType {
       "A shared directory has too little free space",
       "Free up space. ssyncdctl directories trash NAME lists deleted files.",
       "This member has paused fetching files, because the file system of a shared directory has"
-          + " less free space than `min-free`. The other members continue.",
+          + " less free space than `min-free`. If `data-dir`, which holds the index, has less than"
+          + " `cluster.min-free`, this member also stops publishing. The other members continue.",
       "Enlarge the file system or free up space; fetching then resumes. Deleted files still use"
           + " space for the time set in `trash`. `ssyncdctl directories trash NAME` lists them."),
   DIRECTORY_BEHIND(

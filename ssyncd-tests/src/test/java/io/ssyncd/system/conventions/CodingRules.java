@@ -43,6 +43,7 @@ final class CodingRules {
     "io.ssyncd.sink.pound",
     "io.ssyncd.sink.recent",
     "io.ssyncd.sink.pair",
+    "io.ssyncd.directories",
     "io.ssyncd.pound.standin",
     "io.ssyncd.daemon",
     "io.ssyncd.ctl",
@@ -70,6 +71,7 @@ final class CodingRules {
                   "io.ssyncd.table..",
                   "io.ssyncd.log..",
                   "io.ssyncd.node..",
+                  "io.ssyncd.directories..",
                   "io.ssyncd.source..",
                   "io.ssyncd.sink.."))
           .should(ACCESS_STANDARD_STREAMS);

@@ -19,6 +19,7 @@ import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import io.ssyncd.daemon.control.ControlDispatcher;
 import io.ssyncd.node.SyncNode;
+import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;
@@ -50,6 +51,7 @@ final class DependencyRules {
   private static final String SINKS = "io.ssyncd.sink..";
   private static final String FILES = "io.ssyncd.files..";
   private static final String DATA = "io.ssyncd.data..";
+  private static final String DIRECTORIES = "io.ssyncd.directories..";
   private static final String PROCESS = "io.ssyncd.log.process";
   private static final String PROGRAM = "io.ssyncd.source.program..";
   private static final String POUND_SIMULATOR = "io.ssyncd.pound.standin..";
@@ -93,6 +95,16 @@ final class DependencyRules {
    * use.
    */
   private static final int PUBLIC_LAYER_COUNT = 6;
+
+  /** The packages of shared directories, lowest layer first. */
+  private static final List<String> DIRECTORY_LAYERS =
+      List.of(
+          "io.ssyncd.directories",
+          "io.ssyncd.directories.merge",
+          "io.ssyncd.directories.disk",
+          "io.ssyncd.directories.index",
+          "io.ssyncd.directories.replica",
+          "io.ssyncd.directories.cluster");
 
   private static final int MAX_FILES_PER_PACKAGE = 40;
 
@@ -224,10 +236,49 @@ final class DependencyRules {
       dependsOnlyOn("io.ssyncd.data.stream", "io.ssyncd.data", LOG, "io.ssyncd.node");
 
   @ArchTest
-  static final ArchRule sourcesSinksFilesAndDatasetsDoNotDependOnAtomixAdapter =
+  static final ArchRule sharedDirectoriesUseOnlyTheLibraryFileSetsAndTheDataPort =
+      dependsOnlyOn(DIRECTORIES, SESSION, TABLE, LOG, NODE, FILES, "io.ssyncd.data.stream");
+
+  /** A seeded simulation drives the merge rules, so they must not reach the disk or the cluster. */
+  @ArchTest
+  static final ArchRule mergeRulesDependOnlyOnTheDirectoryApiAndBytes =
+      classes()
+          .that()
+          .resideInAPackage("io.ssyncd.directories.merge")
+          .should()
+          .onlyDependOnClassesThat(
+              resideInAnyPackage("io.ssyncd.directories", "io.ssyncd.directories.merge")
+                  .or(belongToAnyOf(Bytes.class))
+                  .or(resideInAnyPackage(ALWAYS_ALLOWED_PACKAGES)));
+
+  @ArchTest
+  static void directoryPackagesDependOnlyOnLowerLayers(JavaClasses classes) {
+    classes()
+        .that()
+        .resideInAPackage(DIRECTORIES)
+        .should()
+        .resideInAnyPackage(DIRECTORY_LAYERS.toArray(String[]::new))
+        .check(classes);
+    checkLayers(DIRECTORY_LAYERS, DIRECTORIES, classes);
+  }
+
+  /** The daemon only loads SQLite's native library. */
+  @ArchTest
+  static final ArchRule onlyTheDirectoryIndexUsesSql =
       noClasses()
           .that()
-          .resideInAnyPackage(SOURCES, SINKS, FILES, DATA)
+          .resideOutsideOfPackage("io.ssyncd.directories.index")
+          .and()
+          .doNotHaveFullyQualifiedName("io.ssyncd.daemon.directories.SqliteLibrary")
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage("java.sql..", "org.sqlite..");
+
+  @ArchTest
+  static final ArchRule hostModulesDoNotDependOnAtomixAdapter =
+      noClasses()
+          .that()
+          .resideInAnyPackage(SOURCES, SINKS, FILES, DATA, DIRECTORIES)
           .should()
           .dependOnClassesThat()
           .resideInAPackage(LOG_ATOMIX);
@@ -296,6 +347,7 @@ final class DependencyRules {
               "io.ssyncd.daemon.systemd",
               "io.ssyncd.files",
               "io.ssyncd.files.tree",
+              "io.ssyncd.directories.disk",
               "io.ssyncd.testkit")
           .should()
           .dependOnClassesThat()
@@ -341,12 +393,16 @@ final class DependencyRules {
 
   @ArchTest
   static void nodePackagesDependOnlyOnLowerLayers(JavaClasses classes) {
-    for (int i = 0; i < NODE_LAYERS.size(); i++) {
-      String[] before = NODE_LAYERS.subList(0, i + 1).toArray(String[]::new);
+    checkLayers(NODE_LAYERS, NODE, classes);
+  }
+
+  private static void checkLayers(List<String> layers, String within, JavaClasses classes) {
+    for (int i = 0; i < layers.size(); i++) {
+      String[] before = layers.subList(0, i + 1).toArray(String[]::new);
       classes()
-          .that(resideInAPackage(NODE_LAYERS.get(i)).and(not(belongToAnyOf(SyncNode.class))))
+          .that(resideInAPackage(layers.get(i)).and(not(belongToAnyOf(SyncNode.class))))
           .should()
-          .onlyDependOnClassesThat(resideInAnyPackage(before).or(not(resideInAPackage(NODE))))
+          .onlyDependOnClassesThat(resideInAnyPackage(before).or(not(resideInAPackage(within))))
           .check(classes);
     }
   }
