@@ -10,6 +10,7 @@ import io.ssyncd.daemon.files.FileSetControlAndMonitoring;
 import io.ssyncd.daemon.files.FileSetsNotConfiguredHandler;
 import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.data.stream.DataPort;
 import io.ssyncd.node.ClusterService;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -32,8 +33,14 @@ final class OptionalServices implements AutoCloseable {
     if (settings.files().isPresent()) {
       parts.add(FileSetControlAndMonitoring.fromServices(services));
     }
-    if (settings.data().isPresent()) {
-      parts.add(DatasetServiceFactory.create(settings, hooks, services::add));
+    if (settings.data().isPresent() || !settings.directories().isEmpty()) {
+      DataPort port = new DataPort(settings.dataPort(), settings.node().log());
+      if (!settings.directories().isEmpty()) {
+        parts.add(DirectoryControlAndMonitoring.create(settings, port, services::add));
+      }
+      if (settings.data().isPresent()) {
+        parts.add(DatasetServiceFactory.create(settings, port, hooks, services::add));
+      }
     }
   }
 

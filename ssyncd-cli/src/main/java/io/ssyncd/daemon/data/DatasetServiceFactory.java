@@ -8,6 +8,7 @@ import io.ssyncd.data.DatasetApplicationLifecycle;
 import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.cluster.DatasetClusterService;
 import io.ssyncd.data.disk.DatasetDriverFactory;
+import io.ssyncd.data.stream.DataPort;
 import io.ssyncd.node.ClusterService;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,12 +28,16 @@ public final class DatasetServiceFactory {
    *     datasets
    */
   public static OptionalServiceControl create(
-      Settings settings, HookRunner hooks, Consumer<ClusterService> registerService) {
+      Settings settings,
+      DataPort port,
+      HookRunner hooks,
+      Consumer<ClusterService> registerService) {
     DatasetReplicationConfig config = settings.data().orElseThrow();
     DatasetClusterService data =
         new DatasetClusterService(
             config,
             settings.node().log(),
+            port,
             DatasetDriverFactory::create,
             new HookBasedApplicationLifecycle(hooks));
     registerService.accept(data);

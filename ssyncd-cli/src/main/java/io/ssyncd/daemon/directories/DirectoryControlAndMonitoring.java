@@ -6,10 +6,15 @@ import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.metrics.DirectoryMetricsCollector;
+import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.data.stream.DataPort;
 import io.ssyncd.directories.Directories;
+import io.ssyncd.directories.cluster.DirectoryClusterService;
+import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.Warning;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -20,6 +25,26 @@ public final class DirectoryControlAndMonitoring implements OptionalServiceContr
   /** Closing this object also closes the service. */
   DirectoryControlAndMonitoring(Directories directories) {
     this.directories = directories;
+  }
+
+  /**
+   * Creates the service before the member starts. This method does not touch the indexes, because
+   * another daemon may still own the data directory.
+   */
+  public static OptionalServiceControl create(
+      Settings settings, DataPort port, Consumer<ClusterService> registerService) {
+    if (!settings.localDirectories().isEmpty()) {
+      SqliteLibrary.load();
+    }
+    DirectoryClusterService service =
+        new DirectoryClusterService(
+            settings.directories(),
+            settings.node().log(),
+            port,
+            settings.node().dataDirectory().resolve("directories"),
+            settings.minFreeBytes());
+    registerService.accept(service);
+    return new DirectoryControlAndMonitoring(service);
   }
 
   /** Returns the handlers of a daemon without shared directories, which respond with an error. */

@@ -3,6 +3,7 @@ package io.ssyncd.daemon.settings;
 import io.ssyncd.daemon.hooks.HookConfig;
 import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.directories.DirectoryConfig;
+import io.ssyncd.directories.cluster.DirectoryClusterService;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.AddressRange;
 import io.ssyncd.node.EndpointFactory;
@@ -87,7 +88,7 @@ public record Settings(
   public List<DirectoryConfig> localDirectories() {
     boolean witness = node.log().self().witness();
     return directories.stream()
-        .filter(each -> each.members().isEmpty() ? !witness : each.members().contains(node.name()))
+        .filter(each -> DirectoryClusterService.isHeldBy(each, node.name(), witness))
         .toList();
   }
 
