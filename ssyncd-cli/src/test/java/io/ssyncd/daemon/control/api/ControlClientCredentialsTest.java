@@ -12,6 +12,7 @@ import io.ssyncd.daemon.control.ControlDispatcher;
 import io.ssyncd.daemon.control.TestFarm;
 import io.ssyncd.daemon.control.socket.ControlSockets;
 import io.ssyncd.daemon.data.DatasetsNotConfiguredHandler;
+import io.ssyncd.daemon.directories.DirectoryControlAndMonitoring;
 import io.ssyncd.daemon.files.FileSetsNotConfiguredHandler;
 import io.ssyncd.daemon.legacy.LegacyCompatibilityServices;
 import io.ssyncd.daemon.settings.Settings;
@@ -95,6 +96,7 @@ class ControlClientCredentialsTest {
     dispatcher.register(new LegacyCompatibilityServices(settings, node).handlersByName());
     dispatcher.register(FileSetsNotConfiguredHandler.handlersByName());
     dispatcher.register(DatasetsNotConfiguredHandler.handlersByName());
+    dispatcher.register(DirectoryControlAndMonitoring.notConfiguredHandlers());
     // The real reload handler needs a configuration file, so this test registers a stub.
     dispatcher.register(
         Map.of("reload", (request, reply) -> reply.sendResult(ExitCode.OK, request)));
