@@ -7,6 +7,7 @@ import io.ssyncd.directories.DirectoryStatus;
 import io.ssyncd.directories.replica.SharedDirectory;
 import io.ssyncd.files.cluster.StickySessionActivityDetector;
 import io.ssyncd.files.tree.FileProcessingThrottle;
+import io.ssyncd.files.tree.NativeFiles;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.StateMachine;
@@ -171,6 +172,13 @@ public final class DirectoryClusterService implements ClusterService, Directorie
   public List<Warning> warnings() {
     List<Warning> all = new ArrayList<>();
     Optional.ofNullable(listenFailure).ifPresent(all::add);
+    if (!held.isEmpty() && NativeFiles.hasWriterDetectionFailed()) {
+      all.add(
+          DirectoryWarning.DIRECTORY_WRITERS_UNDETECTED.createWarning(
+              "this member could not detect whether a file was open for writing, so it may"
+                  + " replicate partly written files. The daemon needs CAP_LEASE and a local file"
+                  + " system. Fix that, then run systemctl restart ssyncd."));
+    }
     for (DirectoryHealth health : sampleHealth()) {
       SharedDirectory directory = held.get(health.config().name());
       all.addAll(

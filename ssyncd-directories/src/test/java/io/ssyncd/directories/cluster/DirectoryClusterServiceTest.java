@@ -43,7 +43,6 @@ import org.junit.jupiter.api.io.TempDir;
  * Runs four members with real Raft logs in one process. The balancer a and the witness w hold the
  * directory, b only has it in its configuration, and c does not run the service.
  */
-@Tag("long")
 class DirectoryClusterServiceTest {
   @TempDir Path root;
   private final SortedMap<String, LogConfig.MemberAddress> members = new TreeMap<>();
@@ -75,10 +74,11 @@ class DirectoryClusterServiceTest {
   }
 
   @Test
+  @Tag("share-24")
   void replicatesWithoutAQuorumAndLeavesNoTraceInRaft() throws Exception {
     Authority authority = Authority.create(root, "test");
     for (String name : members.keySet()) {
-      authority.issue(name, 1, root);
+      authority.issue(name, 365, root);
       Files.createDirectories(tree(name));
     }
     for (String name : members.keySet()) {

@@ -117,6 +117,17 @@ public enum DirectoryWarning implements WarningType {
           + " are replicated late.",
       "Raise `fs.inotify.max_user_watches` with `sysctl -w`, and save the value in"
           + " `/etc/sysctl.d`."),
+  DIRECTORY_WRITERS_UNDETECTED(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "Partly written files may be replicated",
+      "Install the drop-in directories.conf, use a local file system, and restart.",
+      "The daemon could not take a lease on a file, which is how it detects writers. It may publish"
+          + " a file whose writer pauses for longer than `settle`. The daemon's log names the file,"
+          + " which can also belong to a file set. The warning stays until the daemon restarts.",
+      "Give the daemon `CAP_LEASE`, as the systemd drop-in `directories.conf` does. Keep the"
+          + " directory on a local file system, with `fs.leases-enable` set to 1. Then restart the"
+          + " daemon."),
   DIRECTORY_CONFLICTS(
       Severity.NOTICE,
       WarningPrivacy.PUBLIC,
