@@ -161,9 +161,9 @@ public final class Descriptor implements AutoCloseable {
   }
 
   public String readLink(String name) throws IOException {
-    byte[] target = new byte[RawPaths.MAX_PATH_BYTES + 1];
-    check(LIBC.readlinkat(fd, cString(name), target, RawPaths.MAX_PATH_BYTES), "readlink");
-    return readCString(target, 0);
+    byte[] target = new byte[RawPaths.MAX_PATH_BYTES];
+    long length = check(LIBC.readlinkat(fd, cString(name), target, target.length), "readlink");
+    return new String(target, 0, (int) length, StandardCharsets.ISO_8859_1);
   }
 
   void createLink(String name, String target, int uid, int gid, long modifiedNanos)

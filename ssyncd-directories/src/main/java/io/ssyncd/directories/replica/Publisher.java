@@ -158,6 +158,10 @@ final class Publisher {
     Row row = known.row;
     Held held = known.held;
     long fingerprint = EntryStat.fingerprintOf(stat);
+    if (stat != null && stat.isDirectory()) {
+      // This throws for an ACL or a mount, which the fingerprint of a directory does not cover.
+      reader.read(change.path, stat, null, false);
+    }
     boolean matchesRow = fingerprint == (row == null ? EntryStat.ABSENT : row.fingerprint());
     if (stat == null || matchesRow || (held != null && held.fingerprint() == fingerprint)) {
       clearReports(change.path);

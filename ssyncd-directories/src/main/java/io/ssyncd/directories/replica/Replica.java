@@ -188,7 +188,7 @@ final class Replica implements AutoCloseable {
     // The cause of a failure may have gone without an event.
     publisher.failures.paths().stream()
         .filter(path -> !path.isEmpty())
-        .forEach(path -> publisher.changed(path, false, false));
+        .forEach(path -> publisher.changed(path, true, false));
   }
 
   private void fetchPending(boolean big, Signal added) {

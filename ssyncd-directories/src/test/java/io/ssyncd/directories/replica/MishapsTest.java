@@ -1,0 +1,182 @@
+package io.ssyncd.directories.replica;
+
+import static io.ssyncd.directories.replica.LocalCluster.until;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.ssyncd.directories.Directories.RefusedException;
+import io.ssyncd.directories.DirectoryStatus.State;
+import io.ssyncd.directories.KeptFile;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+class MishapsTest extends ClusterFixture {
+  @Test
+  void holdsAMassDeletionAcrossARestartUntilItIsReverted() throws Exception {
+    writeFiles(a, "gone", 150);
+    writeFiles(a, "stays", 150);
+    cluster.start();
+    Map<String, String> before = a.tree();
+    a.shell("rm -r gone");
+    a.awaitState(State.HELD);
+    a.stop();
+    a.start();
+    a.write("stays/new", "flows");
+    until(() -> b.has("stays/new"));
+    a.awaitState(State.HELD);
+    assertThat(b.tree()).containsAllEntriesOf(before);
+    assertThat(a.directory.refill().count()).isEqualTo(150);
+    cluster.awaitEqual();
+    assertThat(a.tree()).containsAllEntriesOf(before);
+  }
+
+  @Test
+  void holdsTheEmptyingOfASmallDirectoryUntilItIsConfirmed() throws Exception {
+    writeFiles(a, "d", 5);
+    cluster.start();
+    a.shell("rm -rf *");
+    a.awaitState(State.HELD);
+    assertThat(b.tree()).hasSize(6);
+    assertThat(a.directory.confirm().count()).isEqualTo(5);
+    cluster.awaitEqual();
+    assertThat(b.tree()).isEmpty();
+    assertThat(kept(false)).hasSize(10);
+  }
+
+  @Test
+  void releasesTheBrakeWhenTheFilesReturn() throws Exception {
+    writeFiles(a, "d/sub", 150);
+    cluster.start();
+    a.shell("mv d ../away");
+    a.awaitState(State.HELD);
+    a.shell("mv ../away d");
+    cluster.awaitEqual();
+    assertThat(b.tree()).hasSize(152);
+    assertThat(kept(false)).isEmpty();
+  }
+
+  @Test
+  void holdsAMassReplacementByOlderFiles() throws Exception {
+    writeFiles(a, "d", 150);
+    cluster.start();
+    a.shell(
+        "mkdir ../old; for i in $(seq 0 149); do echo old > ../old/$i; done; touch -d 2001-01-01"
+            + " ../old/*; mv ../old/* d");
+    a.awaitState(State.HELD);
+    assertThat(b.read("d/0")).isEqualTo("d0");
+    a.directory.refill();
+    cluster.awaitEqual();
+    assertThat(a.read("d/0")).isEqualTo("d0");
+    assertThat(kept(true)).hasSize(150);
+  }
+
+  @Test
+  void stopsWhileTheMarkerIsMissing() throws Exception {
+    writeFiles(a, "d", 5);
+    cluster.start();
+    b.shell("cd ..; mv uploads unmounted; mkdir uploads");
+    b.awaitState(State.MARKER_MISSING);
+    a.write("meanwhile", "x");
+    until(() -> c.has("meanwhile"));
+    assertThat(b.root).isEmptyDirectory();
+    b.shell("cd ..; rmdir uploads; mv unmounted uploads");
+    cluster.awaitEqual();
+
+    b.shell("cd ..; mv uploads lost; mkdir uploads");
+    b.awaitState(State.MARKER_MISSING);
+    b.directory.refill();
+    cluster.awaitEqual();
+    assertThat(b.tree()).hasSize(7);
+    assertThat(kept(false)).isEmpty();
+  }
+
+  @Test
+  void aRestoredTreeDeletesAndRevertsNothing() throws Exception {
+    restoreBackupOf("uploads");
+  }
+
+  @Test
+  void aRestoredIndexDeletesAndRevertsNothing() throws Exception {
+    restoreBackupOf("data");
+  }
+
+  @Test
+  void aRestoredHostDeletesAndRevertsNothing() throws Exception {
+    restoreBackupOf("uploads data");
+  }
+
+  private void restoreBackupOf(String parts) throws Exception {
+    writeFiles(a, "d", 5);
+    writeFiles(a, "deleted", 2);
+    cluster.start();
+    b.stop();
+    b.shell("cd ..; mkdir backup; cp -a " + parts + " backup");
+    b.start();
+    b.shell("rm -r deleted; echo edited > d/1; echo new > d/new");
+    cluster.awaitEqual();
+    Map<String, String> before = a.tree();
+    assertThat(before).containsKey("d/new").doesNotContainKey("deleted/");
+    b.stop();
+    b.shell("cd ..; rm -r " + parts + "; cp -a backup/* .");
+    b.start();
+    cluster.awaitEqual();
+    assertThat(b.tree()).isEqualTo(before);
+  }
+
+  @Test
+  void aDamagedIndexIsRebuiltWithItsKeptFiles() throws Exception {
+    writeFiles(a, "d", 5);
+    cluster.start();
+    a.shell("rm d/0");
+    cluster.awaitEqual();
+    b.stop();
+    Files.writeString(b.data.resolve("uploads.db"), "This is not a database. ".repeat(100));
+    b.shell("rm d/1; echo differs > d/2; echo unknown > unknown");
+    b.start();
+    cluster.awaitEqual();
+    assertThat(a.read("d/1")).isEqualTo("d1");
+    assertThat(a.read("unknown")).isEqualTo("unknown\n");
+    assertThat(Stream.concat(Stream.of(a.read("d/2")), kept(true).stream()))
+        .contains("d2", "differs\n");
+    assertThat(b.directory.listKept("d/0", false).files())
+        .extracting(KeptFile::member)
+        .containsExactlyInAnyOrder("b", "c");
+    assertThatThrownBy(b.directory::refill).isInstanceOf(RefusedException.class);
+  }
+
+  @Test
+  void aFullDiskPausesOnlyItsOwnMember() throws Exception {
+    cluster.start();
+    b.stop();
+    cluster.minFreePercent = 100;
+    b.start();
+    b.awaitState(State.FULL);
+    a.write("from-a", "1");
+    b.write("from-b", "2");
+    until(() -> c.has("from-a") && c.has("from-b") && b.status().failed() == 1);
+    assertThat(b.has("from-a")).isFalse();
+    b.stop();
+    cluster.minFreePercent = 0;
+    b.start();
+    cluster.awaitEqual();
+  }
+
+  @Test
+  void excludingFilesDeletesNothingAndIncludingThemFetchesThem() throws Exception {
+    writeFiles(a, "cache", 3);
+    cluster.start();
+    b.stop();
+    cluster.exclude = List.of("cache");
+    b.start();
+    b.shell("rm -r cache; echo x > later");
+    until(() -> a.has("later"));
+    b.stop();
+    cluster.exclude = List.of();
+    b.start();
+    cluster.awaitEqual();
+    assertThat(b.read("cache/2")).isEqualTo("cache2");
+  }
+}
