@@ -160,7 +160,7 @@ public final class DirectoriesCommand extends BaseCommand {
         "  ssyncdctl directories restore uploads . --since 2h   undo recent deletions",
         "  ssyncdctl directories restore uploads                revert held changes",
         "",
-        "Exit codes: 0 success; 1 no kept file matches; 65 refused; 75 incomplete."
+        "Exit codes: 0 success; 65 refused, or no kept file matches; 75 incomplete."
       })
   static final class Restore extends BaseCommand {
     @Parameters(index = "0", paramLabel = "NAME", description = "The shared directory's name.")

@@ -40,7 +40,7 @@ final class DirectoryHandlers {
         "directories-conflicts", handler((name, request) -> list(name, request, true), complete),
         "directories-trash", handler((name, request) -> list(name, request, false), complete),
         "directories-dismiss", handler(this::dismiss, complete),
-        "directories-restore", handler(this::restore, DirectoryHandlers::exitCodeOfRestore),
+        "directories-restore", handler(this::restore, complete),
         "directories-refill", handler(this::refill, complete),
         "directories-confirm", handler(this::confirm, complete),
         "directories-verify", handler(this::verify, DirectoryHandlers::exitCodeOfVerify));
@@ -135,12 +135,6 @@ final class DirectoryHandlers {
 
   private static int exitCodeOfProblems(ObjectNode result) {
     return result.path("problems").isEmpty() ? ExitCode.OK : ExitCode.TRY_AGAIN;
-  }
-
-  private static int exitCodeOfRestore(ObjectNode result) {
-    return result.path("count").asLong() == 0 && result.path("problems").isEmpty()
-        ? ExitCode.NOT_FOUND
-        : exitCodeOfProblems(result);
   }
 
   private static int exitCodeOfVerify(ObjectNode result) {

@@ -38,7 +38,6 @@ class DirectoryCommandsTest {
   private List<DirectoryStatus> statuses = List.of(status("up", State.CURRENT, 0));
   private List<Directories.Difference> differences = List.of();
   private List<String> problems = List.of();
-  private long count = 2;
   private CompletableFuture<String> refusal = CompletableFuture.completedFuture("");
 
   private static DirectoryStatus status(String name, State state, int failed) {
@@ -161,8 +160,6 @@ class DirectoryCommandsTest {
 
   @Test
   void incompleteResultsNeverExitWithZero() throws Exception {
-    count = 0;
-    assertThat(send("restore", "{'path': 'a'}").exit).isEqualTo(ExitCode.NOT_FOUND);
     assertThat(send("verify", "{}").exit).isEqualTo(ExitCode.OK);
     problems = List.of("c did not respond.");
     for (String verb : List.of("restore", "trash", "dismiss", "verify")) {
@@ -227,7 +224,7 @@ class DirectoryCommandsTest {
       if (!refusal.join().isEmpty()) {
         throw new RefusedException(refusal.join());
       }
-      return new Result(count, problems);
+      return new Result(2, problems);
     }
 
     @Override
