@@ -7,7 +7,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Measures a shared directory on three members, beside Syncthing and lsyncd. The products run one
@@ -101,9 +100,9 @@ final class DirectoryBenchmark {
       DirectoryMeter meter = new DirectoryMeter(name, product, trees, results);
       meter.start(firstCopy);
       meter.warmUp();
-      DirectoryMeter.IdlePeriod idle = meter.beginIdlePeriod();
-      TimeUnit.SECONDS.sleep(Integer.getInteger("ssyncd.bench.seconds", 10));
-      meter.measureChanges(idle.finish());
+      // Only a JVM has an idle load that takes long to measure.
+      meter.measureChangesAndIdleLoad(
+          Integer.getInteger("ssyncd.bench.seconds", name.equals("ssyncd") ? 10 : 3));
       meter.measureMemory();
       meter.measureRestart(0);
     }
@@ -128,12 +127,8 @@ final class DirectoryBenchmark {
       empty.warmUp();
       full.start(firstCopy);
       full.warmUp();
-      DirectoryMeter.IdlePeriod emptyIdle = empty.beginIdlePeriod();
-      DirectoryMeter.IdlePeriod fullIdle = full.beginIdlePeriod();
       // A minute includes one of the JVM's periodic garbage collections.
-      TimeUnit.SECONDS.sleep(Integer.getInteger("ssyncd.bench.seconds", 60));
-      double unused = emptyIdle.finish();
-      full.measureChanges(fullIdle.finish());
+      full.measureChangesAndIdleLoad(Integer.getInteger("ssyncd.bench.seconds", 60), empty);
       empty.measureMemory();
       full.measureMemory();
       for (int member = 0; member < product.writers(); member++) {

@@ -21,6 +21,7 @@ final class DirectoryMeter {
 
   private static final Duration TIMEOUT = Duration.ofHours(2);
   private static final int CHANGES = 21;
+  private static final int IDLE_BEFORE_SECONDS = 10;
 
   /** Keeps changes out of one batch. The pause grows, so that they hit all phases of a timer. */
   private static final int MIN_PAUSE_MS = 250;
@@ -28,7 +29,7 @@ final class DirectoryMeter {
   private static final int PAUSE_STEP_MS = 25;
 
   /** A product has finished when all its processes use less than this share of one core. */
-  private static final double QUIET_CORES = 0.15;
+  private static final double QUIET_CORES = 0.25;
 
   private static final int QUIET_SECONDS = 2;
 
@@ -91,9 +92,9 @@ final class DirectoryMeter {
         "the end of all work",
         0,
         () -> {
-          double before = totalCpuSeconds();
+          Period period = new Period();
           TimeUnit.SECONDS.sleep(QUIET_SECONDS);
-          return totalCpuSeconds() - before < QUIET_CORES * QUIET_SECONDS && !product.isBusy();
+          return period.totalCores() < QUIET_CORES && !product.isBusy();
         });
   }
 
@@ -105,50 +106,67 @@ final class DirectoryMeter {
     awaitQuiet();
   }
 
-  /** The members' CPU times at the start of a period without changes. */
-  final class IdlePeriod {
-    private final double[] before = cpuSeconds();
-    private final long start = System.nanoTime();
-
-    IdlePeriod() throws IOException {}
-
-    /** Records {@code idleCpuPercentN}, and returns the cores that all members used together. */
-    double finish() throws IOException {
-      double[] after = cpuSeconds();
-      double seconds = LatencyBenchmark.secondsSince(start);
-      double sum = 0;
-      for (int member = 0; member < after.length; member++) {
-        double cores = (after[member] - before[member]) / seconds;
-        add("idleCpuPercent" + (member + 1), cores * 100);
-        sum += cores;
-      }
-      return sum;
-    }
-  }
-
-  IdlePeriod beginIdlePeriod() throws IOException {
-    return new IdlePeriod();
-  }
-
   /**
    * Lets the writers take turns at creating a file in a random directory. {@code visibleP50Ms} and
-   * {@code visibleMaxMs} last until both other members have it. {@code changeCpuS} is the CPU time
-   * for one file above the idle load, summed over the members.
+   * {@code visibleMaxMs} last until both other members have it. Then records {@code
+   * idleCpuPercentN} for this product and for the others, which run at the same time.
+   *
+   * <p>{@code changeCpuS} is the CPU time for one file above the idle load, summed over the
+   * members. A young JVM's idle load falls, so it is measured before and after the changes. {@code
+   * changeCpuS} subtracts the lower load, and {@code changeCpuAtLeastS} the higher one.
    */
-  void measureChanges(double idleCores) throws IOException, InterruptedException {
+  void measureChangesAndIdleLoad(int idleSeconds, DirectoryMeter... others)
+      throws IOException, InterruptedException {
+    Period before = new Period();
+    TimeUnit.SECONDS.sleep(Math.min(idleSeconds, IDLE_BEFORE_SECONDS));
+    double idleBefore = before.totalCores();
+
     long[] delays = new long[CHANGES];
-    double before = totalCpuSeconds();
-    long start = System.nanoTime();
+    Period changes = new Period();
     for (int i = 0; i < CHANGES; i++) {
       NewFile file = new NewFile(i % product.writers());
       delays[i] = awaitArrival(List.of(file))[0] - file.writtenNanos;
       Thread.sleep(MIN_PAUSE_MS + (long) i * PAUSE_STEP_MS);
     }
     TimeUnit.SECONDS.sleep(QUIET_SECONDS);
-    double used = totalCpuSeconds() - before - idleCores * LatencyBenchmark.secondsSince(start);
+    double busy = changes.totalCores();
+    double secondsPerChange = LatencyBenchmark.secondsSince(changes.start) / CHANGES;
     add("visibleP50Ms", new LatencySamples(delays).percentileMs(50));
     add("visibleMaxMs", new LatencySamples(delays).percentileMs(100));
-    add("changeCpuS", used / CHANGES);
+
+    Period after = new Period();
+    List<Period> idle = new ArrayList<>(List.of(after));
+    for (DirectoryMeter other : others) {
+      idle.add(other.new Period());
+    }
+    TimeUnit.SECONDS.sleep(idleSeconds);
+    double idleAfter = after.totalCores();
+    for (Period period : idle) {
+      period.recordAsIdle();
+    }
+    add("changeCpuS", (busy - Math.min(idleBefore, idleAfter)) * secondsPerChange);
+    add("changeCpuAtLeastS", (busy - Math.max(idleBefore, idleAfter)) * secondsPerChange);
+  }
+
+  /** Measures the members' load, in cores, since its creation. */
+  private final class Period {
+    private final double[] before = cpuSeconds();
+    private final long start = System.nanoTime();
+
+    Period() throws IOException {}
+
+    double totalCores() throws IOException {
+      double used = totalCpuSeconds() - Arrays.stream(before).sum();
+      return used / LatencyBenchmark.secondsSince(start);
+    }
+
+    void recordAsIdle() throws IOException {
+      double[] after = cpuSeconds();
+      double seconds = LatencyBenchmark.secondsSince(start);
+      for (int member = 0; member < after.length; member++) {
+        add("idleCpuPercent" + (member + 1), (after[member] - before[member]) / seconds * 100);
+      }
+    }
   }
 
   /** Records {@code residentMibN} and {@code peakResidentMibN}, without child processes. */

@@ -28,7 +28,8 @@ final class SsyncdCluster implements MeasuredCluster {
   /** Settings that replace the defaults, separated by semicolons. */
   static final String SETTINGS = System.getProperty("ssyncd.bench.settings", "");
 
-  private static final int METRICS_PORT = Host.PORT + 1;
+  /** The port after the Raft port is the default {@code data.port}. */
+  private static final int METRICS_PORT = Host.PORT + 2;
 
   /** Holds keepalived's track files in memory, as {@code /run} does in the shipped examples. */
   private final Path runDirectory = Files.createTempDirectory(Path.of("/dev/shm"), "ssyncd-bench");

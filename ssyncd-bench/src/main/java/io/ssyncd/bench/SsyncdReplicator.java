@@ -19,7 +19,8 @@ import java.util.stream.Stream;
 
 /**
  * Three daemons with TLS, one shared directory and the default settings. A member is ready when it
- * sends {@code READY=1}, as it does to systemd.
+ * sends {@code READY=1}, as it does to systemd. Later notifications are not read, so the daemon may
+ * log once that it cannot send them.
  */
 final class SsyncdReplicator implements DirectoryReplicator {
   private final DaemonCluster cluster;
