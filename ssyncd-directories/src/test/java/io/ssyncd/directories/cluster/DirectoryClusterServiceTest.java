@@ -101,6 +101,7 @@ class DirectoryClusterServiceTest {
                 .anyMatch(fault -> fault.text().startsWith("w reports directory-marker-missing")));
 
     List.of("b", "c", "w").forEach(this::stop);
+    eventually(() -> assertThat(nodes.get("a").status().leader()).isNotEqualTo("a"));
     Files.move(root.resolve("unmounted"), tree("w").resolve(".ssyncd"));
     start("w", /* withService= */ true);
     writeAndAwait("w", "a", "third");
