@@ -180,8 +180,9 @@ final class DirectoryMeter {
 
   /**
    * Restarts one writer. {@code restartS} lasts from the start of its process until a file that was
-   * written there during the stop has reached both other members. {@code restartCpuS} is the new
-   * process's CPU time until all members are quiet, and so includes a full scan.
+   * written there during the stop has reached both other members, but at least until it is ready.
+   * {@code restartCpuS} is the new process's CPU time until all members are quiet, and so includes
+   * a full scan.
    *
    * <p>{@code readyS} lasts until the member is ready. The other products count as ready at once.
    * The fields {@code afterReady.*} last from then until a file has reached all members. {@code
