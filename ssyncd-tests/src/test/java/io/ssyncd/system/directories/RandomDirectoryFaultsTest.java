@@ -1,0 +1,317 @@
+package io.ssyncd.system.directories;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.ControlSocketClient;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.LocalTime;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Users edit a shared directory on three members at once, while daemons are killed with SIGKILL.
+ * After each round, all trees must equal a reference tree that received the same edits. {@link
+ * ContestedFiles} judges the paths that several users edited.
+ *
+ * <p>{@code -Dssyncd.rounds} and {@code -Dssyncd.seed} select the run. A seed repeats the edits and
+ * the faults, but not the timing of the daemons. The directory has default settings, except that
+ * big files are smaller and settle sooner, and that the deletion brake is off.
+ */
+@Tag("share-24")
+@ExtendWith(ShowsLogsOnFailure.class)
+class RandomDirectoryFaultsTest {
+  private static final Logger log = LoggerFactory.getLogger(RandomDirectoryFaultsTest.class);
+  private static final long SEED = Long.getLong("ssyncd.seed", System.nanoTime());
+  private static final int ROUNDS = Integer.getInteger("ssyncd.rounds", 6);
+  private static final List<String> MEMBERS = List.of("lb1", "lb2", "lb3");
+  private static final int MIB = 1 << 20;
+
+  /**
+   * A kill that waits for its moment happens anyway after this time, because the sender may be
+   * dead.
+   */
+  private static final Duration MOMENT_TIMEOUT = Duration.ofSeconds(2);
+
+  private enum Moment {
+    ANY,
+    /** The victim has staged an entry. */
+    TRANSFER,
+    /** The first file of another user's batch has appeared in the victim's tree. */
+    INSTALLATION,
+    /** The victim has received a part of a big file. */
+    BIG_TRANSFER
+  }
+
+  @TempDir Path dir;
+  private DaemonCluster cluster;
+  private Path reference;
+  private final Random random = new Random(SEED);
+  private final List<RandomUploader> users = new ArrayList<>();
+  private final ContestedFiles contested = new ContestedFiles();
+  private final PartialFileDetector detector = new PartialFileDetector();
+  private final ScheduledExecutorService threads = Executors.newScheduledThreadPool(7);
+  private final List<String> history = new CopyOnWriteArrayList<>();
+  private final Map<String, Long> counts = new ConcurrentSkipListMap<>();
+
+  @BeforeEach
+  void startCluster() throws IOException {
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "changing owners needs root");
+    reference = Files.createDirectory(dir.resolve("reference"));
+    ClusterSpec spec = ClusterSpec.inDirectory(dir).enableTls().addConfigLine("data.port = 7778");
+    for (String member : MEMBERS) {
+      spec.addMemberConfigLine(
+          member,
+          """
+          directories.sets.uploads {
+            path = "%s", big-file = 4 MiB, big-settle = 1 s, max-delete = 100 %%
+          }\
+          """
+              .formatted(Files.createDirectory(root(member))));
+      long firstId = (users.size() + 1) * 1_000_000L;
+      users.add(
+          new RandomUploader(
+              member,
+              root(member),
+              reference,
+              dir.resolve("deleted"),
+              contested,
+              detector,
+              this::logEvent,
+              random.nextLong(),
+              firstId));
+    }
+    cluster = spec.build().start();
+  }
+
+  @AfterEach
+  void stop() throws InterruptedException {
+    threads.shutdownNow();
+    boolean ended = threads.awaitTermination(1, TimeUnit.MINUTES);
+    if (cluster != null) {
+      cluster.close();
+    }
+    assertThat(ended).as("the users and killers have ended").isTrue();
+  }
+
+  @Test
+  // The overall timeout is generous because each wait in this test has its own timeout.
+  @Timeout(value = 1, unit = TimeUnit.DAYS)
+  void killedDaemonsLoseNothingAndShowNoPartialFile() throws Exception {
+    log.info("Seed {}", SEED);
+    Future<?> reader =
+        threads.scheduleWithFixedDelay(
+            () -> MEMBERS.forEach(member -> detector.scan(root(member))),
+            0,
+            50,
+            TimeUnit.MILLISECONDS);
+    awaitCorrectTrees();
+    long start = System.nanoTime();
+    for (int round = 1; round <= ROUNDS; round++) {
+      history.clear();
+      try {
+        editAndKill(round);
+        awaitCorrectTrees();
+        assertThat(reader).as("the reader").isNotDone();
+        assertThat(detector.partialFiles()).as("partial files that a reader saw").isEmpty();
+      } catch (AssertionError | Exception e) {
+        throw new AssertionError(
+            "Round %d of seed %d failed: %s%n%s"
+                .formatted(round, SEED, e, String.join("\n", history)),
+            e);
+      }
+      if (round % 10 == 0 || round == ROUNDS) {
+        long seconds = Duration.ofNanos(System.nanoTime() - start).toSeconds();
+        counts.put("reads", detector.reads());
+        log.info("Seed {}, {} rounds in {} s: {}", SEED, round, seconds, counts);
+      }
+    }
+    cluster.member(MEMBERS.get(0)).runCtl("directories", "verify").assertSuccess();
+  }
+
+  private void editAndKill(int round) throws Exception {
+    // The areas rotate, so that each user edits what the others have written.
+    int shift = random.nextInt(MEMBERS.size());
+    boolean big = random.nextInt(3) == 0;
+    int largeSize = big ? random.nextInt(6 * MIB, 16 * MIB) : random.nextInt(MIB / 2, 3 * MIB);
+    String inbox = "inbox/" + round;
+    List<Callable<Void>> tasks = new ArrayList<>();
+    for (int i = 0; i < users.size(); i++) {
+      RandomUploader user = users.get(i);
+      int area = (i + shift) % MEMBERS.size();
+      tasks.add(
+          () -> {
+            if (area == 0) {
+              user.write(big ? "big" : "medium", largeSize, false);
+            } else if (area == 1 && round > 1) {
+              user.delete("inbox/" + (round - 1));
+            }
+            user.editAtRandom("area" + area, inbox);
+            return null;
+          });
+    }
+    List<TestClusterMember> victims = new ArrayList<>(cluster.members());
+    Collections.shuffle(victims, random);
+    int kills = List.of(1, 1, 1, 1, 1, 2, 2, 3).get(random.nextInt(8));
+    victims.subList(kills, victims.size()).clear();
+    String bigSender = MEMBERS.get(Math.floorMod(-shift, MEMBERS.size()));
+    boolean receivesBig = big && !victims.contains(cluster.member(bigSender));
+    for (TestClusterMember victim : victims) {
+      Moment moment = receivesBig ? Moment.BIG_TRANSFER : Moment.values()[random.nextInt(3)];
+      int delayMillis = moment == Moment.ANY ? random.nextInt(1200) : 0;
+      int downMillis = random.nextInt(400);
+      tasks.add(
+          () -> {
+            Thread.sleep(delayMillis);
+            kill(victim, moment, inbox);
+            Thread.sleep(downMillis);
+            logEvent(victim.name() + " starts");
+            victim.start();
+            return null;
+          });
+    }
+    for (Future<Void> task : threads.invokeAll(tasks)) {
+      task.get();
+    }
+  }
+
+  private void kill(TestClusterMember victim, Moment moment, String inbox)
+      throws InterruptedException {
+    Path staging = root(victim.name()).resolve(".ssyncd/staging");
+    Path received = root(victim.name()).resolve(inbox);
+    BooleanSupplier hasCome =
+        switch (moment) {
+          case ANY -> () -> true;
+          case TRANSFER -> () -> !names(staging).isEmpty();
+          case INSTALLATION ->
+              () -> names(received).stream().anyMatch(name -> !name.startsWith(victim.name()));
+          case BIG_TRANSFER ->
+              () ->
+                  names(staging).stream()
+                      .anyMatch(name -> staging.resolve(name).toFile().length() > MIB);
+        };
+    Duration timeout = MOMENT_TIMEOUT.multipliedBy(moment == Moment.BIG_TRANSFER ? 3 : 1);
+    long deadline = System.nanoTime() + timeout.toNanos();
+    boolean came = hasCome.getAsBoolean();
+    while (!came && System.nanoTime() - deadline < 0) {
+      Thread.sleep(1);
+      came = hasCome.getAsBoolean();
+    }
+    victim.kill();
+    int staged = names(staging).size();
+    logEvent(victim.name() + " was killed with " + staged + " staged entries, aiming at " + moment);
+    count("kills at " + (came ? moment : Moment.ANY), 1);
+    count("kills that left staged entries", staged > 0 ? 1 : 0);
+  }
+
+  /** Retries the checks until they hold. A starting daemon causes an {@link IOException}. */
+  private void awaitCorrectTrees() throws Exception {
+    long deadline = System.nanoTime() + DaemonCluster.TIMEOUT.toNanos();
+    while (true) {
+      try {
+        assertIdleAndHealthy();
+        assertTreesAreEqual();
+        assertIdleAndHealthy();
+        List<Path> roots = MEMBERS.stream().map(this::root).toList();
+        count("conflict copies", contested.checkAndReset(roots));
+        return;
+      } catch (AssertionError | IOException e) {
+        if (System.nanoTime() - deadline > 0) {
+          throw e;
+        }
+      }
+      Thread.sleep(100);
+    }
+  }
+
+  /** Changes that are still in transit would conflict with the edits of the next round. */
+  private void assertIdleAndHealthy() throws IOException {
+    for (TestClusterMember member : cluster.members()) {
+      JsonNode set = assertSucceeds(member, "directories-status").path("sets").path(0);
+      assertThat(set.path("scanning").asBoolean() || set.path("unpublished").asLong() > 0)
+          .as("%s has local changes: %s", member.name(), set)
+          .isFalse();
+      assertThat(set.findValuesAsText("toFetch"))
+          .as("%s: %s", member.name(), set)
+          .containsOnly("0");
+    }
+    for (TestClusterMember member : cluster.members()) {
+      assertSucceeds(member, "status");
+    }
+  }
+
+  private static JsonNode assertSucceeds(TestClusterMember member, String verb) throws IOException {
+    ControlSocketClient.Reply reply = member.sendRequest(ControlSocketClient.newRequest(verb));
+    assertThat(reply.exitCode()).as("%s on %s: %s", verb, member.name(), reply).isZero();
+    return reply.result();
+  }
+
+  private void assertTreesAreEqual() throws IOException {
+    Map<String, String> expected = UploadFiles.describe(reference);
+    for (String member : MEMBERS) {
+      Map<String, String> actual = UploadFiles.describe(root(member));
+      if (member.equals(MEMBERS.get(0))) {
+        actual.keySet().stream()
+            .filter(path -> path.startsWith(ContestedFiles.DIRECTORY))
+            .forEach(path -> expected.put(path, actual.get(path)));
+      }
+      Set<String> paths = new TreeSet<>(expected.keySet());
+      paths.addAll(actual.keySet());
+      assertThat(
+              paths.stream()
+                  .filter(path -> !Objects.equals(actual.get(path), expected.get(path)))
+                  .map(path -> path + " is " + actual.get(path) + ", not " + expected.get(path)))
+          .as("the wrong entries of %s", member)
+          .isEmpty();
+    }
+  }
+
+  private Path root(String member) {
+    return dir.resolve("uploads-" + member);
+  }
+
+  private static List<String> names(Path directory) {
+    String[] names = directory.toFile().list();
+    return names == null ? List.of() : List.of(names);
+  }
+
+  private void logEvent(String event) {
+    history.add(LocalTime.now() + " " + event);
+  }
+
+  private void count(String name, long amount) {
+    counts.merge(name, amount, Long::sum);
+  }
+}
