@@ -286,7 +286,7 @@ final class SimulatedHistory {
 
   /** The clock is coarse, so that modification times are often equal. */
   private long now() {
-    return clock++ / 4 + random.nextInt(-clockSkew, clockSkew + 1);
+    return clock++ / 4L + random.nextInt(-clockSkew, clockSkew + 1);
   }
 
   private long newWriterId() {
