@@ -192,8 +192,6 @@ record DirectoryHealth(String self, DirectoryConfig config, List<Member> others)
               DIRECTORY_ENTRIES_FAILED,
               count(status.failed(), "path")
                   + " cannot be replicated"
-                  + example(
-                      status.failures().stream().map(f -> f.path() + ": " + f.reason()).toList())
                   + ". All other paths are replicated. Fix or exclude the paths in "
                   + command("status")
                   + "."));
@@ -227,7 +225,6 @@ record DirectoryHealth(String self, DirectoryConfig config, List<Member> others)
               DIRECTORY_OPEN_FILES,
               "replication has long been waiting for the writer of "
                   + count(status.open(), "file")
-                  + example(status.openExamples())
                   + ". See "
                   + command("status")
                   + ". For logs, set exclude or copy-open-after."));
@@ -278,9 +275,5 @@ record DirectoryHealth(String self, DirectoryConfig config, List<Member> others)
 
   private static String count(long number, String noun) {
     return number + " " + noun + (number == 1 ? "" : "s");
-  }
-
-  private static String example(List<String> examples) {
-    return examples.isEmpty() ? "" : " (such as " + examples.get(0) + ")";
   }
 }

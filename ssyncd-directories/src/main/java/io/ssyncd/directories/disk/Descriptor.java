@@ -84,6 +84,24 @@ public final class Descriptor implements AutoCloseable {
     return new Descriptor((int) check(LIBC.openat(fd, cString(name), WRITE, 0600), "create"));
   }
 
+  /**
+   * Like {@link #openOrCreate}, but refuses a file that a hard link may share with another place.
+   */
+  public Descriptor openOrCreateUnshared(String name) throws IOException {
+    Descriptor file = openOrCreate(name);
+    try {
+      EntryStat stat = file.stat();
+      if (!stat.isFile() || stat.links() != 1) {
+        throw new IOException(
+            "a file in " + RawPaths.METADATA + " is not a regular file with one link");
+      }
+      return file;
+    } catch (IOException e) {
+      file.close();
+      throw e;
+    }
+  }
+
   /** Opens a directory, and creates it with mode 0700 if it is absent. */
   public Descriptor openOrCreateDirectory(String name) throws IOException {
     Descriptor directory = openDirectory(name);

@@ -28,7 +28,7 @@ public record Marker(long writer, long generation) {
         return null;
       }
       byte[] text = new byte[64];
-      int length = file.read(text, text.length, 0);
+      int length = !file.stat().isFile() ? 0 : file.read(text, text.length, 0);
       Matcher fields = FORMAT.matcher(new String(text, 0, length, StandardCharsets.ISO_8859_1));
       return fields.lookingAt()
           ? new Marker(

@@ -87,11 +87,12 @@ public final class Staging {
    * Stages a kept file by renaming it, so that a renamed file is never copied.
    *
    * @param kept what the kept file must still be
+   * @param name the staged name
    * @return null if the kept file is gone, has changed, or has another hard link
    */
-  public @Nullable Staged take(Descriptor from, String keptName, Content kept, Content content)
+  public @Nullable Staged take(
+      Descriptor from, String keptName, Content kept, String name, Content content)
       throws IOException {
-    String name = temporaryName();
     try (Descriptor file = from.open(keptName)) {
       EntryStat stat = file == null ? null : file.stat();
       if (file == null
@@ -137,13 +138,17 @@ public final class Staging {
   /** Returns how many bytes of a resumable file have arrived. */
   public long receivedBytes(String name, Content content) throws IOException {
     EntryStat stat = directory().stat(name);
-    return stat == null ? 0 : Math.min(stat.size(), content.size());
+    if (stat != null && (!stat.isFile() || stat.links() != 1 || stat.size() > content.size())) {
+      discard(name);
+      return 0;
+    }
+    return stat == null ? 0 : stat.size();
   }
 
   /** Starts to write a file. Only one file of a staging area may be in progress. */
   public Upload begin(String name, Content content) throws IOException {
     digest.reset();
-    return new Upload(name, directory().openOrCreate(name), content);
+    return new Upload(name, directory().openOrCreateUnshared(name), content);
   }
 
   /** Removes a staged entry, if it exists. */

@@ -126,6 +126,7 @@ public final class Tree implements AutoCloseable {
     directory =
         privateDirectory(RawPaths.parent(below)).openOrCreateDirectory(RawPaths.name(below));
     privateDirectories.put(below, directory);
+    makePrivate(directory);
     return directory;
   }
 
@@ -136,14 +137,21 @@ public final class Tree implements AutoCloseable {
       metadata = root.openDirectory(RawPaths.METADATA);
       if (metadata != null) {
         privateDirectories.put("", metadata);
-        EntryStat stat = metadata.stat();
-        // A recursive chown or chmod of the tree must not expose the kept files to the web server.
-        if (stat.uid() != NativeFiles.effectiveUid() || (stat.permissions() & 0777) != 0700) {
-          PosixAcls.restrictDirectoryToDaemonUser(metadata.pinnedPath(), "");
-        }
+        makePrivate(metadata);
       }
     }
     return metadata;
+  }
+
+  /**
+   * A recursive chown or chmod of the tree must not expose the kept files to the web server. Every
+   * level is checked, because the tree's owner can put a directory of its own in place.
+   */
+  private static void makePrivate(Descriptor directory) throws IOException {
+    EntryStat stat = directory.stat();
+    if (stat.uid() != NativeFiles.effectiveUid() || (stat.permissions() & 0777) != 0700) {
+      PosixAcls.restrictDirectoryToDaemonUser(directory.pinnedPath(), "");
+    }
   }
 
   /** Creates {@code .ssyncd} if necessary, and removes the ACLs that staged files would inherit. */

@@ -48,9 +48,22 @@ public final class Watcher implements AutoCloseable {
   private static final short POLLIN = 1;
   private static final int UNWATCHED = -1;
 
+  /**
+   * Limits the memory for paths, which uploaders choose. It suffices for about 500,000 directories.
+   */
+  private static final int MAX_BYTES = 96 << 20;
+
+  private static final int BYTES_PER_DIRECTORY = 150;
+
   private final byte[] events = new byte[64 * 1024];
   private final Map<Integer, String> paths = new HashMap<>();
   private final NavigableMap<String, Integer> watches = new TreeMap<>();
+  private long bytes;
+
+  /** The directories that did not fit, during the last full scan and since. */
+  private int refusedInLastScan;
+
+  private int refused;
   private int fd =
       LIBC.inotify_init1(OpenFlags.O_CLOEXEC.intValue() | OpenFlags.O_NONBLOCK.intValue());
 
@@ -76,31 +89,61 @@ public final class Watcher implements AutoCloseable {
 
   /** Watches a directory, or records it as unwatched. Call this before reading its entries. */
   public synchronized void watch(String path, Descriptor directory) {
+    if (bytes > MAX_BYTES && !watches.containsKey(path)) {
+      refused++;
+      return;
+    }
     int watch =
         Math.max(
             UNWATCHED,
             LIBC.inotify_add_watch(
                 fd, Descriptor.cString(directory.pinnedPath().toString()), MASK));
     Integer replaced = watches.put(path, watch);
-    if (replaced != null && replaced != watch) {
+    if (replaced == null) {
+      bytes += cost(path);
+    } else if (replaced != watch) {
       release(replaced);
     }
     // The kernel returns the same watch for a directory that was renamed.
     String formerPath = watch == UNWATCHED ? null : paths.put(watch, path);
     if (formerPath != null && !formerPath.equals(path)) {
-      watches.remove(formerPath);
+      remove(formerPath);
     }
   }
 
   /** Forgets a directory that has left its path, and the directories below it. */
   public synchronized void forget(String path) {
-    Integer own = watches.remove(path);
+    Integer own = remove(path);
     if (own != null) {
       release(own);
     }
     Map<String, Integer> below = watches.subMap(path + "/", path + "0");
     below.values().forEach(this::release);
+    below.keySet().forEach(each -> bytes -= cost(each));
     below.clear();
+  }
+
+  private @Nullable Integer remove(String path) {
+    Integer watch = watches.remove(path);
+    bytes -= watch == null ? 0 : cost(path);
+    return watch;
+  }
+
+  private static int cost(String path) {
+    return BYTES_PER_DIRECTORY + path.length();
+  }
+
+  /**
+   * Returns whether some directories are not even in {@link #unwatched}, so only a full scan covers
+   * them.
+   */
+  public synchronized boolean hasRefusedDirectories() {
+    return refused + refusedInLastScan > 0;
+  }
+
+  public synchronized void fullScanEnded() {
+    refusedInLastScan = refused;
+    refused = 0;
   }
 
   private void release(int watch) {
@@ -119,7 +162,7 @@ public final class Watcher implements AutoCloseable {
   }
 
   public synchronized int unwatchedCount() {
-    return watches.size() - paths.size();
+    return watches.size() - paths.size() + Math.max(refused, refusedInLastScan);
   }
 
   public synchronized List<String> unwatched() {
@@ -158,7 +201,7 @@ public final class Watcher implements AutoCloseable {
   private synchronized @Nullable String pathOf(int watch, boolean ended) {
     String path = ended ? paths.remove(watch) : paths.get(watch);
     if (ended && path != null) {
-      watches.remove(path);
+      remove(path);
     }
     return path;
   }

@@ -25,21 +25,21 @@ public final class DirectoryIndex implements AutoCloseable {
   private static final String SCHEMA =
       """
       CREATE TABLE entry(seq INTEGER PRIMARY KEY, parent BLOB, name BLOB, kind INT, hash INT,
-        fingerprint INT, time INT, version BLOB);
+        rename_key INT, fingerprint INT, time INT, version BLOB);
       CREATE UNIQUE INDEX entry_path ON entry(parent, name);
       CREATE INDEX entry_hash ON entry(hash) WHERE hash IS NOT NULL;
       CREATE INDEX entry_directory ON entry(seq) WHERE kind = 2;
       CREATE INDEX entry_tombstone ON entry(time) WHERE kind = 0;
-      CREATE TABLE held(parent BLOB, name BLOB, fingerprint INT, content BLOB, hash INT,
+      CREATE TABLE held(parent BLOB, name BLOB, fingerprint INT, content BLOB, rename_key INT,
         counts INT, wait INT, since INT, PRIMARY KEY(parent, name)) WITHOUT ROWID;
-      CREATE INDEX held_hash ON held(hash) WHERE hash IS NOT NULL;
+      CREATE INDEX held_rename ON held(rename_key) WHERE rename_key IS NOT NULL;
       CREATE TABLE pending(path BLOB, peer BLOB, seq INT, version BLOB, big INT, since INT, due INT,
         attempts INT, error BLOB, PRIMARY KEY(path, peer));
       CREATE INDEX pending_due ON pending(peer, big, due);
-      CREATE TABLE kept(id INTEGER PRIMARY KEY, path BLOB, reason INT, time INT, hash INT, size INT,
-        content BLOB);
+      CREATE TABLE kept(id INTEGER PRIMARY KEY, path BLOB, reason INT, time INT, hash INT, content BLOB);
       CREATE INDEX kept_path ON kept(path);
       CREATE INDEX kept_hash ON kept(hash);
+      CREATE INDEX kept_conflict ON kept(id) WHERE reason = 0;
       CREATE INDEX kept_time ON kept(time) WHERE reason <> 0;
       CREATE TABLE intent(id INT, path BLOB, version BLOB, action INT, staged BLOB, identity INT,
         old BLOB, old_identity INT, reason INT, time INT);
@@ -61,6 +61,15 @@ public final class DirectoryIndex implements AutoCloseable {
     ENTRIES,
     FILES,
     BYTES,
+    CONFLICTS,
+    TRASH_FILES,
+    TRASH_BYTES,
+    /**
+     * 1 once rows have been dropped, so that the peers must also offer this member's own writes.
+     */
+    FORGOT,
+    /** 1 once every file that the first scan found has been hashed. */
+    INDEXED,
     /** When the index was created, in milliseconds since the epoch. */
     CREATED,
     /** When the first scan ended, in milliseconds since the epoch. */
@@ -115,7 +124,7 @@ public final class DirectoryIndex implements AutoCloseable {
     entries = new EntryTable(db, variables);
     held = new HeldTable(db);
     pending = new PendingTable(db);
-    kept = new KeptTable(db);
+    kept = new KeptTable(db, variables);
     intents = new IntentTable(db);
   }
 
@@ -170,6 +179,7 @@ public final class DirectoryIndex implements AutoCloseable {
   /** Makes this member read every peer's rows again. */
   public void resetCursors() {
     db.update("UPDATE peer SET cursor = 0");
+    set(Variable.FORGOT, 1);
   }
 
   /** Returns how far a peer has read this index, or null if it is not known as a reader. */

@@ -7,7 +7,10 @@ import io.ssyncd.directories.merge.Version;
 import java.io.IOException;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,8 +22,24 @@ public final class EntryTable {
   private static final String SELECT =
       "SELECT seq, parent, name, fingerprint, time, version FROM entry ";
 
+  private static final int CACHED_ROWS = 8192;
+
   private final Database db;
   private final Variables variables;
+
+  /**
+   * The rows of recently used paths, including absent ones. A new file is looked up several times
+   * in a row, and the JDBC driver's cost for each query exceeds SQLite's.
+   */
+  private final Map<String, Optional<Row>> recent =
+      new LinkedHashMap<>() {
+        private static final long serialVersionUID = 1;
+
+        @Override
+        protected boolean removeEldestEntry(Map.Entry<String, Optional<Row>> eldest) {
+          return size() > CACHED_ROWS;
+        }
+      };
 
   /**
    * @param fingerprint the fingerprint of the entry on disk when it held this version
@@ -50,11 +69,18 @@ public final class EntryTable {
   }
 
   public @Nullable Row get(String path) {
-    return db.find(
-        SELECT + "WHERE parent = ? AND name = ?",
-        EntryTable::read,
-        RawPaths.parent(path),
-        RawPaths.name(path));
+    Optional<Row> row = recent.get(path);
+    if (row == null) {
+      row =
+          Optional.ofNullable(
+              withSequence(
+                  db.number(
+                      "SELECT seq FROM entry WHERE parent = ? AND name = ?",
+                      RawPaths.parent(path),
+                      RawPaths.name(path))));
+      recent.put(path, row);
+    }
+    return row.orElse(null);
   }
 
   public List<Row> after(long sequence, int limit) {
@@ -62,8 +88,18 @@ public final class EntryTable {
         SELECT + "WHERE seq > ? ORDER BY seq LIMIT ?", EntryTable::read, sequence, limit);
   }
 
-  public @Nullable Row withSequence(long sequence) {
-    return db.find(SELECT + "WHERE seq = ?", EntryTable::read, sequence);
+  /**
+   * The driver reads the name of each column for every query, so a likely miss asks only for seq.
+   */
+  private @Nullable Row withSequence(long sequence) {
+    return sequence == 0 ? null : db.find(SELECT + "WHERE seq = ?", EntryTable::read, sequence);
+  }
+
+  public List<Row> withSequences(List<Long> sequences) {
+    return db.list(
+        SELECT + "WHERE seq IN (SELECT value FROM json_each(CAST(? AS TEXT)))",
+        EntryTable::read,
+        sequences.toString());
   }
 
   public long countAfter(long sequence) {
@@ -81,10 +117,10 @@ public final class EntryTable {
   /** Returns a file that has the same data, if there is one. */
   public @Nullable Row withData(Content content) {
     Row row =
-        db.find(
-            SELECT + "WHERE hash = ? ORDER BY seq DESC LIMIT 1",
-            EntryTable::read,
-            content.shortHash());
+        withSequence(
+            db.number(
+                "SELECT seq FROM entry WHERE hash = ? ORDER BY seq DESC LIMIT 1",
+                content.shortHash()));
     return row != null && row.version().content().hasSameData(content) ? row : null;
   }
 
@@ -120,13 +156,16 @@ public final class EntryTable {
     Content live = version.live();
     long now = System.currentTimeMillis();
     variables.set(Variable.CHANGED, now);
+    long sequence = variables.add(Variable.SEQUENCE, 1);
+    recent.put(path, Optional.of(new Row(sequence, path, fingerprint, now, version)));
     db.update(
-        "INSERT OR REPLACE INTO entry VALUES(?, ?, ?, ?, ?, ?, ?, ?)",
-        variables.add(Variable.SEQUENCE, 1),
+        "INSERT OR REPLACE INTO entry VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?)",
+        sequence,
         RawPaths.parent(path),
         RawPaths.name(path),
         live == null ? 0 : live.isDirectory() ? 2 : 1,
         live == null || live.isDirectory() ? null : live.shortHash(),
+        live == null || live.isDirectory() ? null : HeldTable.renameKey(live),
         fingerprint,
         now,
         version);
@@ -134,12 +173,14 @@ public final class EntryTable {
 
   /** Records that the entry on disk still holds the row's version. Peers are not told. */
   public void setFingerprint(Row row, long fingerprint) {
+    recent.remove(row.path());
     db.update("UPDATE entry SET fingerprint = ? WHERE seq = ?", fingerprint, row.sequence());
   }
 
   /** Removes a row without a tombstone, so that other members keep the entry. */
   public void forget(Row row) {
     count(row.version(), -1);
+    recent.remove(row.path());
     db.update("DELETE FROM entry WHERE seq = ?", row.sequence());
   }
 

@@ -13,13 +13,16 @@ import org.jspecify.annotations.Nullable;
  * files, and all changes on a receive-only member. Times are from the monotonic clock.
  */
 public final class HeldTable {
+  /** Selects all changes, whatever they wait for. */
+  public static final long ALL = Long.MAX_VALUE;
+
   private static final String SELECT =
-      "SELECT parent, name, fingerprint, content, counts, wait, since FROM held ";
+      "SELECT parent, name, fingerprint, content, counts FROM held ";
   private static final String BELOW = "(parent = ?1 OR (parent >= ?2 AND parent < ?3))";
   private static final String READY = "(wait = 0 OR (wait = 1 AND since < ?1))";
   private static final String HOLD_ENTRIES =
-      "INSERT OR IGNORE INTO held SELECT parent, name, 0, NULL, hash, kind = 1, ?4, ?5 FROM entry"
-          + " WHERE kind <> 0 AND ";
+      "INSERT OR IGNORE INTO held SELECT parent, name, 0, NULL, rename_key, kind = 1, ?4, ?5 FROM"
+          + " entry WHERE kind <> 0 AND ";
 
   private final Database db;
 
@@ -38,13 +41,7 @@ public final class HeldTable {
    * @param content what is on disk, or null if the entry is absent
    * @param counts whether the change counts towards {@code max-delete}
    */
-  public record Held(
-      String path,
-      long fingerprint,
-      @Nullable Content content,
-      boolean counts,
-      Wait waitsFor,
-      long since) {}
+  public record Held(String path, long fingerprint, @Nullable Content content, boolean counts) {}
 
   /**
    * The changes that may be published.
@@ -60,12 +57,7 @@ public final class HeldTable {
 
   private static Held read(ResultSet row) throws SQLException, IOException {
     return new Held(
-        Database.path(row, 1),
-        row.getLong(3),
-        Database.content(row, 4),
-        row.getBoolean(5),
-        Wait.values()[row.getInt(6)],
-        row.getLong(7));
+        Database.path(row, 1), row.getLong(3), Database.content(row, 4), row.getBoolean(5));
   }
 
   public boolean isEmpty() {
@@ -75,6 +67,11 @@ public final class HeldTable {
 
   public long count() {
     return db.number("SELECT count(*) FROM held");
+  }
+
+  /** Returns the number of changes that count towards {@code max-delete}. */
+  public long countDeletions() {
+    return db.number("SELECT sum(counts) FROM held");
   }
 
   public @Nullable Held get(String path) {
@@ -118,14 +115,19 @@ public final class HeldTable {
     db.update(HOLD_ENTRIES + BELOW, path, path + "/", path + "0", wait, now);
   }
 
-  /** Returns the paths of a few absent entries that may have had this data. */
-  public List<String> absentWithData(Content content) {
+  /** Returns the paths of a few absent entries that may have been renamed to this content. */
+  public List<String> renameSources(Content content) {
     return !mayHaveRows
         ? List.of()
         : db.list(
-            "SELECT parent, name FROM held WHERE hash = ? LIMIT 4",
+            "SELECT parent, name FROM held WHERE rename_key = ? LIMIT 4",
             row -> Database.path(row, 1),
-            content.shortHash());
+            renameKey(content));
+  }
+
+  /** A rename keeps the modification time, which tells it from a new upload of the same data. */
+  static long renameKey(Content content) {
+    return content.shortHash() + content.modifiedNanos();
   }
 
   public void remove(String path) {
@@ -165,17 +167,20 @@ public final class HeldTable {
   /**
    * Returns a page of changes, in which the entries of a directory precede the directory.
    *
+   * @param inspectedUntil as for {@link #countReady}, or {@link #ALL}
    * @param after the last path of the previous page, or null for the first page
    */
-  public List<Held> page(@Nullable String after, int limit) {
-    String order = " ORDER BY parent DESC, name DESC LIMIT ?";
+  public List<Held> page(long inspectedUntil, @Nullable String after, int limit) {
+    String select = SELECT + "WHERE (?1 = " + ALL + " OR " + READY + ")";
+    String order = " ORDER BY parent DESC, name DESC LIMIT ?2";
     return after == null
-        ? db.list(SELECT + order, HeldTable::read, limit)
+        ? db.list(select + order, HeldTable::read, inspectedUntil, limit)
         : db.list(
-            SELECT + "WHERE (parent, name) < (?, ?)" + order,
+            select + " AND (parent, name) < (?3, ?4)" + order,
             HeldTable::read,
+            inspectedUntil,
+            limit,
             RawPaths.parent(after),
-            RawPaths.name(after),
-            limit);
+            RawPaths.name(after));
   }
 }

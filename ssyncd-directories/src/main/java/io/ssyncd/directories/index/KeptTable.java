@@ -1,6 +1,7 @@
 package io.ssyncd.directories.index;
 
 import io.ssyncd.directories.KeptFile.Reason;
+import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import io.ssyncd.directories.merge.Content;
 import java.io.IOException;
 import java.sql.ResultSet;
@@ -14,6 +15,7 @@ public final class KeptTable {
   private static final String SELECT = "SELECT id, path, reason, time, content FROM kept ";
 
   private final Database db;
+  private final Variables variables;
 
   /**
    * @param time when the file was kept, in milliseconds since the epoch
@@ -22,7 +24,8 @@ public final class KeptTable {
 
   public record Summary(long conflicts, long trashFiles, long trashBytes) {}
 
-  KeptTable(Database db) {
+  KeptTable(Database db, Variables variables) {
+    this.variables = variables;
     this.db = db;
   }
 
@@ -36,14 +39,15 @@ public final class KeptTable {
   }
 
   public void put(Kept kept) {
+    remove(kept.id());
+    count(kept, 1);
     db.update(
-        "INSERT OR REPLACE INTO kept VALUES(?, ?, ?, ?, ?, ?, ?)",
+        "INSERT INTO kept VALUES(?, ?, ?, ?, ?, ?)",
         kept.id(),
         kept.path(),
         kept.reason(),
         kept.time(),
         kept.content().shortHash(),
-        kept.content().size(),
         kept.content());
   }
 
@@ -52,11 +56,24 @@ public final class KeptTable {
   }
 
   public void remove(long id) {
-    db.update("DELETE FROM kept WHERE id = ?", id);
+    Kept kept = get(id);
+    if (kept != null) {
+      count(kept, -1);
+      db.update("DELETE FROM kept WHERE id = ?", id);
+    }
+  }
+
+  private void count(Kept kept, int sign) {
+    if (kept.reason() == Reason.CONFLICT) {
+      variables.add(Variable.CONFLICTS, sign);
+    } else {
+      variables.add(Variable.TRASH_FILES, sign);
+      variables.add(Variable.TRASH_BYTES, sign * kept.content().size());
+    }
   }
 
   public boolean isEmpty() {
-    return db.number("SELECT 1 FROM kept LIMIT 1") == 0;
+    return variables.get(Variable.CONFLICTS) + variables.get(Variable.TRASH_FILES) == 0;
   }
 
   /** Returns a few files that have the same data. */
@@ -93,9 +110,9 @@ public final class KeptTable {
   }
 
   public Summary summarize() {
-    return db.list(
-            "SELECT sum(reason = 0), sum(reason <> 0), sum(size * (reason <> 0)) FROM kept",
-            row -> new Summary(row.getLong(1), row.getLong(2), row.getLong(3)))
-        .get(0);
+    return new Summary(
+        variables.get(Variable.CONFLICTS),
+        variables.get(Variable.TRASH_FILES),
+        variables.get(Variable.TRASH_BYTES));
   }
 }

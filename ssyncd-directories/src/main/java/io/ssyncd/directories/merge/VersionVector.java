@@ -34,6 +34,10 @@ public final class VersionVector {
     return false;
   }
 
+  public boolean hasOnlyWriter(long writer) {
+    return pairs.length == 2 && pairs[0] == writer;
+  }
+
   public boolean containsAll(VersionVector other) {
     return join(other).equals(this);
   }

@@ -9,8 +9,10 @@ import java.util.TreeSet;
 
 /** Holds each changed path once, until it is due. One thread takes from it. Thread-safe. */
 final class ChangeQueue {
-  /** Beyond this size, the queue drops new paths and asks for a full scan instead. */
-  static final int MAX_SIZE = 100_000;
+  /** Beyond about this much memory, the queue drops new paths and asks for a full scan instead. */
+  private static final int MAX_BYTES = 24 << 20;
+
+  private static final int BYTES_PER_CHANGE = 200;
 
   private final Map<String, Change> byPath = new HashMap<>();
   private final TreeSet<Change> byDue =
@@ -18,6 +20,7 @@ final class ChangeQueue {
           Comparator.<Change>comparingLong(each -> each.due).thenComparingLong(each -> each.order));
   private final Runnable onOverflow;
   private long nextOrder;
+  private long bytes;
   private int takenCount;
   private long takenDue = Long.MAX_VALUE;
 
@@ -30,7 +33,8 @@ final class ChangeQueue {
     if (queued != null) {
       byDue.remove(queued);
       queued.absorb(change);
-    } else if (byPath.size() < MAX_SIZE) {
+    } else if (bytes < MAX_BYTES) {
+      bytes += BYTES_PER_CHANGE + change.path.length();
       queued = change;
       queued.order = nextOrder++;
       byPath.put(queued.path, queued);
@@ -60,6 +64,7 @@ final class ChangeQueue {
       Change next = byDue.first();
       byDue.remove(next);
       byPath.remove(next.path);
+      bytes -= BYTES_PER_CHANGE + next.path.length();
       due.add(next);
       takenDue = Math.min(takenDue, next.due);
     }
@@ -70,6 +75,10 @@ final class ChangeQueue {
   /** Returns the earliest due time of the changes that are queued or in progress. */
   synchronized long oldestDue() {
     return byDue.isEmpty() ? takenDue : Math.min(takenDue, byDue.first().due);
+  }
+
+  synchronized boolean isHalfFull() {
+    return bytes > MAX_BYTES / 2;
   }
 
   synchronized int size() {

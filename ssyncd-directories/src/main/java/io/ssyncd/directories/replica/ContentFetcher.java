@@ -107,9 +107,11 @@ final class ContentFetcher {
                     KeptFiles.directory(tree, each),
                     KeptFiles.name(each.id()),
                     each.content(),
+                    Staging.resumableName(item.path(), item.content()),
                     item.content());
             if (item.staged != null) {
               store.index.kept.remove(each.id());
+              item.takenFrom = each;
             }
           }
         }
@@ -261,6 +263,8 @@ final class ContentFetcher {
           item.offer.peer()
               + " cannot read it: "
               + RawPaths.display(RawPaths.fromText(in.readUTF()));
+    } else if (end == Protocol.CHANGED) {
+      item.obstacle = "it has a change on " + item.offer.peer() + " that is not published";
     } else if (end == Protocol.WITHDRAWN) {
       item.outcome = Outcome.DONE;
     } else if (end == Protocol.COMPLETE) {

@@ -19,6 +19,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 
 /** Serves this member's rows and the contents of its files to the peers. Thread-safe. */
 final class Feed {
@@ -98,13 +99,17 @@ final class Feed {
     this.index = store.index;
   }
 
-  static byte[] pollRequest(Cursor cursor, long waitMs) throws IOException {
+  /**
+   * @param ownWriter omits the versions that only this writer has contributed to; 0 for none
+   */
+  static byte[] pollRequest(Cursor cursor, long waitMs, long ownWriter) throws IOException {
     return Protocol.request(
         Protocol.POLL,
         out -> {
           out.writeLong(cursor.writer());
           out.writeLong(cursor.sequence());
           out.writeLong(waitMs);
+          out.writeLong(ownWriter);
         });
   }
 
@@ -113,7 +118,8 @@ final class Feed {
     long cursor = given.writer() == store.writer ? given.sequence() : 0;
     boolean mustRejoin = store.locked(() -> !acknowledge(peer, cursor));
     store.awaitCommitAfter(cursor, Math.min(in.readLong(), MAX_WAIT_MS));
-    store.locked(() -> page(peer, cursor, mustRejoin)).writeTo(out);
+    long peersWriter = in.readLong();
+    store.locked(() -> page(peer, peersWriter, cursor, mustRejoin)).writeTo(out);
   }
 
   /** Returns false if the peer was removed from the directory while tombstones expired. */
@@ -132,12 +138,15 @@ final class Feed {
     return true;
   }
 
-  private Page page(String peer, long cursor, boolean mustRejoin) {
+  private Page page(String peer, long peersWriter, long cursor, boolean mustRejoin) {
     List<Row> rows = index.entries.after(cursor, Store.BATCH);
     Map<String, Row> page = new LinkedHashMap<>();
     int taken = 0;
     while (taken < rows.size() && page.size() < Store.BATCH) {
       Row row = rows.get(taken++);
+      if (row.version().seen().hasOnlyWriter(peersWriter)) {
+        continue;
+      }
       if (!row.version().isTombstone()) {
         addDirectory(RawPaths.parent(row.path()), page);
       }
@@ -160,7 +169,7 @@ final class Feed {
         new Cursor(store.writer, next),
         store.settingsHash(),
         mustRejoin,
-        index.get(Variable.FIRST_SCAN_ENDED) == 0,
+        index.get(Variable.INDEXED) == 0,
         remaining,
         ageMs,
         List.copyOf(page.values()));
@@ -180,9 +189,12 @@ final class Feed {
     for (int i = in.readUnsignedShort(); i > 0; i--) {
       wanted.add(new long[] {in.readLong(), in.readLong()});
     }
-    Map<Long, Row> rows = new HashMap<>();
-    store.runLocked(
-        () -> wanted.forEach(each -> rows.computeIfAbsent(each[0], index.entries::withSequence)));
+    Map<Long, Row> rows =
+        store
+            .locked(
+                () -> index.entries.withSequences(wanted.stream().map(each -> each[0]).toList()))
+            .stream()
+            .collect(Collectors.toMap(Row::sequence, row -> row));
     try (Tree tree = store.openTree()) {
       ContentReader reader = store.newReader(tree);
       for (long[] each : wanted) {

@@ -10,9 +10,9 @@ import io.ssyncd.directories.disk.Tree;
 import io.ssyncd.directories.index.DirectoryIndex;
 import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import io.ssyncd.directories.index.EntryTable.Row;
+import io.ssyncd.directories.index.HeldTable;
 import io.ssyncd.directories.index.HeldTable.Held;
 import io.ssyncd.directories.index.HeldTable.Ready;
-import io.ssyncd.directories.index.HeldTable.Wait;
 import io.ssyncd.directories.index.KeptTable.Kept;
 import io.ssyncd.directories.merge.Content;
 import io.ssyncd.directories.merge.DeletionBrake;
@@ -39,6 +39,9 @@ final class HeldChanges {
   private static final long MAX_BURST_WAIT_MS = 10_000;
   private static final int BURST_SIZE = 20;
 
+  /** While more deletions than this arrive within one wait, none of them is published. */
+  private static final int MASS_DELETION_SIZE = 500;
+
   private final Store store;
   private final DirectoryIndex index;
   private final Publisher publisher;
@@ -58,10 +61,17 @@ final class HeldChanges {
     boolean waiting = store.locked(() -> !index.held.isEmpty() && index.get(Variable.BRAKE) == 0);
     publisher.heldChanged.await(waiting && !store.receiveOnly ? 0 : 5_000);
     long began = Store.now();
+    long countBefore = -1;
+    boolean massDeletionRunning = false;
     while (publisher.heldChanged.await(QUIET_MS)) {
       long waited = Store.now() - began;
-      if (waited > MAX_BURST_WAIT_MS
-          || (waited > MAX_WAIT_MS && store.locked(index.held::count) <= BURST_SIZE)) {
+      if (waited > MAX_WAIT_MS && countBefore < 0) {
+        countBefore = store.locked(index.held::count);
+        if (countBefore <= BURST_SIZE) {
+          break;
+        }
+      } else if (waited > MAX_BURST_WAIT_MS) {
+        massDeletionRunning = store.locked(index.held::count) - countBefore > MASS_DELETION_SIZE;
         break;
       }
       Signal.pause(QUIET_MS / 4);
@@ -72,8 +82,12 @@ final class HeldChanges {
       Ready ready = store.locked(() -> readyUnlessBraked(inspectedUntil));
       // Counting takes time in proportion to the table, which a large rename fills.
       long countingMs = Store.now() - evaluated;
-      if (ready.changes() > 0) {
-        publish(inspectedUntil, ready.counting(), /* confirmed= */ false);
+      boolean moreMayFollow =
+          (massDeletionRunning || publisher.mayBeMissingChanges())
+              && ready.counting() > DeletionBrake.ALWAYS_ALLOWED
+              && store.config.maxDeletePercent() < 100;
+      if (ready.changes() > 0 && !moreMayFollow) {
+        publish(inspectedUntil, ready.counting());
       }
       Signal.pause(Math.min(10 * countingMs, 5_000));
     }
@@ -118,7 +132,7 @@ final class HeldChanges {
       throw new RefusedException(
           store.self + " holds no deletions. Run the command on the member that reports them");
     }
-    long count = publish(Long.MAX_VALUE, Long.MAX_VALUE, /* confirmed= */ true);
+    long count = publish(HeldTable.ALL, Long.MAX_VALUE);
     try (Tree tree = store.openTree()) {
       store.runLocked(() -> releaseBrake(tree));
     }
@@ -136,9 +150,9 @@ final class HeldChanges {
    *
    * @param allowed the number that the brake has allowed; more may have been added since
    */
-  private long publish(long inspectedUntil, long allowed, boolean confirmed) {
+  private long publish(long inspectedUntil, long allowed) {
     AtomicLong counted = new AtomicLong();
-    List<Held> page = store.locked(() -> index.held.page(null, Store.BATCH));
+    List<Held> page = store.locked(() -> index.held.page(inspectedUntil, null, Store.BATCH));
     while (!page.isEmpty()) {
       List<String> paths = page.stream().map(Held::path).toList();
       try (Tree tree = store.openTree()) {
@@ -149,7 +163,6 @@ final class HeldChanges {
               for (String path : paths) {
                 Held held = index.held.get(path);
                 if (held != null
-                    && (confirmed || isReady(held, inspectedUntil))
                     && (!held.counts() || counted.get() < allowed)
                     && publishOne(tree, held)
                     && held.counts()) {
@@ -160,14 +173,11 @@ final class HeldChanges {
             });
       }
       store.throttleOrStop();
-      page = store.locked(() -> index.held.page(paths.get(paths.size() - 1), Store.BATCH));
+      page =
+          store.locked(
+              () -> index.held.page(inspectedUntil, paths.get(paths.size() - 1), Store.BATCH));
     }
     return counted.get();
-  }
-
-  private static boolean isReady(Held held, long inspectedUntil) {
-    return held.waitsFor() == Wait.NOTHING
-        || (held.waitsFor() == Wait.QUEUED_WORK && held.since() < inspectedUntil);
   }
 
   private boolean publishOne(Tree tree, Held held) {
@@ -218,9 +228,9 @@ final class HeldChanges {
       store.runLocked(
           () -> {
             store.requireMarker(tree);
-            for (List<Held> page = index.held.page(null, Store.BATCH);
+            for (List<Held> page = index.held.page(HeldTable.ALL, null, Store.BATCH);
                 !page.isEmpty();
-                page = index.held.page(null, Store.BATCH)) {
+                page = index.held.page(HeldTable.ALL, null, Store.BATCH)) {
               for (Held held : page) {
                 revertOne(tree, held, problems);
                 count.addAndGet(held.counts() || store.receiveOnly ? 1 : 0);

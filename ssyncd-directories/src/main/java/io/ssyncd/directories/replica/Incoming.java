@@ -1,6 +1,7 @@
 package io.ssyncd.directories.replica;
 
 import io.ssyncd.directories.disk.Staging.Staged;
+import io.ssyncd.directories.index.KeptTable.Kept;
 import io.ssyncd.directories.index.PendingTable.Offer;
 import io.ssyncd.directories.merge.Content;
 import java.io.IOException;
@@ -32,6 +33,12 @@ final class Incoming {
 
   /** Why the version cannot be installed, unless waiting will help. */
   @Nullable String error;
+
+  /** What the version waits for. It becomes the error if the wait lasts too long. */
+  String obstacle = "it cannot be transferred";
+
+  /** The renamed file that was staged, which must return to the trash if it is not installed. */
+  @Nullable Kept takenFrom;
 
   Incoming(Offer offer) {
     this.offer = offer;

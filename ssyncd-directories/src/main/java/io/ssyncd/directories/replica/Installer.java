@@ -13,6 +13,7 @@ import io.ssyncd.directories.index.EntryTable.Row;
 import io.ssyncd.directories.index.HeldTable.Held;
 import io.ssyncd.directories.index.IntentTable.Action;
 import io.ssyncd.directories.index.IntentTable.Intent;
+import io.ssyncd.directories.index.KeptTable.Kept;
 import io.ssyncd.directories.index.PendingTable.Offer;
 import io.ssyncd.directories.merge.Content;
 import io.ssyncd.directories.merge.MergeRules;
@@ -35,6 +36,7 @@ final class Installer {
   private final Store store;
   private final DirectoryIndex index;
   private final Publisher publisher;
+  private final KeptFiles keptFiles;
   private final Tree tree;
   private final Staging staging;
   private final IntentRunner runner;
@@ -50,6 +52,7 @@ final class Installer {
     this.store = store;
     this.index = store.index;
     this.publisher = publisher;
+    this.keptFiles = keptFiles;
     this.tree = tree;
     this.staging = staging;
     this.runner = new IntentRunner(store, keptFiles, tree, staging);
@@ -120,6 +123,7 @@ final class Installer {
       old = held != null && held.fingerprint() == stat.fingerprint() ? held.content() : null;
       if (old == null) {
         item.error = publisher.failures.get(path);
+        item.obstacle = "it has a local change that is not published";
         return Outcome.LOCAL_CHANGE;
       }
       reason =
@@ -127,6 +131,7 @@ final class Installer {
     }
     if (target == null ? old == null : old != null && old.isEquivalentTo(target)) {
       if (target != null ? !ensureParent(item) : hasLiveChildren(row)) {
+        item.obstacle = "a local change to its directory or its entries is not published";
         return Outcome.RETRY;
       }
       store.put(path, row, next, EntryStat.fingerprintOf(stat));
@@ -143,12 +148,14 @@ final class Installer {
     Descriptor parent =
         stat != null && stat.isFile() ? tree.directory(RawPaths.parent(path)) : null;
     if (parent != null && tree.hasWriter(parent, RawPaths.name(path))) {
+      item.obstacle = "it is open for writing on this member";
       return Outcome.RETRY;
     }
     if (target != null && action == Action.PLACE && target.isFile() && item.staged == null) {
       return isParentKnown(item) ? Outcome.NEEDS_CONTENTS : Outcome.RETRY;
     }
     if (target != null && !ensureParent(item)) {
+      item.obstacle = "its directory has a change that is not published or installed";
       return Outcome.RETRY;
     }
     if (target != null && action == Action.PLACE && item.staged == null) {
@@ -327,7 +334,10 @@ final class Installer {
     Staged staged = item.staged;
     item.staged = null;
     try {
-      if (staged != null) {
+      Kept taken = item.takenFrom;
+      if (staged != null && taken != null) {
+        store.runLocked(() -> keptFiles.keep(tree, staging.directory(), staged.name(), taken));
+      } else if (staged != null) {
         staging.discard(staged.name());
       }
     } catch (IOException e) {

@@ -45,7 +45,7 @@ final class IntentRunner {
   /**
    * Changes the tree and the row.
    *
-   * @throws IOException only if the tree is unchanged; a later failure stops the store
+   * @throws IOException if the path did not get its new entry; a later failure stops the store
    */
   Outcome run(Intent intent, @Nullable Row row) throws IOException {
     Descriptor parent = tree.directory(RawPaths.parent(intent.path()));
@@ -66,23 +66,26 @@ final class IntentRunner {
     if (old != null && old.isDirectory() && !parent.removeDirectory(name)) {
       return Outcome.NOT_EMPTY;
     }
-    boolean vacant = old == null || old.isDirectory();
-    boolean changed;
-    if (intent.action() == Action.REMOVE) {
-      changed = vacant || parent.move(name, staging.directory(), spareName(intent));
-    } else if (vacant) {
-      changed = staging.directory().moveIfAbsent(intent.staged(), parent, name);
-    } else {
-      changed = staging.directory().replace(intent.staged(), spareName(intent), parent, name);
+    try {
+      if (!rename(intent, parent, name)) {
+        return Outcome.RETRY;
+      }
+      store.runLocked(() -> record(intent, row, parent.stat(name)));
+      return Outcome.DONE;
+    } finally {
+      store.runLocked(() -> keepDisplaced(intent));
     }
-    store.runLocked(
-        () -> {
-          keepDisplaced(intent);
-          if (changed) {
-            record(intent, row, parent.stat(name));
-          }
-        });
-    return changed ? Outcome.DONE : Outcome.RETRY;
+  }
+
+  private boolean rename(Intent intent, Descriptor parent, String name) throws IOException {
+    Content old = intent.old();
+    boolean vacant = old == null || old.isDirectory();
+    if (intent.action() == Action.REMOVE) {
+      return vacant || parent.move(name, staging.directory(), spareName(intent));
+    }
+    return vacant
+        ? staging.directory().moveIfAbsent(intent.staged(), parent, name)
+        : staging.directory().replace(intent.staged(), spareName(intent), parent, name);
   }
 
   private static String spareName(Intent intent) {

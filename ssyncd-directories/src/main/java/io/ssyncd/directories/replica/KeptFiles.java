@@ -116,7 +116,7 @@ final class KeptFiles {
   void writeCatalogues(Tree tree) {
     unwritten.forEach(
         (directory, lines) -> {
-          try (Descriptor file = tree.privateDirectory(directory).openOrCreate(CATALOGUE)) {
+          try (Descriptor file = tree.privateDirectory(directory).openOrCreateUnshared(CATALOGUE)) {
             byte[] text = lines.toString().getBytes(StandardCharsets.UTF_8);
             file.write(text, text.length, file.stat().size());
             tree.syncLater(file);

@@ -4,6 +4,7 @@ import io.ssyncd.directories.DirectoryNetwork;
 import io.ssyncd.directories.DirectoryStatus;
 import io.ssyncd.directories.RawPaths;
 import io.ssyncd.directories.index.DirectoryIndex.Cursor;
+import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import io.ssyncd.directories.index.PendingTable.Offer;
 import io.ssyncd.directories.replica.StopException.Cause;
 import java.io.IOException;
@@ -53,6 +54,7 @@ final class PeerReader {
   void poll() {
     long refills = store.refills();
     Cursor cursor = store.locked(() -> store.index.cursor(peer));
+    long ownWriter = store.locked(() -> store.index.get(Variable.FORGOT) == 0 ? store.writer : 0);
     Progress before = progress;
     long waitMs = !isConnected() ? 0 : hasReadEverything() ? LONG_POLL_MS : FIRST_SCAN_POLL_MS;
     Feed.Page page;
@@ -60,7 +62,7 @@ final class PeerReader {
       page =
           network.request(
               peer,
-              Feed.pollRequest(cursor, waitMs),
+              Feed.pollRequest(cursor, waitMs, ownWriter),
               Protocol.TIMEOUT.dividedBy(2),
               Feed.Page::readFrom);
     } catch (IOException e) {

@@ -36,6 +36,7 @@ final class Publisher {
   /** A file is reported as open after {@code big-settle} and this time. */
   private static final long REPORT_OPEN_AFTER_MS = TimeUnit.MINUTES.toMillis(5);
 
+  private static final long NEW_UPLOAD_MS = 30_000;
   private static final long NANOS_PER_MS = 1_000_000;
 
   final Signal scanRequested = new Signal();
@@ -44,6 +45,16 @@ final class Publisher {
   final ChangeQueue mediumFiles = new ChangeQueue(scanRequested::raise);
   final ChangeQueue bigFiles = new ChangeQueue(scanRequested::raise);
   final ChangeQueue newDirectories = new ChangeQueue(scanRequested::raise);
+
+  /** The rest of new directories that take long to scan, such as a renamed tree. */
+  final ChangeQueue largeTrees = new ChangeQueue(scanRequested::raise);
+
+  /** The large files that scans have found, which must not delay new uploads. */
+  final ChangeQueue oldFiles = new ChangeQueue(scanRequested::raise);
+
+  /** Whether a full scan is running. */
+  volatile boolean scanning = true;
+
   final PathReports failures = new PathReports();
   final PathReports openFiles = new PathReports();
 
@@ -92,13 +103,20 @@ final class Publisher {
     return queues().mapToLong(ChangeQueue::oldestDue).reduce(Store.now(), Math::min) - 100;
   }
 
+  /**
+   * Returns whether the inspection lags behind the tree, or a scan is making up for lost events.
+   */
+  boolean mayBeMissingChanges() {
+    return scanning || scanRequested.isRaised() || changes.oldestDue() < Store.now() - 1_000;
+  }
+
   long queued() {
     return queues().mapToLong(ChangeQueue::size).sum();
   }
 
   /** The order follows the work as it is passed on, so that none is missed in between. */
   private Stream<ChangeQueue> queues() {
-    return Stream.of(changes, newDirectories, mediumFiles, bigFiles);
+    return Stream.of(changes, newDirectories, largeTrees, mediumFiles, bigFiles, oldFiles);
   }
 
   /** Inspects paths now. Files that have not settled are queued again. */
@@ -126,7 +144,7 @@ final class Publisher {
         String path = each.change.path;
         try {
           EntryStat stat = tree.stat(path);
-          Finding finding = compare(reader, each, stat, caller == Caller.LARGE_FILES);
+          Finding finding = compare(reader, each, stat, caller);
           if (finding != null) {
             findings.add(finding);
           }
@@ -152,7 +170,7 @@ final class Publisher {
 
   /** Returns null if there is nothing to record now. */
   private @Nullable Finding compare(
-      ContentReader reader, Known known, @Nullable EntryStat stat, boolean readLargeFiles)
+      ContentReader reader, Known known, @Nullable EntryStat stat, Caller caller)
       throws IOException {
     Change change = known.change;
     Row row = known.row;
@@ -181,8 +199,11 @@ final class Publisher {
       postpone(change, waitMs);
       return null;
     }
-    if (stat.isFile() && stat.size() > SMALL_FILE_BYTES && !readLargeFiles) {
-      (stat.size() >= config.bigFileBytes() ? bigFiles : mediumFiles).add(change);
+    if (stat.isFile() && stat.size() > SMALL_FILE_BYTES && caller != Caller.LARGE_FILES) {
+      boolean old =
+          caller == Caller.SCAN
+              && stat.modifiedNanos() / NANOS_PER_MS < System.currentTimeMillis() - NEW_UPLOAD_MS;
+      (old ? oldFiles : stat.size() >= config.bigFileBytes() ? bigFiles : mediumFiles).add(change);
       return null;
     }
     Content previous = row == null ? null : row.version().content();
@@ -337,11 +358,12 @@ final class Publisher {
   }
 
   /**
-   * Publishes the deletion of an absent entry that had this data, and returns whether there is one.
+   * Publishes the deletion of an absent entry that had this content, and returns whether there is
+   * one.
    */
   private boolean publishRenameSource(Tree tree, Content content) throws IOException {
     for (String path :
-        content.isDirectory() ? List.<String>of() : store.index.held.absentWithData(content)) {
+        content.isDirectory() ? List.<String>of() : store.index.held.renameSources(content)) {
       Row source = store.index.entries.get(path);
       if (source != null
           && source.version().content().hasSameData(content)

@@ -199,6 +199,10 @@ final class Receiver {
             offer.version(),
             offer.since(),
             offer.attempts() + 1);
-    index.pending.put(again, big, Store.now() + delay, item.error);
+    // One path that stays blocked is reported by name, and does not count as the member's lag.
+    boolean stuck =
+        again.attempts() > 3 && Store.now() - offer.since() > store.config.maxLag().toMillis() / 2;
+    index.pending.put(
+        again, big, Store.now() + delay, item.error == null && stuck ? item.obstacle : item.error);
   }
 }

@@ -32,6 +32,8 @@ final class Replica implements AutoCloseable {
   private static final long COMMIT_PAUSE_MS = 40;
 
   private static final int MEDIUM_FILES_PER_COMMIT = 8;
+  private static final int OLD_FILES_PER_COMMIT = 64;
+  private static final long NEW_DIRECTORIES_SCAN_MS = 200;
   private static final long UNWATCHED_SCAN_MS = 60_000;
   private static final long CLEANUP_MS = 60_000;
   private static final long LAZY_COMMIT_MS = 5_000;
@@ -49,6 +51,7 @@ final class Replica implements AutoCloseable {
   private final Receiver receiver;
   private final Feed feed;
   private final Map<String, PeerReader> peers = new ConcurrentHashMap<>();
+  private volatile long firstScanEnded = Long.MAX_VALUE;
   private long lastCommit = Store.now();
 
   Replica(Store store, DirectoryNetwork network, LongAdder fetchedBytes) {
@@ -77,7 +80,11 @@ final class Replica implements AutoCloseable {
     }
     run("scan", this::scanPeriodically);
     repeat("publish", this::publishChanges);
-    repeat("scan-new", this::scanNewDirectories);
+    repeat("scan-new", () -> scanTrees(publisher.newDirectories, NEW_DIRECTORIES_SCAN_MS));
+    repeat("scan-large", () -> scanTrees(publisher.largeTrees, Integer.MAX_VALUE));
+    repeat(
+        "hash-old",
+        () -> publisher.inspect(publisher.oldFiles.take(OLD_FILES_PER_COMMIT), Caller.LARGE_FILES));
     repeat(
         "hash",
         () ->
@@ -142,12 +149,13 @@ final class Replica implements AutoCloseable {
     }
   }
 
-  private void scanNewDirectories() {
-    List<Change> batch = publisher.newDirectories.take(Store.BATCH);
+  private void scanTrees(ChangeQueue queue, long maxMs) {
+    List<Change> batch = queue.take(Store.BATCH);
+    long deadline = Store.now() + maxMs;
     if (!batch.isEmpty()) {
       try (Scanner scanner =
           new Scanner(store, publisher, watcher, Wait.QUEUED_WORK, batch.get(0).due)) {
-        batch.forEach(each -> scanner.scan(each.path, Depth.ALL_SUBDIRECTORIES));
+        batch.forEach(each -> scanner.scanUntil(each.path, Depth.ALL_SUBDIRECTORIES, deadline));
       }
     }
   }
@@ -160,13 +168,21 @@ final class Replica implements AutoCloseable {
     long nextUnwatchedScan = 0;
     while (store.failure() == null) {
       boolean requested = publisher.scanRequested.await(nextFullScan == 0 ? 0 : 1_000);
-      if (requested || Store.now() >= nextFullScan || publisher.failures.needsScan()) {
-        reporter.setScanning(true);
+      boolean unwatchedDue = Store.now() >= nextUnwatchedScan;
+      if (requested
+          || Store.now() >= nextFullScan
+          || publisher.failures.needsScan()
+          || (unwatchedDue && watcher.hasRefusedDirectories())) {
+        publisher.scanning = true;
         scan(List.of(""), Depth.ALL_SUBDIRECTORIES);
-        reporter.setScanning(false);
+        watcher.fullScanEnded();
+        publisher.scanning = false;
+        if (nextFullScan == 0) {
+          firstScanEnded = Store.now();
+        }
         nextFullScan = Store.now() + store.config.rescan().toMillis();
         nextUnwatchedScan = Store.now() + UNWATCHED_SCAN_MS;
-      } else if (Store.now() >= nextUnwatchedScan) {
+      } else if (unwatchedDue) {
         scan(watcher.unwatched(), Depth.CHANGED_ENTRIES);
         nextUnwatchedScan = Store.now() + UNWATCHED_SCAN_MS;
       }
@@ -256,6 +272,9 @@ final class Replica implements AutoCloseable {
       store.runLocked(
           () -> {
             store.requireMarker(tree);
+            if (publisher.inspectedUntil() > firstScanEnded) {
+              store.index.set(Variable.INDEXED, 1);
+            }
             if (store.index.hasChanges() && Store.now() - lastCommit > LAZY_COMMIT_MS) {
               store.commit(tree);
               lastCommit = Store.now();

@@ -19,6 +19,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.PriorityQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +31,7 @@ final class Scanner implements AutoCloseable {
   private static final int RECENT_DIRECTORIES = 256;
 
   private static final int PAGE = 2000;
+  private static final int MAX_WAITING_DIRECTORIES = 20_000;
 
   /** Uploaders choose the names, so they must not be able to predict a collision. */
   private static final long SEED = new SecureRandom().nextLong();
@@ -44,6 +46,13 @@ final class Scanner implements AutoCloseable {
   private final List<Change> candidates = new ArrayList<>();
 
   private record ChangedDirectory(String path, long changedNanos) {}
+
+  /** Siblings share the text of their parent, which may be long. */
+  private record Subdirectory(String parent, String name) {
+    String path() {
+      return RawPaths.child(parent, name);
+    }
+  }
 
   private interface ChildConsumer {
     void accept(Child child) throws IOException;
@@ -115,13 +124,26 @@ final class Scanner implements AutoCloseable {
   }
 
   void scan(String top, Depth depth) {
-    Deque<String> directories = new ArrayDeque<>(List.of(top));
+    scanUntil(top, depth, Long.MAX_VALUE);
+  }
+
+  /**
+   * Scans a tree. The directories that remain at the deadline go to {@link Publisher#largeTrees}.
+   */
+  void scanUntil(String top, Depth depth, long deadline) {
+    Deque<Subdirectory> directories = new ArrayDeque<>();
+    scanDirectory(top, depth, directories);
     while (!directories.isEmpty()) {
-      scanDirectory(directories.pop(), depth, directories);
+      String path = directories.pop().path();
+      if (Store.now() < deadline) {
+        scanDirectory(path, depth, directories);
+      } else {
+        publisher.largeTrees.add(new Change(path, due));
+      }
     }
   }
 
-  private void scanDirectory(String path, Depth depth, Deque<String> subdirectories) {
+  private void scanDirectory(String path, Depth depth, Deque<Subdirectory> subdirectories) {
     try (Descriptor directory = openAndWatch(path)) {
       if (directory == null) {
         return;
@@ -204,7 +226,11 @@ final class Scanner implements AutoCloseable {
   }
 
   private void examine(
-      Descriptor directory, String parent, Child child, Depth depth, Deque<String> subdirectories) {
+      Descriptor directory,
+      String parent,
+      Child child,
+      Depth depth,
+      Deque<Subdirectory> subdirectories) {
     store.throttleOrStop();
     String path = RawPaths.child(parent, child.name());
     if (child.fingerprint() == EntryStat.ABSENT && store.isExcluded(path)) {
@@ -217,7 +243,11 @@ final class Scanner implements AutoCloseable {
           && (depth == Depth.ALL_SUBDIRECTORIES || !watcher.knows(path))) {
         // This throws for a directory that cannot be replicated, whose entries then stay local too.
         reader.read(path, stat, null, false);
-        subdirectories.push(path);
+        if (subdirectories.size() < MAX_WAITING_DIRECTORIES) {
+          subdirectories.push(new Subdirectory(parent, child.name()));
+        } else {
+          scan(path, depth);
+        }
       }
       if (EntryStat.fingerprintOf(stat) == child.fingerprint()) {
         return;
@@ -242,7 +272,8 @@ final class Scanner implements AutoCloseable {
     publisher.inspect(candidates, Publisher.Caller.SCAN);
     candidates.clear();
     // Leave room in the queues for new events, which would otherwise ask for another scan.
-    while (publisher.mediumFiles.size() + publisher.bigFiles.size() > ChangeQueue.MAX_SIZE / 2) {
+    while (Stream.of(publisher.oldFiles, publisher.mediumFiles, publisher.bigFiles)
+        .anyMatch(ChangeQueue::isHalfFull)) {
       store.requireRunning();
       Signal.pause(100);
     }

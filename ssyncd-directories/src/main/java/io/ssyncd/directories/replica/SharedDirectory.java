@@ -220,7 +220,7 @@ public final class SharedDirectory implements AutoCloseable {
     rejoins.add(Store.now());
     log.warn(
         "Directory {} rejoins with a new index, because {}. It deletes nothing on other members,"
-            + " and keeps its own differing files in .ssyncd/aside.",
+            + " and keeps its own differing files in .ssyncd.",
         config.name(),
         reason);
     try {

@@ -25,7 +25,7 @@ final class StatusReporter {
   private final Watcher watcher;
   private final Collection<PeerReader> peers;
   private final LongAdder fetchedBytes;
-  private volatile boolean scanning = true;
+
   private volatile @Nullable Totals totals;
 
   /** The store's lock guards the next two fields. */
@@ -62,10 +62,6 @@ final class StatusReporter {
     this.fetchedBytes = fetchedBytes;
   }
 
-  void setScanning(boolean running) {
-    scanning = running;
-  }
-
   /** Reads the index, and returns the number of received entries that have failed. */
   long refresh() {
     boolean full = store.spareBytes() <= 0;
@@ -84,8 +80,10 @@ final class StatusReporter {
               index.get(Variable.FIRST_COPY) != 0
                   && readAll
                   && refills == store.refills()
-                  && index.get(Variable.FIRST_SCAN_ENDED) != 0;
-          boolean recount = index.changeCount() != countedChanges && Store.now() >= nextCount;
+                  && index.get(Variable.INDEXED) != 0;
+          boolean recount =
+              (index.changeCount() != countedChanges && Store.now() >= nextCount)
+                  || (last != null && last.braked != (index.get(Variable.BRAKE) != 0));
           Counts counts = last == null || recount ? count() : last.counts;
           // Under steady uploads, a few recent files are always pending.
           if (mayEndFirstCopy
@@ -113,7 +111,9 @@ final class StatusReporter {
     countedChanges = index.changeCount();
     Counts counts =
         new Counts(
-            index.held.isEmpty() ? 0 : index.held.count(),
+            index.held.isEmpty()
+                ? 0
+                : index.get(Variable.BRAKE) == 0 ? index.held.count() : index.held.countDeletions(),
             index.kept.summarize(),
             index.pending.summarize(PathReports.EXAMPLES));
     long tookMs = Store.now() - began;
@@ -162,7 +162,7 @@ final class StatusReporter {
         now.files,
         now.bytes,
         now.entries,
-        scanning,
+        publisher.scanning,
         publisher.queued() + (holding || store.receiveOnly ? 0 : now.counts.held),
         // The peers relay each other's changes, so their backlogs mostly overlap.
         pending.waiting()

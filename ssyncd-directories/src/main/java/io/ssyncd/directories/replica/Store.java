@@ -124,7 +124,9 @@ final class Store implements AutoCloseable {
    */
   private void applySettings() {
     long settings = 2L * config.exclude().hashCode() + (receiveOnly ? 1 : 0);
-    if (settings != index.get(Variable.SETTINGS)) {
+    if (index.get(Variable.SETTINGS) == 0) {
+      index.set(Variable.SETTINGS, settings);
+    } else if (settings != index.get(Variable.SETTINGS)) {
       index.set(Variable.SETTINGS, settings);
       for (List<Row> rows = index.entries.after(0, BATCH);
           !rows.isEmpty();
