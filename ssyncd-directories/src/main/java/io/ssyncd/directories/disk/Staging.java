@@ -6,7 +6,6 @@ import io.ssyncd.files.Hash;
 import io.ssyncd.files.tree.FileProcessingThrottle;
 import io.ssyncd.session.Bytes;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.time.Duration;
 import java.util.HexFormat;
@@ -148,7 +147,12 @@ public final class Staging {
   /** Starts to write a file. Only one file of a staging area may be in progress. */
   public Upload begin(String name, Content content) throws IOException {
     digest.reset();
-    return new Upload(name, directory().openOrCreateUnshared(name), content);
+    // Only the name of a resumable file can be predicted.
+    Descriptor file =
+        name.startsWith(RESUMABLE)
+            ? directory().openOrCreateUnshared(name)
+            : directory().openOrCreate(name);
+    return new Upload(name, file, content);
   }
 
   /** Removes a staged entry, if it exists. */
@@ -186,7 +190,7 @@ public final class Staging {
     private final String name;
     private final Descriptor file;
     private final Content content;
-    private final Path directory;
+
     private long size;
     private long synced;
 
@@ -194,7 +198,6 @@ public final class Staging {
       this.name = name;
       this.file = file;
       this.content = content;
-      this.directory = tree.path();
     }
 
     /** Continues after the bytes that an earlier transfer has written. */
@@ -222,7 +225,7 @@ public final class Staging {
         file.sync();
         synced = size;
       }
-      throttle.throttleAfterWrite(directory, length);
+      throttle.throttleAfterWrite(tree.path(), length);
     }
 
     /** Completes the file. Discards it and returns null if it is not the expected content. */

@@ -42,7 +42,7 @@ final class Database implements AutoCloseable {
     T read(ResultSet row) throws SQLException, IOException;
   }
 
-  private interface FieldWriter {
+  interface FieldWriter {
     void writeTo(DataOutput out) throws IOException;
   }
 
@@ -127,7 +127,7 @@ final class Database implements AutoCloseable {
     return constant.ordinal();
   }
 
-  private static byte[] encode(FieldWriter fields) {
+  static byte[] encode(FieldWriter fields) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream(128);
     try {
       fields.writeTo(new DataOutputStream(bytes));

@@ -41,8 +41,7 @@ public final class DirectoryIndex implements AutoCloseable {
       CREATE INDEX kept_hash ON kept(hash);
       CREATE INDEX kept_conflict ON kept(id) WHERE reason = 0;
       CREATE INDEX kept_time ON kept(time) WHERE reason <> 0;
-      CREATE TABLE intent(id INT, path BLOB, version BLOB, action INT, staged BLOB, identity INT,
-        old BLOB, old_identity INT, reason INT, time INT);
+      CREATE TABLE intent(batch BLOB);
       CREATE TABLE peer(name BLOB PRIMARY KEY, writer INT, cursor INT);
       CREATE TABLE acknowledged(name BLOB PRIMARY KEY, seq INT);
       CREATE TABLE gap(after INT, before INT);

@@ -3,6 +3,11 @@ package io.ssyncd.directories.index;
 import io.ssyncd.directories.KeptFile.Reason;
 import io.ssyncd.directories.merge.Content;
 import io.ssyncd.directories.merge.Version;
+import java.io.ByteArrayInputStream;
+import java.io.DataInputStream;
+import java.io.DataOutput;
+import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -13,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 public final class IntentTable {
   private final Database db;
 
-  /** The ordinals are stored. */
+  /** The names are stored. */
   public enum Action {
     /** Renames a staged entry to the path. */
     PLACE,
@@ -45,36 +50,64 @@ public final class IntentTable {
     this.db = db;
   }
 
-  public void add(Intent intent) {
+  /** Stores a batch in one row, which is cheaper than one row for each intent. */
+  public void add(List<Intent> batch) {
     db.update(
-        "INSERT INTO intent VALUES(?, ?, ?, ?, ?, ?, ?, ?, coalesce(?, -1), ?)",
-        intent.id(),
-        intent.path(),
-        intent.version(),
-        intent.action(),
-        intent.staged(),
-        intent.identity(),
-        intent.old(),
-        intent.oldIdentity(),
-        intent.reason(),
-        intent.time());
+        "INSERT INTO intent VALUES(?)",
+        (Object)
+            Database.encode(
+                out -> {
+                  for (Intent intent : batch) {
+                    write(intent, out);
+                  }
+                }));
+  }
+
+  private static void write(Intent intent, DataOutput out) throws IOException {
+    out.writeLong(intent.id());
+    out.writeUTF(intent.path());
+    intent.version().writeTo(out);
+    out.writeUTF(intent.action().name());
+    out.writeUTF(intent.staged());
+    out.writeLong(intent.identity());
+    Content old = intent.old();
+    out.writeBoolean(old != null);
+    if (old != null) {
+      old.writeTo(out);
+    }
+    out.writeLong(intent.oldIdentity());
+    Reason reason = intent.reason();
+    out.writeBoolean(reason != null);
+    if (reason != null) {
+      out.writeUTF(reason.name());
+    }
+    out.writeLong(intent.time());
   }
 
   public List<Intent> all() {
-    return db.list(
-        "SELECT * FROM intent ORDER BY rowid",
-        row ->
-            new Intent(
-                row.getLong(1),
-                Database.raw(row, 2),
-                Database.version(row, 3),
-                Action.values()[row.getInt(4)],
-                Database.raw(row, 5),
-                row.getLong(6),
-                Database.content(row, 7),
-                row.getLong(8),
-                row.getInt(9) < 0 ? null : Reason.values()[row.getInt(9)],
-                row.getLong(10)));
+    return db.list("SELECT batch FROM intent ORDER BY rowid", row -> read(row.getBytes(1))).stream()
+        .flatMap(List::stream)
+        .toList();
+  }
+
+  private static List<Intent> read(byte[] batch) throws IOException {
+    DataInputStream in = new DataInputStream(new ByteArrayInputStream(batch));
+    List<Intent> intents = new ArrayList<>();
+    while (in.available() > 0) {
+      intents.add(
+          new Intent(
+              in.readLong(),
+              in.readUTF(),
+              Version.readFrom(in),
+              Action.valueOf(in.readUTF()),
+              in.readUTF(),
+              in.readLong(),
+              in.readBoolean() ? Content.readFrom(in) : null,
+              in.readLong(),
+              in.readBoolean() ? Reason.valueOf(in.readUTF()) : null,
+              in.readLong()));
+    }
+    return intents;
   }
 
   public void clear() {

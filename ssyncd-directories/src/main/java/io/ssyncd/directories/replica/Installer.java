@@ -272,7 +272,7 @@ final class Installer {
     store.runLocked(
         () -> {
           tree.sync();
-          steps.forEach(step -> index.intents.add(step.intent));
+          index.intents.add(steps.stream().map(Step::intent).toList());
           store.commit(tree);
           tree.forgetDirectory();
           steps.forEach(this::runStep);

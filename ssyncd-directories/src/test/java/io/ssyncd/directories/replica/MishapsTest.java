@@ -39,10 +39,13 @@ class MishapsTest extends ClusterFixture {
     cluster.start();
     a.shell("rm -rf *");
     a.awaitState(State.HELD);
-    assertThat(b.tree()).hasSize(6);
+    // A new upload with the contents of a held file is not that file's rename.
+    a.write("upload", "d0");
+    until(() -> b.has("upload"));
+    assertThat(b.tree()).hasSize(7);
     assertThat(a.directory.confirm().count()).isEqualTo(5);
     cluster.awaitEqual();
-    assertThat(b.tree()).isEmpty();
+    assertThat(b.tree()).containsOnlyKeys("upload");
     assertThat(kept(false)).hasSize(10);
   }
 

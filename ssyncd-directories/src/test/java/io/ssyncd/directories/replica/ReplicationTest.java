@@ -70,6 +70,7 @@ class ReplicationTest extends ClusterFixture {
   @Test
   void renamesFilesWithoutTransferringOrTrashingThem() throws Exception {
     writeFiles(a, "from/sub", 300);
+    a.shell("for i in $(seq 150); do echo same > from/same$i; done");
     a.shell("head -c 600000 /dev/urandom > from/medium");
     cluster.start();
     long fetched = b.status().fetchedBytes();
