@@ -196,7 +196,7 @@ final class Restorer {
   /** Returns the copy to restore, followed by the other copies of the same data, or nothing. */
   private List<Copy> choose(List<Copy> newestFirst, String selected, String id, Instant since) {
     String path = newestFirst.get(0).kept.path();
-    Row row = store.locked(() -> store.index.entries.get(path));
+    Row row = store.locked(() -> Optional.ofNullable(store.index.entries.get(path))).orElse(null);
     Content current = row == null ? null : row.version().live();
     Predicate<Kept> wanted;
     if (!id.isEmpty()) {
@@ -336,7 +336,7 @@ final class Restorer {
 
   void serveContents(DataInputStream in, DataOutputStream out) throws IOException {
     long id = in.readLong();
-    Kept kept = store.<@Nullable Kept>locked(() -> store.index.kept.get(id));
+    Kept kept = store.locked(() -> Optional.ofNullable(store.index.kept.get(id))).orElse(null);
     try (Tree tree = store.openTree();
         Descriptor file =
             kept == null ? null : KeptFiles.directory(tree, kept).open(KeptFiles.name(id))) {

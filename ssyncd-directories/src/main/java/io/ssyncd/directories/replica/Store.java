@@ -13,6 +13,7 @@ import io.ssyncd.directories.merge.Version;
 import io.ssyncd.directories.replica.StopException.Cause;
 import io.ssyncd.files.tree.FileProcessingThrottle;
 import io.ssyncd.files.tree.FileSetExcludeRules;
+import java.io.File;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.util.List;
@@ -184,7 +185,7 @@ final class Store implements AutoCloseable {
   }
 
   /** Reads the index, or makes changes that a crash may lose. These must not add or change rows. */
-  <T extends @Nullable Object> T locked(Work<T> work) {
+  <T> T locked(Work<T> work) {
     lock.lock();
     try {
       requireRunning();
@@ -290,7 +291,7 @@ final class Store implements AutoCloseable {
 
   /** Returns how many bytes may be fetched before the free space falls below {@code min-free}. */
   long spareBytes() {
-    java.io.File directory = config.path().toFile();
+    File directory = config.path().toFile();
     return directory.getUsableSpace() - directory.getTotalSpace() / 100 * config.minFreePercent();
   }
 

@@ -35,6 +35,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
@@ -205,7 +206,7 @@ final class Verifier {
         (member, response) -> {
           try {
             results.put(member, response.join());
-          } catch (java.util.concurrent.CompletionException e) {
+          } catch (CompletionException e) {
             members.remove(member);
             problems.add(
                 member
