@@ -76,6 +76,9 @@ public final class Watcher implements AutoCloseable {
     void changed(String path, boolean newDirectory, boolean renamed);
 
     void eventsLost();
+
+    /** All watches have ended, even if the file system is mounted again at once. */
+    void unmounted();
   }
 
   public Watcher() {
@@ -186,7 +189,9 @@ public final class Watcher implements AutoCloseable {
       for (int at = 0; at < size; at += EVENT_HEADER_BYTES + in.getInt(at + 12)) {
         int mask = in.getInt(at + 4);
         String directory = pathOf(in.getInt(at), (mask & IN_IGNORED) != 0);
-        if ((mask & (IN_Q_OVERFLOW | IN_UNMOUNT)) != 0) {
+        if ((mask & IN_UNMOUNT) != 0) {
+          listener.unmounted();
+        } else if ((mask & IN_Q_OVERFLOW) != 0) {
           listener.eventsLost();
         } else if (directory != null && in.getInt(at + 12) > 0) {
           listener.changed(

@@ -124,6 +124,15 @@ public final class EntryTable {
     return row != null && row.version().content().hasSameData(content) ? row : null;
   }
 
+  /** Returns the paths of some files that probably have the same data. */
+  public List<String> pathsWithData(Content content, int limit) {
+    return db.list(
+        "SELECT parent, name FROM entry WHERE hash = ? LIMIT ?",
+        row -> Database.path(row, 1),
+        content.shortHash(),
+        limit);
+  }
+
   /** Returns a page of a directory's entries that are live or held, sorted by name. */
   public List<Child> children(String directory, String afterName, int limit) {
     return db.list(

@@ -78,6 +78,9 @@ final class ContentFetcher {
             resumable ? Staging.resumableName(item.path(), content) : Staging.temporaryName();
         long offset = resumable ? staging.receivedBytes(name, content) : 0;
         if (content.size() - offset > spare) {
+          if (content.size() < store.config.bigFileBytes()) {
+            store.refusedBytes = content.size() - offset;
+          }
           throw new IOException("it would reduce the free space below min-free");
         }
         spare -= content.size() - offset;

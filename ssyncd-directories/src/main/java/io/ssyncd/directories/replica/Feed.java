@@ -33,6 +33,7 @@ final class Feed {
 
   private final Store store;
   private final DirectoryIndex index;
+  private final Publisher publisher;
 
   /** The last count for each peer. The store's lock guards it. */
   private final Map<String, Backlog> backlogs = new HashMap<>();
@@ -94,7 +95,8 @@ final class Feed {
     }
   }
 
-  Feed(Store store) {
+  Feed(Store store, Publisher publisher) {
+    this.publisher = publisher;
     this.store = store;
     this.index = store.index;
   }
@@ -212,6 +214,8 @@ final class Feed {
                   || row.fingerprint() == EntryStat.UNKNOWN)) {
             Protocol.writeContents(reader, file, each[1], row.version().content().size(), out);
           } else {
+            // Some changes cause no event, such as a new hard link.
+            publisher.changed(row.path(), false, false);
             out.writeInt(Protocol.CHANGED);
           }
         } catch (IOException e) {

@@ -36,6 +36,7 @@ final class Publisher {
   /** A file is reported as open after {@code big-settle} and this time. */
   private static final long REPORT_OPEN_AFTER_MS = TimeUnit.MINUTES.toMillis(5);
 
+  private static final int MAX_HARD_LINKS = 32;
   private static final long NEW_UPLOAD_MS = 30_000;
   private static final long NANOS_PER_MS = 1_000_000;
 
@@ -328,6 +329,14 @@ final class Publisher {
       throws IOException {
     store.requireRoomFor(row);
     Content live = row == null ? null : row.version().live();
+    if (stat.isFile() && stat.links() > 1 && (live == null || !live.isEquivalentTo(content))) {
+      // An event names only the link that was used. The file's other links had the same data.
+      store
+          .index
+          .entries
+          .pathsWithData(live == null ? content : live, MAX_HARD_LINKS)
+          .forEach(other -> changed(other, false, false));
+    }
     if (row != null && live != null && live.isEquivalentTo(content)) {
       store.index.entries.setFingerprint(row, fingerprint);
       store.index.held.remove(path);

@@ -61,7 +61,7 @@ final class Replica implements AutoCloseable {
     this.keptFiles = new KeptFiles(store);
     this.heldChanges = new HeldChanges(store, publisher, keptFiles);
     this.receiver = new Receiver(store, publisher, keptFiles, network, fetchedBytes);
-    this.feed = new Feed(store);
+    this.feed = new Feed(store, publisher);
     this.restorer = new Restorer(store, publisher, keptFiles, network, fetchedBytes);
     this.verifier = new Verifier(store, network);
     this.reporter = new StatusReporter(store, publisher, watcher, peers.values(), fetchedBytes);
@@ -130,6 +130,11 @@ final class Replica implements AutoCloseable {
           @Override
           public void eventsLost() {
             publisher.scanRequested.raise();
+          }
+
+          @Override
+          public void unmounted() {
+            store.reopen("the directory was unmounted");
           }
         };
     try (watcher) {
@@ -280,6 +285,10 @@ final class Replica implements AutoCloseable {
               lastCommit = Store.now();
             }
           });
+    }
+    // The directory may have been deleted and copied back, with its marker and its inode number.
+    if (!publisher.scanning && !watcher.knows("")) {
+      publisher.scanRequested.raise();
     }
     receiver.setFailedCount(reporter.refresh());
   }

@@ -49,6 +49,7 @@ public final class SharedDirectory implements AutoCloseable {
 
   private static final long TICK_MS = 1_000;
   private static final long ERROR_RETRY_MS = 5_000;
+  private static final long REOPEN_PAUSE_MS = 100;
 
   /** More rejoins than this within {@link #REJOIN_WINDOW_MS} suggest two daemons on one tree. */
   private static final int MAX_REJOINS = 3;
@@ -133,6 +134,7 @@ public final class SharedDirectory implements AutoCloseable {
         while (!closed) {
           requireIndexSpace(indexDirectory);
           running.supervise();
+          requireWritable();
           if (replica == null) {
             log.info("Directory {}: replicating {}.", config.name(), config.path());
             stopped = new Stopped(State.STARTING, "");
@@ -159,11 +161,20 @@ public final class SharedDirectory implements AutoCloseable {
             ? new UncheckedIOException(reason, new IOException(reason))
             : new StopException(Cause.MARKER_MISSING, reason);
       }
+      requireWritable();
       return new Replica(
           new Store(config, self, index, throttle, wakeUp), networks.get(), fetchedBytes);
     } catch (IOException | RuntimeException | LinkageError e) {
       index.close();
       throw e;
+    }
+  }
+
+  private void requireWritable() throws IOException {
+    if (Files.isDirectory(config.path()) && !Files.isWritable(config.path())) {
+      throw new IOException(
+          config.path()
+              + " is read-only. Check its mount, and ReadWritePaths in the systemd drop-in");
     }
   }
 
@@ -186,7 +197,7 @@ public final class SharedDirectory implements AutoCloseable {
     }
     if (kind == Cause.CLOSED) {
       log.info("Directory {} is opened again, because {}.", config.name(), reason);
-      return 0;
+      return REOPEN_PAUSE_MS;
     }
     State state =
         kind == Cause.MARKER_MISSING

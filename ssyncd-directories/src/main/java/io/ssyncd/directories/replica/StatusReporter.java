@@ -64,7 +64,7 @@ final class StatusReporter {
 
   /** Reads the index, and returns the number of received entries that have failed. */
   long refresh() {
-    boolean full = store.spareBytes() <= 0;
+    long spare = store.spareBytes();
     // The peers are read before the tables, to which their last pages may have added files.
     boolean readAll =
         peers.stream()
@@ -85,6 +85,7 @@ final class StatusReporter {
               (index.changeCount() != countedChanges && Store.now() >= nextCount)
                   || (last != null && last.braked != (index.get(Variable.BRAKE) != 0));
           Counts counts = last == null || recount ? count() : last.counts;
+          boolean full = spare <= 0 || (counts.pending.failed() > 0 && spare < store.refusedBytes);
           // Under steady uploads, a few recent files are always pending.
           if (mayEndFirstCopy
               && index.changeCount() == countedChanges
@@ -156,7 +157,9 @@ final class StatusReporter {
         config.path(),
         state,
         now.full
-            ? "less than " + config.minFreePercent() + "% of the file system is free (min-free)"
+            ? "new files would leave less than "
+                + config.minFreePercent()
+                + "% of the file system free (min-free)"
             : "",
         store.receiveOnly,
         now.files,

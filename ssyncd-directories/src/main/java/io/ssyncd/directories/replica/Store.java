@@ -56,6 +56,10 @@ final class Store implements AutoCloseable {
   private final Object commits = new Object();
   private volatile long committedSequence;
   private volatile long refills;
+
+  /** The size of the last file below {@code big-file} that did not fit on the disk. */
+  volatile long refusedBytes;
+
   private volatile @Nullable Exception failure;
 
   interface Work<T> {
@@ -154,14 +158,25 @@ final class Store implements AutoCloseable {
     return false;
   }
 
+  /** Stops the store if the path now leads elsewhere, so that a bare mount point is never read. */
   Tree openTree() {
     requireRunning();
     try {
-      return new Tree(config.path());
+      Tree tree = new Tree(config.path());
+      if (tree.rootStat().inode() == root.inode() && tree.rootStat().device() == root.device()) {
+        return tree;
+      }
+      tree.close();
+      reopen("the directory was unmounted or replaced");
     } catch (IOException e) {
-      stop(e);
-      throw stoppedException();
+      reopen("the directory cannot be opened (" + e.getMessage() + ")");
     }
+    throw stoppedException();
+  }
+
+  /** Stops the store, so that the directory is opened and checked again at once. */
+  void reopen(String reason) {
+    stop(new StopException(Cause.CLOSED, reason));
   }
 
   /** After a failed sync, nothing that was written can be trusted, so the store stops. */
@@ -246,9 +261,6 @@ final class Store implements AutoCloseable {
     }
     if (!marker.matchesIndex(indexMarker())) {
       throw new StopException(Cause.REJOIN, "the directory or its index was restored or replaced");
-    }
-    if (tree.rootStat().inode() != root.inode() || tree.rootStat().device() != root.device()) {
-      throw new StopException(Cause.CLOSED, "the directory was mounted again or copied");
     }
   }
 

@@ -97,6 +97,19 @@ class MishapsTest extends ClusterFixture {
   }
 
   @Test
+  void keepsWatchingADirectoryThatWasAwayForAMoment() throws Exception {
+    writeFiles(a, "d", 5);
+    cluster.start();
+    // The event makes the member inspect the path while an empty directory stands in its place.
+    b.shell(
+        "touch d; cd ..; mv uploads away; mkdir uploads; sleep 0.2; rmdir uploads; mv away"
+            + " uploads");
+    b.write("new", "x");
+    cluster.awaitEqual();
+    assertThat(a.tree()).hasSize(7);
+  }
+
+  @Test
   void aRestoredTreeDeletesAndRevertsNothing() throws Exception {
     restoreBackupOf("uploads");
   }

@@ -55,6 +55,15 @@ class ReplicationTest extends ClusterFixture {
   }
 
   @Test
+  void replicatesAnEditToEveryHardLink() throws Exception {
+    a.shell("echo 1 > first; ln first second");
+    cluster.start();
+    a.shell("echo 2 >> second");
+    cluster.awaitEqual();
+    assertThat(b.read("first")).isEqualTo("1\n2\n");
+  }
+
+  @Test
   void replicatesOwners() throws Exception {
     assumeTrue(NativeFiles.effectiveUid() == 0);
     a.shell(
