@@ -35,10 +35,11 @@ public interface Directories extends AutoCloseable {
   /**
    * Brings kept files back from any reachable member, as new local writes. If the path is a kept
    * file, its newest copy replaces the current file, which is kept in turn. If the path is a
-   * directory, the newest copy of each file that is now absent returns.
+   * directory, its deleted files return.
    *
    * @param id selects one kept file instead of the newest; empty for none
-   * @param since ignores files that were kept before this time
+   * @param since unless it is the epoch, deleted and replaced files return as they were at this
+   *     time
    */
   Result restore(String name, String path, String id, Instant since) throws IOException;
 

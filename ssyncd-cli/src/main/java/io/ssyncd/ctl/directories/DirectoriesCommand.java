@@ -148,8 +148,8 @@ public final class DirectoriesCommand extends BaseCommand {
       description = {
         "Brings back kept files, or reverts this member's held changes.",
         "If PATH is a file, its newest kept copy replaces the current file, which is kept in turn."
-            + " If PATH is a subdirectory, its deleted files return. Restored files reach all"
-            + " members.",
+            + " If PATH is a subdirectory, its deleted files return. With --since, its replaced"
+            + " files are rolled back too. Restored files reach all members.",
         "Without PATH, this member reverts its held changes, or refills a directory whose marker"
             + " is missing. Check first that the directory is mounted."
       },
@@ -157,7 +157,7 @@ public final class DirectoriesCommand extends BaseCommand {
         "",
         "Examples:",
         "  ssyncdctl directories restore uploads avatars/7.png",
-        "  ssyncdctl directories restore uploads . --since 2h   undo recent deletions",
+        "  ssyncdctl directories restore uploads . --since 2h   undo recent deletions and edits",
         "  ssyncdctl directories restore uploads                revert held changes",
         "",
         "Exit codes: 0 success; 65 refused, or no kept file matches; 75 incomplete."
@@ -183,7 +183,7 @@ public final class DirectoriesCommand extends BaseCommand {
         names = "--since",
         paramLabel = "DURATION",
         converter = DurationArgument.RecordAgeConverter.class,
-        description = "Restore only files that were removed within this time, such as 2h.")
+        description = "Restore the files as they were this long ago, such as 2h. New files stay.")
     private @Nullable Duration since;
 
     @Override
@@ -193,12 +193,7 @@ public final class DirectoriesCommand extends BaseCommand {
             context,
             request("refill", name),
             "reverting",
-            json ->
-                DirectoryText.formatResult(
-                    json,
-                    "local change",
-                    "reverted. Missing files are being fetched; see ssyncdctl directories"
-                        + " status."));
+            json -> DirectoryText.formatRefill(json));
       }
       if (path == null || path.isEmpty()) {
         throw usageError("PATH is missing or empty; write a dot for the whole directory");

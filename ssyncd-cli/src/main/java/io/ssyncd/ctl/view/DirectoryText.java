@@ -23,7 +23,7 @@ public final class DirectoryText {
     String toFetch = count(set.number("toFetch"), "change") + " to fetch";
     String state =
         switch (set.text("state")) {
-          case "current" -> "up to date";
+          case "current" -> set.number("failed") == 0 ? "up to date" : "INCOMPLETE";
           case "behind" -> "BEHIND by " + seconds(set.number("lagSeconds")) + ", " + toFetch;
           case "first-copy" -> "first copy, " + (set.is("scanning") ? "scanning, " : "") + toFetch;
           case "held" -> "HOLDING " + count(set.number("held"), "local change");
@@ -152,6 +152,14 @@ public final class DirectoryText {
             "  ",
             result.text("set") + ": " + count(result.number("count"), noun) + " " + action)
         + formatProblems(result);
+  }
+
+  public static String formatRefill(JsonNode json) {
+    DirectoryView result = new DirectoryView(json);
+    String fetching = "Missing files are being fetched; see ssyncdctl directories status.";
+    return result.number("count") == 0
+        ? WordWrapper.wrap("", "  ", result.text("set") + ": " + fetching) + formatProblems(result)
+        : formatResult(json, "local change", "reverted. " + fetching);
   }
 
   public static String formatComparison(JsonNode result) {

@@ -85,7 +85,7 @@ final class DirectoriesSection {
             path,
             members,
             receiveOnly,
-            FilesSection.readExcludePatterns(set, path, "shared directory"),
+            readExcludePatterns(set, path),
             settle,
             set.readSizeInBytes("big-file", defaults.bigFileBytes(), 1L << 20, 1L << 40),
             set.duration("big-settle", defaults.bigSettle(), DirectoryConfig.MIN_SETTLE, DAY),
@@ -97,6 +97,26 @@ final class DirectoriesSection {
             set.duration("max-lag", defaults.maxLag(), SECOND, DAY));
     set.reportUnknownKeys();
     return config;
+  }
+
+  /** Also refuses patterns in a shell's syntax, which would silently match nothing. */
+  private static List<String> readExcludePatterns(ConfigSection set, Path path) {
+    List<String> patterns = FilesSection.readExcludePatterns(set, path, "shared directory");
+    for (String each : patterns) {
+      if (each.startsWith("./")) {
+        set.wrong(
+            "exclude",
+            "has \"" + each + "\": start it with / to match only at the top of the directory");
+      } else if (each.contains("[") || each.contains("{")) {
+        set.wrong(
+            "exclude",
+            "has \""
+                + each
+                + "\": the only wildcards are * and ?. List each alternative, or match a bracket"
+                + " with ?");
+      }
+    }
+    return patterns;
   }
 
   private static Duration readCopyOpenAfter(ConfigSection set) {

@@ -143,7 +143,8 @@ record DirectoryHealth(String self, DirectoryConfig config, List<Member> others)
                   DIRECTORY_MARKER_MISSING,
                   "nothing is replicated to or from this member, because "
                       + status.reason()
-                      + ". Mount the file system. If the files are lost, run "
+                      + ". Mount the file system. If the files were lost or restored from a backup,"
+                      + " run "
                       + command("restore")
                       + " on "
                       + self
@@ -191,8 +192,7 @@ record DirectoryHealth(String self, DirectoryConfig config, List<Member> others)
           warning(
               DIRECTORY_ENTRIES_FAILED,
               count(status.failed(), "path")
-                  + " cannot be replicated"
-                  + ". All other paths are replicated. Fix or exclude the paths in "
+                  + " cannot be replicated, but all others are. For the reasons, run "
                   + command("status")
                   + "."));
     }

@@ -52,6 +52,8 @@ final class KeptFiles {
   /** The lines that are not yet written, by directory. The store's lock guards them. */
   private final Map<String, StringBuilder> unwritten = new HashMap<>();
 
+  private int unloggedConflicts;
+
   KeptFiles(Store store) {
     this.store = store;
     this.table = store.index.kept;
@@ -104,16 +106,18 @@ final class KeptFiles {
                 RawPaths.display(kept.path())))
         .append('\n');
     tree.syncLater(directory(tree, kept));
-    if (kept.reason() == Reason.CONFLICT) {
-      log.info(
-          "Directory {}: a file lost a conflict, and is kept as {}. Run ssyncdctl directories"
-              + " conflicts.",
-          store.config.name(),
-          name(kept.id()));
-    }
+    unloggedConflicts += kept.reason() == Reason.CONFLICT ? 1 : 0;
   }
 
   void writeCatalogues(Tree tree) {
+    if (unloggedConflicts > 0) {
+      log.info(
+          "Directory {}: files that lost a conflict were kept: {}. Run ssyncdctl directories"
+              + " conflicts.",
+          store.config.name(),
+          unloggedConflicts);
+      unloggedConflicts = 0;
+    }
     unwritten.forEach(
         (directory, lines) -> {
           try (Descriptor file = tree.privateDirectory(directory).openOrCreateUnshared(CATALOGUE)) {

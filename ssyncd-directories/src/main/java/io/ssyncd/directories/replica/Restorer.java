@@ -14,6 +14,7 @@ import io.ssyncd.directories.disk.EntryStat;
 import io.ssyncd.directories.disk.Staging;
 import io.ssyncd.directories.disk.Staging.Staged;
 import io.ssyncd.directories.disk.Tree;
+import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import io.ssyncd.directories.index.EntryTable.Row;
 import io.ssyncd.directories.index.KeptTable.Kept;
 import io.ssyncd.directories.index.PendingTable.Offer;
@@ -173,7 +174,9 @@ final class Restorer {
     List<List<Copy>> batch = new ArrayList<>();
     long count = 0;
     boolean found = false;
+    boolean anyKept = false;
     for (List<Copy> group = copies.nextPath(); !group.isEmpty(); group = copies.nextPath()) {
+      anyKept = true;
       List<Copy> choice = choose(group, path, id, since);
       if (!choice.isEmpty()) {
         found = true;
@@ -185,12 +188,31 @@ final class Restorer {
       }
     }
     if (!found && copies.problems.isEmpty()) {
-      throw new RefusedException(
-          "no member keeps a matching file that is absent from the directory or differs from it."
-              + " ssyncdctl directories trash and ssyncdctl directories conflicts list the kept"
-              + " files");
+      throw new RefusedException(explainNoMatch(anyKept, id));
     }
     return new Result(count + restoreBatch(batch, copies.problems), copies.problems);
+  }
+
+  private String explainNoMatch(boolean anyKept, String id) {
+    String name = store.config.name();
+    if (!anyKept && store.locked(() -> store.index.get(Variable.BRAKE)) != 0) {
+      return "no member keeps a file at that path, but "
+          + store.self
+          + " holds a mass deletion. To revert it, run ssyncdctl directories restore "
+          + name;
+    }
+    String list =
+        ". ssyncdctl directories trash "
+            + name
+            + " and ssyncdctl directories conflicts "
+            + name
+            + " list the kept files";
+    if (!anyKept || !id.isEmpty()) {
+      return "no member keeps a file " + (anyKept ? "with that ID " : "") + "at that path" + list;
+    }
+    return "no kept file at that path needs to be restored. To roll back the replaced files of a"
+        + " directory, add --since or change its time"
+        + list;
   }
 
   /** Returns the copy to restore, followed by the other copies of the same data, or nothing. */
@@ -198,26 +220,24 @@ final class Restorer {
     String path = newestFirst.get(0).kept.path();
     Row row = store.locked(() -> Optional.ofNullable(store.index.entries.get(path))).orElse(null);
     Content current = row == null ? null : row.version().live();
+    boolean rollBack = id.isEmpty() && !since.equals(Instant.EPOCH);
     Predicate<Kept> wanted;
     if (!id.isEmpty()) {
       wanted = kept -> KeptFiles.name(kept.id()).equals(id);
+    } else if (rollBack) {
+      wanted =
+          kept ->
+              (kept.reason() == Reason.DELETED || kept.reason() == Reason.REPLACED)
+                  && kept.time() >= since.toEpochMilli();
     } else if (path.equals(selected)) {
       wanted = kept -> current == null || !current.hasSameData(kept.content());
     } else {
-      wanted =
-          kept ->
-              current == null
-                  && (kept.reason() == Reason.DELETED || kept.reason() == Reason.CONFLICT);
+      wanted = kept -> current == null && kept.reason() == Reason.DELETED;
     }
-    // Below a directory, the file that a user deleted is preferred to one that lost a conflict.
-    Comparator<Copy> preference =
-        Comparator.comparing(
-            copy -> !path.equals(selected) && copy.kept.reason() != Reason.DELETED);
     return newestFirst.stream()
-        .filter(
-            copy ->
-                wanted.test(copy.kept) && !Instant.ofEpochMilli(copy.kept.time()).isBefore(since))
-        .min(preference)
+        .filter(copy -> wanted.test(copy.kept))
+        .reduce((newer, older) -> rollBack ? older : newer)
+        .filter(copy -> !rollBack || current == null || !current.hasSameData(copy.kept.content()))
         .map(
             chosen ->
                 Stream.concat(

@@ -211,6 +211,21 @@ class ReplicationTest extends ClusterFixture {
   }
 
   @Test
+  void rollsBackOverwrittenFilesToTheirStateAtAGivenTime() throws Exception {
+    writeFiles(a, "d", 5);
+    cluster.start();
+    Map<String, String> before = a.tree();
+    Instant since = Instant.now();
+    for (String script : List.of("for f in d/*; do echo damaged > $f; done", "rm d/0; : > d/1")) {
+      a.shell(script);
+      cluster.awaitEqual();
+    }
+    assertThat(a.directory.restore(".", "", since)).isEqualTo(new Result(5, List.of()));
+    cluster.awaitEqual();
+    assertThat(b.tree()).isEqualTo(before);
+  }
+
+  @Test
   void withholdsUnsafeEntriesAndNothingElse() throws Exception {
     cluster.exclude = List.of("*.part", "/cache");
     cluster.start();
