@@ -81,6 +81,8 @@ public final class DirectoryIndex implements AutoCloseable {
     CHANGED,
     /** The number of deletions that made the brake hold, or 0 if it does not hold. */
     BRAKE,
+    /** When a restore was noticed under the running daemon, in milliseconds since the epoch. */
+    RESTORED,
     /** The highest sequence number of an expired tombstone. */
     EXPIRED,
     /** A hash of the settings that decide which entries are replicated, and in which direction. */

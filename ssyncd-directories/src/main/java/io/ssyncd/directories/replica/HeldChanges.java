@@ -21,6 +21,7 @@ import io.ssyncd.directories.merge.Version.Origin;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -99,12 +100,13 @@ final class HeldChanges {
     long brake = index.get(Variable.BRAKE);
     boolean mustHold =
         ready.counting() > 0
-            && DeletionBrake.mustHold(
-                store.config.maxDeletePercent(),
-                files,
-                ready.counting(),
-                index.recentDeletions(),
-                ready.absentFiles() >= files);
+            && (restoreMayBeRunning()
+                || DeletionBrake.mustHold(
+                    store.config.maxDeletePercent(),
+                    files,
+                    ready.counting(),
+                    index.recentDeletions(),
+                    ready.absentFiles() >= files));
     if (mustHold && brake == 0) {
       log.warn(
           "Directory {}: {} files were deleted or replaced by older ones. The other members keep"
@@ -118,6 +120,12 @@ final class HeldChanges {
     }
     index.set(Variable.BRAKE, brake);
     return brake == 0 ? ready : new Ready(0, 0, 0);
+  }
+
+  /** A backup tool may delete and overwrite files long after it has put back the old marker. */
+  private boolean restoreMayBeRunning() {
+    long age = System.currentTimeMillis() - index.get(Variable.RESTORED);
+    return Math.abs(age) < TimeUnit.HOURS.toMillis(1);
   }
 
   Result confirm() throws IOException {
@@ -141,6 +149,7 @@ final class HeldChanges {
 
   private void releaseBrake(Tree tree) throws IOException {
     index.set(Variable.BRAKE, 0);
+    index.set(Variable.RESTORED, 0);
     index.forgetDeletions();
     store.commit(tree);
   }

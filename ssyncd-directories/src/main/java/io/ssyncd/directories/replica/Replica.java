@@ -1,6 +1,7 @@
 package io.ssyncd.directories.replica;
 
 import io.ssyncd.directories.DirectoryNetwork;
+import io.ssyncd.directories.RawPaths;
 import io.ssyncd.directories.disk.Staging;
 import io.ssyncd.directories.disk.Tree;
 import io.ssyncd.directories.disk.Watcher;
@@ -8,15 +9,19 @@ import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import io.ssyncd.directories.index.HeldTable.Wait;
 import io.ssyncd.directories.replica.Publisher.Caller;
 import io.ssyncd.directories.replica.Scanner.Depth;
+import io.ssyncd.files.tree.FileSetMountTable;
 import io.ssyncd.log.concurrent.Threads;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,6 +42,7 @@ final class Replica implements AutoCloseable {
   private static final long UNWATCHED_SCAN_MS = 60_000;
   private static final long CLEANUP_MS = 60_000;
   private static final long LAZY_COMMIT_MS = 5_000;
+  private static final long MOUNT_CHECK_MS = 5_000;
   private static final Duration TOMBSTONE_RETENTION = Duration.ofDays(90);
 
   final Store store;
@@ -53,6 +59,8 @@ final class Replica implements AutoCloseable {
   private final Map<String, PeerReader> peers = new ConcurrentHashMap<>();
   private volatile long firstScanEnded = Long.MAX_VALUE;
   private long lastCommit = Store.now();
+  private long nextMountCheck;
+  private Set<String> mounts = Set.of();
 
   Replica(Store store, DirectoryNetwork network, LongAdder fetchedBytes) {
     this.store = store;
@@ -257,7 +265,8 @@ final class Replica implements AutoCloseable {
   }
 
   /** Follows the member list, checks the marker and updates the status. Call this every second. */
-  void supervise() {
+  void supervise() throws IOException {
+    inspectChangedMounts();
     List<String> members = network.peers();
     peers.keySet().retainAll(members);
     for (String member : members) {
@@ -291,6 +300,20 @@ final class Replica implements AutoCloseable {
       publisher.scanRequested.raise();
     }
     receiver.setFailedCount(reporter.refresh());
+  }
+
+  /** A mount inside the tree causes no inotify event. */
+  private void inspectChangedMounts() throws IOException {
+    if (Store.now() >= nextMountCheck && Files.isDirectory(store.config.path())) {
+      nextMountCheck = Store.now() + MOUNT_CHECK_MS;
+      Set<String> before = mounts;
+      mounts = FileSetMountTable.mountPointsBelow(store.config.path().toRealPath());
+      Stream.concat(before.stream(), mounts.stream())
+          .filter(path -> before.contains(path) != mounts.contains(path))
+          .map(RawPaths::fromText)
+          .filter(RawPaths::isValid)
+          .forEach(path -> publisher.changed(path, true, false));
+    }
   }
 
   void handle(String peer, DataInputStream in, DataOutputStream out) throws IOException {

@@ -71,6 +71,9 @@ public final class SharedDirectory implements AutoCloseable {
   private volatile boolean refillRequested;
   private volatile boolean closed;
 
+  /** Only the supervisor's thread uses this field. */
+  private boolean restoredWhileRunning;
+
   private record Stopped(State state, String reason) {}
 
   private interface Command<T> {
@@ -130,6 +133,7 @@ public final class SharedDirectory implements AutoCloseable {
     requireIndexSpace(indexDirectory);
     try (Replica running = open()) {
       try {
+        restoredWhileRunning = false;
         running.start();
         while (!closed) {
           requireIndexSpace(indexDirectory);
@@ -161,6 +165,9 @@ public final class SharedDirectory implements AutoCloseable {
             ? new UncheckedIOException(reason, new IOException(reason))
             : new StopException(Cause.MARKER_MISSING, reason);
       }
+      if (restoredWhileRunning && index.get(Variable.WRITER) == 0) {
+        index.set(Variable.RESTORED, System.currentTimeMillis());
+      }
       requireWritable();
       return new Replica(
           new Store(config, self, index, throttle, wakeUp), networks.get(), fetchedBytes);
@@ -174,7 +181,8 @@ public final class SharedDirectory implements AutoCloseable {
     if (Files.isDirectory(config.path()) && !Files.isWritable(config.path())) {
       throw new IOException(
           config.path()
-              + " is read-only. Check its mount, and ReadWritePaths in the systemd drop-in");
+              + " is read-only. Check its mount, and ReadWritePaths in the systemd drop-in. If the"
+              + " directory was replaced, restart the daemon");
     }
   }
 
@@ -192,7 +200,10 @@ public final class SharedDirectory implements AutoCloseable {
   private long handleFailure(Throwable failure) {
     String reason = Objects.requireNonNullElse(failure.getMessage(), failure.toString());
     Cause kind = failure instanceof StopException stop ? stop.kind : null;
-    if (kind == Cause.REJOIN || (failure instanceof IndexException index && index.isCorruption())) {
+    if (kind == Cause.REJOIN
+        || kind == Cause.MARKER_DIFFERS
+        || (failure instanceof IndexException index && index.isCorruption())) {
+      restoredWhileRunning = kind == Cause.MARKER_DIFFERS && replica != null;
       return rejoin(reason);
     }
     if (kind == Cause.CLOSED) {

@@ -8,6 +8,8 @@ final class StopException extends RuntimeException {
     MARKER_MISSING,
     /** The index does not describe the tree or the cluster any more, and must be rebuilt. */
     REJOIN,
+    /** Like REJOIN, because the marker does not match the index. */
+    MARKER_DIFFERS,
     INDEX_DISK_FULL,
     /** The directory has been closed, or must only be opened again. */
     CLOSED

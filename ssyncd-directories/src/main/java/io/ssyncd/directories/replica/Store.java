@@ -260,7 +260,8 @@ final class Store implements AutoCloseable {
       throw new StopException(Cause.MARKER_MISSING, "the file .ssyncd/marker is missing");
     }
     if (!marker.matchesIndex(indexMarker())) {
-      throw new StopException(Cause.REJOIN, "the directory or its index was restored or replaced");
+      throw new StopException(
+          Cause.MARKER_DIFFERS, "the directory or its index was restored or replaced");
     }
   }
 

@@ -8,6 +8,7 @@ import io.ssyncd.directories.Directories.RefusedException;
 import io.ssyncd.directories.DirectoryStatus.State;
 import io.ssyncd.directories.KeptFile;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -122,6 +123,23 @@ class MishapsTest extends ClusterFixture {
   @Test
   void aRestoredHostDeletesAndRevertsNothing() throws Exception {
     restoreBackupOf("uploads data");
+  }
+
+  @Test
+  void holdsTheLateDeletionsOfARestoreUnderARunningDaemon() throws Exception {
+    writeFiles(a, "d", 5);
+    cluster.start();
+    b.shell("cp .ssyncd/marker ../marker");
+    b.write("newer", "x");
+    cluster.awaitEqual();
+    Path marker = b.root.resolve(".ssyncd/marker");
+    String old = Files.readString(b.root.resolveSibling("marker"));
+    b.shell("cp ../marker .ssyncd/restored; mv .ssyncd/restored .ssyncd/marker");
+    until(() -> !Files.readString(marker).startsWith(old.substring(0, 16)));
+    cluster.awaitEqual();
+    b.shell("rm newer");
+    b.awaitState(State.HELD);
+    assertThat(a.read("newer")).isEqualTo("x");
   }
 
   private void restoreBackupOf(String parts) throws Exception {

@@ -15,7 +15,7 @@ import java.util.stream.Stream;
  * Reads the mounts above and below a directory from {@code /proc/self/mountinfo}. Files cannot be
  * renamed across a mount point, even within one file system.
  */
-final class FileSetMountTable {
+public final class FileSetMountTable {
   private static final Path MOUNTINFO = Path.of("/proc/self/mountinfo");
   private static final Pattern OCTAL = Pattern.compile("\\\\([0-7]{3})");
   private static final int SOURCE = 3;
@@ -28,7 +28,7 @@ final class FileSetMountTable {
    *
    * @param directory a path without symbolic links
    */
-  static Set<String> mountPointsBelow(Path directory) throws IOException {
+  public static Set<String> mountPointsBelow(Path directory) throws IOException {
     String above = directory + "/";
     return readMountInfo()
         .map(mount -> unescape(mount[MOUNT_POINT]))
