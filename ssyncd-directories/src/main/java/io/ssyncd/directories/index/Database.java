@@ -29,7 +29,9 @@ import org.sqlite.SQLiteConfig;
  * stored as blobs, so that they sort by their bytes. Not thread-safe.
  */
 final class Database implements AutoCloseable {
-  private static final int CACHE_KIB = 16 * 1024;
+  /** The cache holds the pages that one batch changes. The kernel caches the rest of the file. */
+  private static final int CACHE_KIB = 4 * 1024;
+
   private static final int WAL_LIMIT_BYTES = 32 << 20;
 
   private final Connection connection;

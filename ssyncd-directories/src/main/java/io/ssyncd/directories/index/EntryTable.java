@@ -22,7 +22,7 @@ public final class EntryTable {
   private static final String SELECT =
       "SELECT seq, parent, name, fingerprint, time, version FROM entry ";
 
-  private static final int CACHED_ROWS = 8192;
+  private static final int CACHED_ROWS = 2048;
 
   private final Database db;
   private final Variables variables;
