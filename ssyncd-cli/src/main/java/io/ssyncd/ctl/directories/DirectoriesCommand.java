@@ -157,7 +157,7 @@ public final class DirectoriesCommand extends BaseCommand {
         "",
         "Examples:",
         "  ssyncdctl directories restore uploads avatars/7.png",
-        "  ssyncdctl directories restore uploads . --since 2h   undo recent deletions and edits",
+        "  ssyncdctl directories restore uploads . --since 2h   undo recent changes",
         "  ssyncdctl directories restore uploads                revert held changes",
         "",
         "Exit codes: 0 success; 65 refused, or no kept file matches; 75 incomplete."

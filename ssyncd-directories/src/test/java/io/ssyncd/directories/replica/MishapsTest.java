@@ -12,8 +12,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("long")
 class MishapsTest extends ClusterFixture {
   @Test
   void holdsAMassDeletionAcrossARestartUntilItIsReverted() throws Exception {

@@ -19,8 +19,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("long")
 class ReplicationTest extends ClusterFixture {
   @Test
   void replicatesEveryMembersWritesWithTheirAttributes() throws Exception {
