@@ -69,7 +69,7 @@ public record DirectoryStatus(
     STARTING,
     /** The marker is missing, so the directory may be unmounted. Nothing is replicated. */
     MARKER_MISSING,
-    /** An error prevents replication. The member retries by itself. */
+    /** An error prevents replication. The member retries automatically. */
     STOPPED
   }
 

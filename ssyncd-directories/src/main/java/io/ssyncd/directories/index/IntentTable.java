@@ -31,7 +31,7 @@ public final class IntentTable {
    * @param staged the name of the staged entry; empty unless the action is PLACE
    * @param identity the identity of the staged entry
    * @param old what the path held on disk, or null if it was absent
-   * @param reason why the displaced file is kept if nobody has changed it; null to discard it
+   * @param reason why the displaced file is kept if it is unchanged; null to discard it
    * @param time when the change began, in milliseconds since the epoch
    */
   public record Intent(

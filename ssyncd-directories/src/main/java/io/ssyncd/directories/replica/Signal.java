@@ -3,7 +3,9 @@ package io.ssyncd.directories.replica;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
-/** Wakes one waiting thread. A signal that nobody waits for ends the next wait. Thread-safe. */
+/**
+ * Wakes one waiting thread. If no thread is waiting, the next wait returns at once. Thread-safe.
+ */
 final class Signal {
   private final Semaphore raised = new Semaphore(0);
 
