@@ -9,6 +9,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicaState;
+import io.ssyncd.log.Role;
 import io.ssyncd.log.atomix.AtomixLog;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.tls.TlsFiles;
@@ -45,8 +46,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A cluster member inside your program, with its replicated maps. Thread-safe. Close it, or the JVM
- * will not exit. All members of its cluster must also be {@code ClusterMember}s.
+ * A cluster member inside your program, with its replicated maps and leases. Thread-safe. Close it,
+ * or the JVM will not exit. All members of its cluster must also be {@code ClusterMember}s.
  *
  * <pre>{@code
  * try (ClusterMember member = ClusterMember.builder("flags", "n1")
@@ -61,6 +62,12 @@ import org.slf4j.LoggerFactory;
  * }</pre>
  */
 public final class ClusterMember implements AutoCloseable {
+  /** The maximum number of leases that the members of a cluster hold together. */
+  public static final int MAX_LEASES = 250_000;
+
+  /** The maximum number of open {@link #runExclusively} subscriptions of one member. */
+  public static final int MAX_JOBS = 16_384;
+
   private static final Logger log = LoggerFactory.getLogger(ClusterMember.class);
 
   /** The resolution of timeouts, expiry and leadership notifications. */
@@ -68,12 +75,20 @@ public final class ClusterMember implements AutoCloseable {
 
   private static final Duration INCOMPLETE_REPLICA_WAIT = Duration.ofSeconds(2);
 
-  private static final int MAX_MAP_NAME_BYTES = 255;
+  private static final int MAX_NAME_BYTES = 255;
+
+  /** A shorter lease would be lost between two ticks of the timer on a busy host. */
+  private static final Duration MIN_LEASE_TTL = Duration.ofMillis(500);
+
+  private static final Duration MAX_LEASE_TTL = Duration.ofDays(365);
 
   final AtomixLog raft;
   private final String name;
   private final Path logDirectory;
   private final MapClient client;
+  private final LeaseClient leases;
+  private final ExclusiveJobs jobs;
+  private final Duration requestTimeout;
   private final SyncNode node;
 
   /** A stopped log reports term 0. */
@@ -94,6 +109,9 @@ public final class ClusterMember implements AutoCloseable {
     this.client =
         new MapClient(
             raft, new MapLimits(builder.maxEntries, builder.maxBytes), builder.timeout, timer);
+    this.leases = new LeaseClient(client);
+    this.jobs = new ExclusiveJobs(leases);
+    this.requestTimeout = builder.timeout;
     this.node = new SyncNode(config, raft, builder.endpoints, List.of(client.service));
   }
 
@@ -109,13 +127,19 @@ public final class ClusterMember implements AutoCloseable {
 
   private ClusterMember start(@Nullable Path backup) throws LogRefusedException {
     node.show(client);
+    node.show(jobs);
     if (backup == null) {
       node.start();
     } else {
       node.start(backup);
     }
     var unusedHalt =
-        node.halted().thenAccept(why -> client.pipeline.close("the member has halted: " + why));
+        node.halted()
+            .thenAccept(
+                why -> {
+                  jobs.close();
+                  client.pipeline.close("the member has halted: " + why);
+                });
     var unusedTimer =
         timer.scheduleWithFixedDelay(this::tick, TICK_MS, TICK_MS, TimeUnit.MILLISECONDS);
     client.refreshReplicaState();
@@ -142,6 +166,12 @@ public final class ClusterMember implements AutoCloseable {
   private void tick() {
     try {
       boolean finished = client.pipeline.closeReason().isPresent() && client.pipeline.isIdle();
+      LogStatus status = raft.status();
+      leases.tick(status.role() == Role.LEADER);
+      client.gate.update(client.service.announcedFormats());
+      if (status.quorum()) {
+        jobs.tick();
+      }
       client.pipeline.tick(client.service.state().hasExpiredEntries());
       client.refreshReplicaState();
       announceLeadership();
@@ -164,16 +194,68 @@ public final class ClusterMember implements AutoCloseable {
    * @param mapName 1 to 255 bytes in UTF-8
    */
   public <K, V> ReplicatedMap<K, V> map(String mapName, Codec<K> keys, Codec<V> values) {
-    Bytes encoded = Bytes.of(Codec.UTF8.encode(mapName));
-    if (encoded.length() == 0 || encoded.length() > MAX_MAP_NAME_BYTES) {
+    return new ReplicatedMap<>(client, encodeName("map", mapName), keys, values);
+  }
+
+  /** Begins a transaction over this member's maps. */
+  public Transaction transaction() {
+    return new TransactionBuilder(client);
+  }
+
+  /**
+   * Acquires a lease if it is free. This member renews it until it is closed or lost. A lease is
+   * not reentrant, and a restarted member is a new holder.
+   *
+   * @param leaseName 1 to 255 bytes in UTF-8
+   * @param timeToLive how long the lease outlasts its last renewal, from 500 ms to 365 days. With 5
+   *     s or more, the holder normally keeps the lease during an election.
+   * @return the lease, or empty if any member holds it, including this one. Fails like a write to a
+   *     {@link ReplicatedMap}. A grant that was not confirmed, or whose future was cancelled, is
+   *     released or expires.
+   */
+  public CompletableFuture<Optional<Lease>> tryAcquire(String leaseName, Duration timeToLive) {
+    return leases.acquire(encodeName("lease", leaseName), toLeaseMillis(timeToLive));
+  }
+
+  /**
+   * Runs a job on its own thread whenever this member gets the lease, and interrupts it when the
+   * lease is lost. When the job returns, the lease is released and all members compete again. After
+   * an exception, this member first waits for 0.5 s, doubling up to 30 s. If the lease cannot be
+   * acquired, for example during a rolling upgrade, the member logs the reason and keeps trying.
+   *
+   * <p>A job that is paused, or that ignores the interrupt, can overlap with its successor. {@link
+   * Lease} explains how to protect its writes.
+   *
+   * @return closing it interrupts the job, and releases the lease once the job has returned
+   * @throws IllegalStateException if the member is closed, has halted or has {@link #MAX_JOBS} jobs
+   * @see #tryAcquire
+   */
+  public Subscription runExclusively(String leaseName, Duration timeToLive, Consumer<Lease> job) {
+    return jobs.add(
+        encodeName("lease", leaseName), toLeaseMillis(timeToLive), Objects.requireNonNull(job));
+  }
+
+  private static Bytes encodeName(String owner, String text) {
+    Bytes encoded = Bytes.of(Codec.UTF8.encode(text));
+    if (encoded.length() == 0 || encoded.length() > MAX_NAME_BYTES) {
       throw new IllegalArgumentException(
-          "A map's name must have 1 to "
-              + MAX_MAP_NAME_BYTES
+          "A "
+              + owner
+              + "'s name must have 1 to "
+              + MAX_NAME_BYTES
               + " bytes, but has "
               + encoded.length()
               + ".");
     }
-    return new ReplicatedMap<>(client, encoded, keys, values);
+    return encoded;
+  }
+
+  private static long toLeaseMillis(Duration timeToLive) {
+    if (timeToLive.compareTo(MIN_LEASE_TTL) < 0 || timeToLive.compareTo(MAX_LEASE_TTL) > 0) {
+      throw new IllegalArgumentException(
+          "A lease's time to live must be from 500 ms to 365 days, but is " + timeToLive + ".");
+    }
+    return timeToLive.toMillis();
   }
 
   /**
@@ -286,11 +368,18 @@ public final class ClusterMember implements AutoCloseable {
   }
 
   /**
-   * Waits up to the request timeout for pending writes, transfers leadership and stops the member.
-   * Requests that are still pending then fail. Idempotent.
+   * Stops the member. Idempotent.
+   *
+   * <p>It first signals the loss of all leases and interrupts the jobs. Each lease is released once
+   * its job has returned, or without a job, once the continuations of {@link Lease#lost} have run.
+   * If that takes longer than the request timeout, the lease expires instead. The member then waits
+   * up to the request timeout for pending writes, fails the remaining ones, and transfers
+   * leadership.
    */
   @Override
   public void close() {
+    jobs.close();
+    leases.close(requestTimeout);
     client.pipeline.awaitEarlierRequests();
     client.pipeline.close("the member is closed");
     client.service.allListeners().forEach(ListenerQueue::close);
@@ -368,7 +457,8 @@ public final class ClusterMember implements AutoCloseable {
     /**
      * Forms a new cluster with the state in a file from {@link ClusterMember#backup}. Give the same
      * file to a majority of the {@link #members}, and start those first. The cluster gets a new
-     * identity, so it rejects the members of the old one.
+     * identity, so it rejects the members of the old one. It drops all leases, and its tokens
+     * continue above both the backup's tokens and the wall-clock time in microseconds.
      *
      * <p>The file is ignored if the directory already belongs to a cluster, or if this member finds
      * a running cluster. Otherwise {@link #start} refuses a missing or damaged file, and changes

@@ -1,11 +1,15 @@
 package io.ssyncd.embed;
 
+import io.ssyncd.embed.internal.Command;
+import io.ssyncd.embed.internal.FormatGate;
+import io.ssyncd.embed.internal.LeaseCommand;
 import io.ssyncd.embed.internal.ListenerQueue;
 import io.ssyncd.embed.internal.MapCommand;
 import io.ssyncd.embed.internal.MapLimits;
 import io.ssyncd.embed.internal.MapService;
 import io.ssyncd.embed.internal.MapState;
 import io.ssyncd.embed.internal.RequestPipeline;
+import io.ssyncd.embed.internal.TransactionCommand;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.concurrent.Threads;
@@ -23,11 +27,23 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
-/** Turns commands into futures and their failures into exceptions, for all maps of one member. */
+/** Turns commands into futures and their failures into exceptions, for one member. */
 final class MapClient implements StatusPart {
+  /** The use of a limit that applies to each transaction. */
+  private static final class TransactionLimit {
+    final AtomicInteger largest = new AtomicInteger();
+    final AtomicLong refusals = new AtomicLong();
+
+    NodeStatus.QueueStatus status(String name, int limit) {
+      return new NodeStatus.QueueStatus(name, largest.get(), limit, refusals.get());
+    }
+  }
+
+  final FormatGate gate;
   final RequestPipeline pipeline;
   final MapService service;
 
@@ -47,6 +63,9 @@ final class MapClient implements StatusPart {
   private final MapLimits limits;
   private final AtomicLong entryRefusals = new AtomicLong();
   private final AtomicLong byteRefusals = new AtomicLong();
+  private final AtomicLong leaseRefusals = new AtomicLong();
+  private final TransactionLimit transactionOperations = new TransactionLimit();
+  private final TransactionLimit transactionBytes = new TransactionLimit();
 
   /** Spares local reads a look at the Raft state. They look only while this says "removed". */
   private volatile boolean removed;
@@ -58,12 +77,13 @@ final class MapClient implements StatusPart {
       ReplicatedLog raft, MapLimits limits, Duration timeout, ScheduledExecutorService timer) {
     this.raft = raft;
     this.limits = limits;
-    this.pipeline = new RequestPipeline(raft, limits, timeout, callbackThreads, timer);
+    this.gate = new FormatGate(raft::identity);
+    this.pipeline = new RequestPipeline(raft, gate, limits, timeout, callbackThreads, timer);
     this.service = new MapService(pipeline::onApplied);
   }
 
   /** Returns whether the command's condition held. */
-  CompletableFuture<Boolean> write(MapCommand command) {
+  CompletableFuture<Boolean> write(Command command) {
     return submit(command, (result, value) -> result == MapCommand.Result.DONE);
   }
 
@@ -76,7 +96,7 @@ final class MapClient implements StatusPart {
     T map(MapCommand.Result result, @Nullable Bytes value);
   }
 
-  private <T> CompletableFuture<T> submit(MapCommand command, ResultMapper<T> mapper) {
+  private <T> CompletableFuture<T> submit(Command command, ResultMapper<T> mapper) {
     String refusal = findRefusal(command);
     if (refusal != null) {
       return CompletableFuture.failedFuture(failure(command, /* sent= */ false, refusal));
@@ -104,33 +124,74 @@ final class MapClient implements StatusPart {
     return future;
   }
 
-  private @Nullable String findRefusal(MapCommand command) {
-    if (command.key().length() > ReplicatedMap.MAX_KEY_BYTES) {
+  private @Nullable String findRefusal(Command command) {
+    // Pending requests and expiries may free space first. The state machine decides in that case.
+    MapState state = service.state();
+    boolean settled = pipeline.isIdle() && !state.hasExpiredEntries();
+    if (command instanceof MapCommand single) {
+      String tooLarge =
+          describeIfTooLarge(
+              single.key(), Math.max(single.value().length(), single.expected().length()));
+      return tooLarge == null && settled
+          ? countAndDescribeIfFull(command, state.evaluate(single, limits))
+          : tooLarge;
+    }
+    if (command instanceof TransactionCommand transaction) {
+      String tooLarge = countAndDescribeIfTooLarge(transaction);
+      return tooLarge == null && settled
+          ? countAndDescribeIfFull(command, state.evaluate(transaction, limits))
+          : tooLarge;
+    }
+    return null;
+  }
+
+  private @Nullable String countAndDescribeIfTooLarge(TransactionCommand transaction) {
+    if (transaction.operations() > Transaction.MAX_OPERATIONS) {
+      transactionOperations.refusals.incrementAndGet();
+      return "it has "
+          + transaction.operations()
+          + " conditions and writes, but the limit is "
+          + Transaction.MAX_OPERATIONS;
+    }
+    for (TransactionCommand.KeyState each : transaction.keys()) {
+      String tooLarge = describeIfTooLarge(each.key(), each.valueLength());
+      if (tooLarge != null) {
+        return tooLarge;
+      }
+    }
+    int bytes = transaction.encodedSize();
+    if (bytes > Transaction.MAX_BYTES) {
+      transactionBytes.refusals.incrementAndGet();
+      return "it has " + bytes + " bytes, but the limit is " + Transaction.MAX_BYTES;
+    }
+    transactionOperations.largest.accumulateAndGet(transaction.operations(), Math::max);
+    transactionBytes.largest.accumulateAndGet(bytes, Math::max);
+    return null;
+  }
+
+  private static @Nullable String describeIfTooLarge(Bytes key, int valueBytes) {
+    if (key.length() > ReplicatedMap.MAX_KEY_BYTES) {
       return "the key has "
-          + command.key().length()
+          + key.length()
           + " bytes, but the limit is "
           + ReplicatedMap.MAX_KEY_BYTES;
     }
-    int valueBytes = Math.max(command.value().length(), command.expected().length());
     if (valueBytes > ReplicatedMap.MAX_VALUE_BYTES) {
       return "the value has "
           + valueBytes
           + " bytes, but the limit is "
           + ReplicatedMap.MAX_VALUE_BYTES;
     }
-    // Pending requests and expiries may free space first. The state machine decides in that case.
-    MapState state = service.state();
-    return pipeline.isIdle() && !state.hasExpiredEntries()
-        ? countAndDescribeIfFull(command, state.evaluate(command, limits))
-        : null;
+    return null;
   }
 
-  private @Nullable String countAndDescribeIfFull(MapCommand command, MapCommand.Result result) {
+  private @Nullable String countAndDescribeIfFull(Command command, MapCommand.Result result) {
     if (result == MapCommand.Result.TOO_MANY_ENTRIES) {
       entryRefusals.incrementAndGet();
-      return "map "
-          + command.map().text()
-          + " has reached its limit of "
+      return (command instanceof MapCommand single
+              ? "map " + single.map().text() + " has reached"
+              : "one of its maps would exceed")
+          + " its limit of "
           + limits.maxEntries()
           + " entries (maxEntriesPerMap)";
     }
@@ -138,17 +199,30 @@ final class MapClient implements StatusPart {
       byteRefusals.incrementAndGet();
       return "the maps would exceed their limit of " + limits.maxBytes() + " bytes (maxTotalBytes)";
     }
+    if (result == MapCommand.Result.TOO_MANY_LEASES) {
+      leaseRefusals.incrementAndGet();
+      return "the cluster has reached its limit of " + ClusterMember.MAX_LEASES + " leases";
+    }
     return null;
   }
 
-  private static RuntimeException failure(MapCommand command, boolean sent, String reason) {
-    if (command.type() == MapCommand.Type.READ) {
+  private static RuntimeException failure(Command command, boolean sent, String reason) {
+    if (command instanceof MapCommand read && read.type() == MapCommand.Type.READ) {
       return new ClusterUnavailableException("The read failed, because " + reason + ".");
     }
+    if (command instanceof LeaseCommand) {
+      return sent
+          ? new OutcomeUnknownException(
+              "The lease was not confirmed, because "
+                  + reason
+                  + ". If it was granted, it is released or expires.")
+          : LeaseClient.notGranted(reason);
+    }
+    String subject = command instanceof TransactionCommand ? "The transaction" : "The write";
     return sent
         ? new OutcomeUnknownException(
-            "The write may or may not take effect, because " + reason + ".")
-        : new NotAppliedException("The write was not applied, because " + reason + ".");
+            subject + " may or may not take effect, because " + reason + ".")
+        : new NotAppliedException(subject + " was not applied, because " + reason + ".");
   }
 
   /** Returns the local replica, unless it has stopped following the cluster. */
@@ -222,6 +296,11 @@ final class MapClient implements StatusPart {
             listeners.stream().mapToInt(ListenerQueue::backlogBytes).max().orElse(0),
             ListenerQueue.MAX_ORDERED_BYTES,
             listeners.stream().mapToLong(ListenerQueue::overflows).sum()));
+    all.add(transactionOperations.status("transaction operations", Transaction.MAX_OPERATIONS));
+    all.add(transactionBytes.status("transaction bytes", Transaction.MAX_BYTES));
+    all.add(
+        new NodeStatus.QueueStatus(
+            "leases", state.leases().size(), ClusterMember.MAX_LEASES, leaseRefusals.get()));
     return all;
   }
 }

@@ -15,8 +15,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A map that every member holds in memory and on disk. Thread-safe; no method blocks. Keys and
- * values must not be null.
+ * A map that every member holds in memory and on disk. Thread-safe; no method waits for the network
+ * or the disk. Keys and values must not be null.
  *
  * <p>Writes work on any member, are linearizable, and take effect at most once, in the order of
  * that member's calls. A write's future completes when a quorum has stored it and this member has
@@ -64,7 +64,7 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
   public Optional<V> get(K key) {
     // Check this first, because the replica may catch up just after the lookup.
     boolean complete = client.isReplicaComplete();
-    StoredEntry entry = client.requireState().entries(name).get(encodeKey(key));
+    StoredEntry entry = client.requireState().get(name, encodeKey(key)).orElse(null);
     Bytes value = entry == null || entry.hasExpired() ? null : entry.value();
     if (value == null && !complete) {
       throw MapClient.incompleteReplica();
@@ -143,15 +143,16 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
    * Throws like {@link #get} of an absent key.
    */
   public int size() {
-    return client.requireCompleteState().entries(name).size();
+    return client.requireCompleteState().size(name);
   }
 
   /**
-   * Returns the local entries in no particular order. Concurrent changes may or may not appear.
-   * Throws like {@link #get} of an absent key.
+   * Returns a copy of the local entries in no particular order. Concurrent changes may or may not
+   * appear, but a {@link Transaction} appears completely or not at all. Throws like {@link #get} of
+   * an absent key.
    */
   public Stream<Map.Entry<K, V>> stream() {
-    return client.requireCompleteState().entries(name).values().stream()
+    return client.requireCompleteState().copyEntries(name).stream()
         .filter(entry -> !entry.hasExpired())
         .map(
             entry ->
@@ -172,6 +173,23 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
    * any order.
    */
   public Subscription onChange(Consumer<MapChange<K, V>> listener) {
+    return subscribe(listener, queue -> client.service.listenersOf(name).add(queue));
+  }
+
+  /**
+   * Calls the listener for each local entry, as a change without a previous value, and then for
+   * each later change as {@link #onChange} does. The listener never misses a key's final value. An
+   * entry that has just expired may still arrive, followed by its removal.
+   *
+   * @throws IllegalStateException if the member is closed, has halted or was removed
+   */
+  public Subscription watch(Consumer<MapChange<K, V>> listener) {
+    var unused = client.requireState();
+    return subscribe(listener, queue -> client.service.watch(name, queue));
+  }
+
+  private Subscription subscribe(
+      Consumer<MapChange<K, V>> listener, Consumer<ListenerQueue<Bytes>> register) {
     Objects.requireNonNull(listener);
     ListenerQueue<Bytes> queue =
         new ListenerQueue<>(
@@ -182,7 +200,7 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
                         keys.decode(change.key().toArray()),
                         decodeValue(change.before()),
                         decodeValue(change.after()))));
-    client.service.listenersOf(name).add(queue);
+    register.accept(queue);
     return () -> {
       client.service.listenersOf(name).remove(queue);
       queue.close();
@@ -200,11 +218,20 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
     return new MapCommand(type, name, encodeKey(key), expected, value, ttlMs);
   }
 
-  private Bytes encodeKey(K key) {
+  /** Returns the map's name for a transaction of the given member. */
+  Bytes nameIn(MapClient member) {
+    if (!client.equals(member)) {
+      throw new IllegalArgumentException(
+          "Map " + name.text() + " comes from another ClusterMember than the transaction.");
+    }
+    return name;
+  }
+
+  Bytes encodeKey(K key) {
     return Bytes.of(keys.encode(Objects.requireNonNull(key, "The key must not be null.")));
   }
 
-  private Bytes encodeValue(V value) {
+  Bytes encodeValue(V value) {
     return Bytes.of(values.encode(Objects.requireNonNull(value, "The value must not be null.")));
   }
 

@@ -1,8 +1,8 @@
 package io.ssyncd.embed;
 
 /**
- * The failure of a write to a {@link ReplicatedMap}. The subclass says whether it may have taken
- * effect.
+ * The failure of a write, a {@link Transaction} or an attempt to acquire a {@link Lease}. The
+ * subclass says whether it may have taken effect.
  */
 public abstract sealed class WriteFailedException extends RuntimeException
     permits NotAppliedException, OutcomeUnknownException {

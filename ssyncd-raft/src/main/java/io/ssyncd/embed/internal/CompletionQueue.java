@@ -11,7 +11,7 @@ import java.util.concurrent.TimeUnit;
  * thread, so it never waits behind a continuation of an earlier group. A group gets more threads
  * while its own continuations block. Thread-safe.
  */
-final class CompletionQueue {
+public final class CompletionQueue {
   private static final int MAX_NEW_THREADS_PER_TICK = 128;
 
   private static final class Group {
@@ -26,16 +26,16 @@ final class CompletionQueue {
   private Group collecting = new Group();
   private int busyThreads;
 
-  CompletionQueue(Executor threads) {
+  public CompletionQueue(Executor threads) {
     this.threads = threads;
   }
 
-  synchronized void add(Runnable task) {
+  public synchronized void add(Runnable task) {
     collecting.tasks.add(task);
   }
 
   /** Starts the tasks that were added since the previous call. */
-  synchronized void dispatch() {
+  public synchronized void dispatch() {
     if (!collecting.tasks.isEmpty()) {
       dispatched.add(collecting);
       addThread(collecting);
@@ -44,7 +44,7 @@ final class CompletionQueue {
   }
 
   /** Adds threads to the groups that have had waiting tasks since the previous call. */
-  void tick() {
+  public void tick() {
     dispatched.removeIf(group -> group.tasks.isEmpty());
     for (Group group : dispatched) {
       for (int i = 0; i < group.threadsAtNextTick && !group.tasks.isEmpty(); i++) {

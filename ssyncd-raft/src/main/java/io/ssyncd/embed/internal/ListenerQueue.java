@@ -2,6 +2,8 @@ package io.ssyncd.embed.internal;
 
 import io.ssyncd.session.Bytes;
 import java.util.ArrayDeque;
+import java.util.Collections;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -37,6 +39,7 @@ public final class ListenerQueue<V> {
   private final Consumer<Change<V>> listener;
   private final Queue<Change<V>> ordered = new ArrayDeque<>();
   private final Map<Bytes, Change<V>> merged = new LinkedHashMap<>();
+  private Iterator<Change<V>> initial = Collections.emptyIterator();
   private int orderedBytes;
   private long overflows;
   private boolean delivering;
@@ -45,6 +48,12 @@ public final class ListenerQueue<V> {
   public ListenerQueue(Executor threads, Consumer<Change<V>> listener) {
     this.threads = threads;
     this.listener = listener;
+  }
+
+  /** Queues changes that do not count towards the limit. Call this before {@link #add}. */
+  synchronized void beginWith(Iterator<Change<V>> changes) {
+    initial = changes;
+    startDelivery();
   }
 
   /** Queues a change, unless both values are equal. */
@@ -66,6 +75,10 @@ public final class ListenerQueue<V> {
                   ? null
                   : new Change<>(key, first.before(), after));
     }
+    startDelivery();
+  }
+
+  private void startDelivery() {
     if (!delivering) {
       delivering = true;
       threads.execute(this::deliver);
@@ -83,6 +96,10 @@ public final class ListenerQueue<V> {
   }
 
   private synchronized @Nullable Change<V> take() {
+    if (initial.hasNext()) {
+      return initial.next();
+    }
+    initial = Collections.emptyIterator();
     Change<V> next = ordered.poll();
     if (next != null) {
       orderedBytes -= next.footprint();
@@ -104,6 +121,7 @@ public final class ListenerQueue<V> {
   /** Discards the backlog. A call of the listener that has already begun still completes. */
   public synchronized void close() {
     closed = true;
+    initial = Collections.emptyIterator();
     ordered.clear();
     merged.clear();
   }

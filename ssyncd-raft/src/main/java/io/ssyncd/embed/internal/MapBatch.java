@@ -12,14 +12,19 @@ import java.util.Optional;
  * One log entry. Its stored format is big-endian, and each byte string has a u16 length:
  *
  * <pre>
- * version u8 = 1 | writer i64 | sequence i64 | nowMs i64 | sweep u8 | maxEntries i32 | maxBytes i64
- * then for each command: type u8 | map | key | expected | value | ttlMs i64
+ * format u8 | writer i64 | sequence i64 | nowMs i64 | sweep u8 | maxEntries i32 | maxBytes i64
+ * only in format 2: history
+ * then for each map command: type u8 | map | key | expected | value | ttlMs i64
  * </pre>
+ *
+ * <p>Format 2 can also contain a {@link TransactionCommand} or a {@link LeaseCommand}. Batches
+ * without them keep format 1, which release 1.1.0 reads.
  *
  * @param writer a random number that identifies one run of one member
  * @param sequence increases with each batch of the writer
  * @param nowMs the cluster time when the batch was proposed
  * @param sweep whether the batch also removes the expired entries of all maps
+ * @param history the cluster's identity in format 2, and empty in format 1
  */
 record MapBatch(
     long writer,
@@ -27,28 +32,42 @@ record MapBatch(
     long nowMs,
     boolean sweep,
     MapLimits limits,
-    List<MapCommand> commands) {
-  static final int VERSION = 1;
-  static final int HEADER_BYTES = 2 + 4 * Long.BYTES + Integer.BYTES;
+    Bytes history,
+    List<? extends Command> commands) {
+  static final int FORMAT_1 = 1;
+  static final int FORMAT_2 = 2;
+  private static final int FORMAT_1_HEADER_BYTES = 2 + 4 * Long.BYTES + Integer.BYTES;
+
+  /** Creates a batch of format 1. */
+  MapBatch(
+      long writer,
+      long sequence,
+      long nowMs,
+      boolean sweep,
+      MapLimits limits,
+      List<MapCommand> commands) {
+    this(writer, sequence, nowMs, sweep, limits, Bytes.EMPTY, commands);
+  }
+
+  static int headerBytes(Bytes history) {
+    return FORMAT_1_HEADER_BYTES + (history.length() == 0 ? 0 : Short.BYTES + history.length());
+  }
 
   Bytes encode() {
+    boolean isFormat2 = history.length() > 0;
     ByteBuffer to =
         ByteBuffer.allocate(
-            HEADER_BYTES + commands.stream().mapToInt(MapCommand::encodedSize).sum());
-    to.put((byte) VERSION)
+            headerBytes(history) + commands.stream().mapToInt(Command::encodedSize).sum());
+    to.put((byte) (isFormat2 ? FORMAT_2 : FORMAT_1))
         .putLong(writer)
         .putLong(sequence)
         .putLong(nowMs)
         .put((byte) (sweep ? 1 : 0));
     to.putInt(limits.maxEntries()).putLong(limits.maxBytes());
-    for (MapCommand command : commands) {
-      to.put((byte) MapCommand.Type.BY_CODE.indexOf(command.type()));
-      writeBytes(command.map(), to);
-      writeBytes(command.key(), to);
-      writeBytes(command.expected(), to);
-      writeBytes(command.value(), to);
-      to.putLong(command.ttlMs());
+    if (isFormat2) {
+      writeBytes(history, to);
     }
+    commands.forEach(command -> command.writeTo(to));
     return Bytes.of(to.array());
   }
 
@@ -61,10 +80,10 @@ record MapBatch(
     ByteBuffer from = ByteBuffer.wrap(entry);
     try {
       int version = from.get() & 0xFF;
-      if (version != VERSION) {
+      if (version != FORMAT_1 && version != FORMAT_2) {
         throw new UnsupportedEntryException("a map's log entry has format " + version);
       }
-      List<MapCommand> commands = new ArrayList<>();
+      List<Command> commands = new ArrayList<>();
       MapBatch batch =
           new MapBatch(
               from.getLong(),
@@ -72,17 +91,10 @@ record MapBatch(
               from.getLong(),
               from.get() != 0,
               new MapLimits(from.getInt(), from.getLong()),
+              version == FORMAT_2 ? readBytes(from) : Bytes.EMPTY,
               commands);
       while (from.hasRemaining()) {
-        MapCommand.Type type = MapCommand.Type.BY_CODE.get(from.get());
-        commands.add(
-            new MapCommand(
-                type,
-                readBytes(from),
-                readBytes(from),
-                readBytes(from),
-                readBytes(from),
-                from.getLong()));
+        commands.add(readCommand(version, from));
       }
       return Optional.of(batch);
     } catch (BufferUnderflowException | IndexOutOfBoundsException malformed) {
@@ -90,11 +102,25 @@ record MapBatch(
     }
   }
 
+  private static Command readCommand(int version, ByteBuffer from) {
+    int code = from.get();
+    if (version == FORMAT_1) {
+      return MapCommand.read(code, from);
+    }
+    return switch (code) {
+      case TransactionCommand.CODE -> TransactionCommand.read(from);
+      case LeaseCommand.Acquire.CODE -> LeaseCommand.Acquire.read(from);
+      case LeaseCommand.Release.CODE -> LeaseCommand.Release.read(from);
+      case LeaseCommand.Expire.CODE -> LeaseCommand.Expire.read(from);
+      default -> MapCommand.read(code, from);
+    };
+  }
+
   static void writeBytes(Bytes bytes, ByteBuffer to) {
     bytes.writeTo(to.putChar((char) bytes.length()));
   }
 
-  private static Bytes readBytes(ByteBuffer from) {
+  static Bytes readBytes(ByteBuffer from) {
     return Bytes.read(from, from.getChar());
   }
 }

@@ -1,6 +1,7 @@
 package io.ssyncd.embed.internal;
 
 import io.ssyncd.session.Bytes;
+import java.nio.ByteBuffer;
 import java.util.List;
 
 /**
@@ -9,7 +10,8 @@ import java.util.List;
  * @param expected the value that {@link Type#REPLACE} and {@link Type#REMOVE_IF_EQUAL} require
  * @param ttlMs the lifetime of the new value, or 0 if it never expires
  */
-public record MapCommand(Type type, Bytes map, Bytes key, Bytes expected, Bytes value, long ttlMs) {
+public record MapCommand(Type type, Bytes map, Bytes key, Bytes expected, Bytes value, long ttlMs)
+    implements Command {
   /** Changes nothing. Once it is applied, this member has applied all earlier commits. */
   public static final MapCommand BARRIER =
       new MapCommand(Type.READ, Bytes.EMPTY, Bytes.EMPTY, Bytes.EMPTY, Bytes.EMPTY, 0);
@@ -36,12 +38,14 @@ public record MapCommand(Type type, Bytes map, Bytes key, Bytes expected, Bytes 
     DONE,
     CONDITION_FAILED,
     TOO_MANY_ENTRIES,
-    TOO_MANY_BYTES;
+    TOO_MANY_BYTES,
+    TOO_MANY_LEASES;
 
     static final List<Result> BY_CODE = List.of(values());
   }
 
-  int encodedSize() {
+  @Override
+  public int encodedSize() {
     return 1
         + 4 * Short.BYTES
         + Long.BYTES
@@ -49,5 +53,25 @@ public record MapCommand(Type type, Bytes map, Bytes key, Bytes expected, Bytes 
         + key.length()
         + expected.length()
         + value.length();
+  }
+
+  @Override
+  public void writeTo(ByteBuffer to) {
+    to.put((byte) Type.BY_CODE.indexOf(type));
+    MapBatch.writeBytes(map, to);
+    MapBatch.writeBytes(key, to);
+    MapBatch.writeBytes(expected, to);
+    MapBatch.writeBytes(value, to);
+    to.putLong(ttlMs);
+  }
+
+  static MapCommand read(int code, ByteBuffer from) {
+    return new MapCommand(
+        Type.BY_CODE.get(code),
+        MapBatch.readBytes(from),
+        MapBatch.readBytes(from),
+        MapBatch.readBytes(from),
+        MapBatch.readBytes(from),
+        from.getLong());
   }
 }

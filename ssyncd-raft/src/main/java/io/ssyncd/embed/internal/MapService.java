@@ -21,7 +21,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Connects the maps to the Raft log and to their listeners. It never runs a user's code. */
+/**
+ * Connects the maps and leases to the Raft log and to their listeners. It never runs a user's code.
+ * Its lock is held while the state changes and the listeners' queues receive the changes.
+ */
 public final class MapService implements ClusterService {
   static final int CODE = 130;
 
@@ -30,6 +33,7 @@ public final class MapService implements ClusterService {
   private final Map<Bytes, List<ListenerQueue<Bytes>>> listeners = new ConcurrentHashMap<>();
   private final Consumer<MapState> onApplied;
   private volatile MapState state = new MapState();
+  private volatile @Nullable ClusterLink link;
 
   /**
    * @param onApplied called on the log's thread after each batch and each installed snapshot
@@ -45,6 +49,26 @@ public final class MapService implements ClusterService {
   /** Returns the modifiable, thread-safe list of a map's listeners. */
   public List<ListenerQueue<Bytes>> listenersOf(Bytes map) {
     return listeners.computeIfAbsent(map, unused -> new CopyOnWriteArrayList<>());
+  }
+
+  /**
+   * Adds a listener that first receives the map's entries, with no gap before the later changes.
+   */
+  public synchronized void watch(Bytes map, ListenerQueue<Bytes> listener) {
+    listener.beginWith(
+        state.copyEntries(map).stream()
+            .map(entry -> new ListenerQueue.Change<>(entry.key(), null, entry.value()))
+            .iterator());
+    listenersOf(map).add(listener);
+  }
+
+  /**
+   * Returns the newest format that each other member has announced. The result is empty once the
+   * log uses format 2, because an older member would halt in any case.
+   */
+  public Map<String, Bytes> announcedFormats() {
+    ClusterLink started = link;
+    return started == null || state.leases().isInUse() ? Map.of() : started.notices();
   }
 
   public List<ListenerQueue<Bytes>> allListeners() {
@@ -65,7 +89,10 @@ public final class MapService implements ClusterService {
       log.error("Skipping log entry {}, because it is not a valid batch of map operations.", index);
       return Outcome.MALFORMED;
     }
-    Outcome outcome = state.apply(batch.get(), this::notifyListeners);
+    Outcome outcome;
+    synchronized (this) {
+      outcome = state.apply(batch.get(), this::notifyListeners);
+    }
     onApplied.accept(state);
     return outcome;
   }
@@ -77,7 +104,9 @@ public final class MapService implements ClusterService {
 
   @Override
   public StateMachine.Snapshot takeSnapshot() {
-    return new MapSnapshot(state.copyReceipts(), state.copyEntries());
+    LeaseTable leases = state.leases();
+    return new MapSnapshot(
+        state.copyReceipts(), state.copyEntries(), leases.isInUse() ? leases.copy() : null);
   }
 
   @Override
@@ -87,10 +116,13 @@ public final class MapService implements ClusterService {
 
   @Override
   public void readSnapshot(InputStream from) throws IOException {
-    MapState earlier = state;
-    state = MapSnapshot.read(from);
-    if (!listeners.isEmpty()) {
-      state.reportChangesSince(earlier, this::notifyListeners);
+    MapState loaded = MapSnapshot.read(from);
+    synchronized (this) {
+      MapState earlier = state;
+      state = loaded;
+      if (!listeners.isEmpty()) {
+        state.reportChangesSince(earlier, this::notifyListeners);
+      }
     }
     onApplied.accept(state);
   }
@@ -110,7 +142,8 @@ public final class MapService implements ClusterService {
    */
   @Override
   public void start(ClusterLink link) {
-    link.publish(Bytes.of((byte) MapBatch.VERSION));
+    this.link = link;
+    link.publish(Bytes.of((byte) MapBatch.FORMAT_2));
   }
 
   @Override

@@ -8,41 +8,68 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
- * A point-in-time copy of the maps. The enclosing snapshot has a checksum. This is the stored
- * format:
+ * A point-in-time copy of the maps and leases. The enclosing snapshot has a checksum. This is the
+ * stored format:
  *
  * <pre>
- * version u8 = 1
+ * format u8
  * n i32, then n times: writer i64 | sequence i64 | results
  * n i32, then n times: map | key | value | expiresAtMs i64
+ * only in format 2:
+ * history | previousHistory | lastToken i64
+ * n i32, then n times: writer i64 | sequence i64 | shortestTtlMs i64
+ * n i32, then n times: name | token i64 | holder i64 | request i64 | ttlMs i64
  * </pre>
+ *
+ * @param leases null until the log has used format 2, so that release 1.1.0 can read the snapshot
  */
-record MapSnapshot(List<MapState.Receipt> receipts, List<StoredEntry> entries)
+record MapSnapshot(
+    List<MapState.Receipt> receipts, List<StoredEntry> entries, LeaseTable.@Nullable Copy leases)
     implements StateMachine.Snapshot {
   @Override
   public void writeTo(OutputStream stream) throws IOException {
     DataOutputStream to = new DataOutputStream(stream);
-    to.writeByte(MapBatch.VERSION);
+    to.writeByte(leases == null ? MapBatch.FORMAT_1 : MapBatch.FORMAT_2);
     to.writeInt(receipts.size());
     for (MapState.Receipt receipt : receipts) {
       to.writeLong(receipt.writer());
       to.writeLong(receipt.sequence());
-      to.writeShort(receipt.results().length());
-      to.write(receipt.results().toArray());
+      writeBytes(receipt.results(), to);
     }
     to.writeInt(entries.size());
     for (StoredEntry entry : entries) {
       to.write(entry.encode());
+    }
+    if (leases != null) {
+      writeLeases(leases, to);
+    }
+  }
+
+  private static void writeLeases(LeaseTable.Copy leases, DataOutputStream to) throws IOException {
+    writeBytes(leases.history(), to);
+    writeBytes(leases.previousHistory(), to);
+    to.writeLong(leases.lastToken());
+    to.writeInt(leases.holders().size());
+    for (LeaseTable.Holder holder : leases.holders()) {
+      to.writeLong(holder.writer());
+      to.writeLong(holder.sequence());
+      to.writeLong(holder.shortestTtlMs());
+    }
+    to.writeInt(leases.grants().size());
+    for (LeaseTable.Grant grant : leases.grants()) {
+      to.write(grant.encode());
     }
   }
 
   static MapState read(InputStream stream) throws IOException {
     DataInputStream from = new DataInputStream(new BufferedInputStream(stream));
     int version = from.readUnsignedByte();
-    if (version != MapBatch.VERSION) {
+    if (version != MapBatch.FORMAT_1 && version != MapBatch.FORMAT_2) {
       throw new IOException(
           "this member must be upgraded, because the maps' snapshot has format " + version);
     }
@@ -54,10 +81,42 @@ record MapSnapshot(List<MapState.Receipt> receipts, List<StoredEntry> entries)
       state.put(
           new StoredEntry(readBytes(from), readBytes(from), readBytes(from), from.readLong()));
     }
+    if (version == MapBatch.FORMAT_2) {
+      state.leases().restore(readLeases(from));
+    }
     if (from.read() >= 0) {
       throw new IOException("the maps' snapshot has trailing bytes");
     }
     return state;
+  }
+
+  private static LeaseTable.Copy readLeases(DataInputStream from) throws IOException {
+    LeaseTable.Copy copy =
+        new LeaseTable.Copy(
+            readBytes(from),
+            readBytes(from),
+            from.readLong(),
+            new ArrayList<>(),
+            new ArrayList<>());
+    for (int count = from.readInt(); count > 0; count--) {
+      copy.holders().add(new LeaseTable.Holder(from.readLong(), from.readLong(), from.readLong()));
+    }
+    for (int count = from.readInt(); count > 0; count--) {
+      copy.grants()
+          .add(
+              new LeaseTable.Grant(
+                  readBytes(from),
+                  from.readLong(),
+                  from.readLong(),
+                  from.readLong(),
+                  from.readLong()));
+    }
+    return copy;
+  }
+
+  private static void writeBytes(Bytes bytes, DataOutputStream to) throws IOException {
+    to.writeShort(bytes.length());
+    to.write(bytes.toArray());
   }
 
   private static Bytes readBytes(DataInputStream from) throws IOException {

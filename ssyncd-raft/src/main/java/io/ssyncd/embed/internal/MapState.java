@@ -1,20 +1,26 @@
 package io.ssyncd.embed.internal;
 
+import io.ssyncd.embed.internal.TransactionCommand.KeyState;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.session.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
-/** The entries of all maps. Only the log's thread writes, and the public methods never block. */
+/**
+ * The entries of all maps, and the leases. Only the log's thread writes. A read waits at most until
+ * the transactions that are being applied are complete.
+ */
 public final class MapState {
   /** Bounds the time for which one batch holds up the log. */
   private static final int MAX_EXPIRIES_PER_BATCH = 10_000;
@@ -43,10 +49,29 @@ public final class MapState {
   private final Map<Long, Receipt> receipts = new LinkedHashMap<>();
   private final AtomicLong bytes = new AtomicLong();
   private final AtomicLong digest = new AtomicLong();
+  private final LeaseTable leases = new LeaseTable();
+  private final ReadIsolation isolation = new ReadIsolation();
   private volatile @Nullable StoredEntry nextToExpire;
 
-  /** Returns a live view of a map, which the caller must not modify. */
-  public Map<Bytes, StoredEntry> entries(Bytes map) {
+  public LeaseTable leases() {
+    return leases;
+  }
+
+  public Optional<StoredEntry> get(Bytes map, Bytes key) {
+    return isolation.lookUp(() -> Optional.ofNullable(entries(map).get(key)));
+  }
+
+  public int size(Bytes map) {
+    return isolation.lookUp(() -> entries(map).size());
+  }
+
+  /** Returns a copy of a map that contains each transaction completely or not at all. */
+  public List<StoredEntry> copyEntries(Bytes map) {
+    return isolation.scan(() -> new ArrayList<>(entries(map).values()));
+  }
+
+  /** Returns a live view of a map, which can show a part of a transaction to other threads. */
+  Map<Bytes, StoredEntry> entries(Bytes map) {
     NamedMap found = maps.get(map);
     return found == null ? Map.of() : found.entries();
   }
@@ -83,9 +108,49 @@ public final class MapState {
       return MapCommand.Result.TOO_MANY_ENTRIES;
     }
     long growth = toEntry(command, 0).footprint() - (current == null ? 0L : current.footprint());
+    return evaluateGrowth(growth, limits);
+  }
+
+  /** Returns the result that the transaction would have now. Its net growth must fit the limits. */
+  public MapCommand.Result evaluate(TransactionCommand transaction, MapLimits limits) {
+    for (TransactionCommand.Fence fence : transaction.fences()) {
+      LeaseTable.Grant grant = leases.get(fence.name());
+      if (grant == null || grant.token() != fence.token()) {
+        return MapCommand.Result.CONDITION_FAILED;
+      }
+    }
+    for (KeyState condition : transaction.conditions()) {
+      if (!Objects.equals(condition.value(), valueOf(entryOf(condition)))) {
+        return MapCommand.Result.CONDITION_FAILED;
+      }
+    }
+    Map<Bytes, Integer> addedEntries = new HashMap<>();
+    long growth = 0;
+    for (KeyState write : transaction.writes()) {
+      StoredEntry before = entryOf(write);
+      StoredEntry after = toEntry(write);
+      addedEntries.merge(
+          write.map(), (after == null ? 0 : 1) - (before == null ? 0 : 1), Integer::sum);
+      growth +=
+          (after == null ? 0L : after.footprint()) - (before == null ? 0L : before.footprint());
+    }
+    for (Map.Entry<Bytes, Integer> added : addedEntries.entrySet()) {
+      if (added.getValue() > 0
+          && added.getValue() > limits.maxEntries() - entries(added.getKey()).size()) {
+        return MapCommand.Result.TOO_MANY_ENTRIES;
+      }
+    }
+    return evaluateGrowth(growth, limits);
+  }
+
+  private MapCommand.Result evaluateGrowth(long growth, MapLimits limits) {
     return growth > 0 && bytes() + growth > limits.maxBytes()
         ? MapCommand.Result.TOO_MANY_BYTES
         : MapCommand.Result.DONE;
+  }
+
+  private @Nullable StoredEntry entryOf(KeyState key) {
+    return entries(key.map()).get(key.key());
   }
 
   /** Applies a batch, unless its writer has already had this one or a later one applied. */
@@ -94,17 +159,68 @@ public final class MapState {
     if (last != null && batch.sequence() <= last.sequence()) {
       return Outcome.DUPLICATE;
     }
+    leases.beginBatch(batch);
     for (int i = 0; batch.sweep() && i < MAX_EXPIRIES_PER_BATCH; i++) {
       if (!removeIfExpired(nextToExpire, batch.nowMs(), observer)) {
         break;
       }
     }
-    ByteBuffer results = ByteBuffer.allocate(batch.commands().size());
-    for (MapCommand command : batch.commands()) {
-      results.put((byte) MapCommand.Result.BY_CODE.indexOf(apply(command, batch, observer)));
-    }
-    addReceipt(new Receipt(batch.writer(), batch.sequence(), Bytes.of(results.array())));
+    Bytes results =
+        batch.commands().stream().anyMatch(TransactionCommand.class::isInstance)
+            ? isolation.excludeScans(() -> applyCommands(batch, observer))
+            : applyCommands(batch, observer);
+    addReceipt(new Receipt(batch.writer(), batch.sequence(), results));
     return Outcome.APPLIED;
+  }
+
+  private Bytes applyCommands(MapBatch batch, Observer observer) {
+    ByteBuffer results = ByteBuffer.allocate(batch.commands().size());
+    for (Command command : batch.commands()) {
+      MapCommand.Result result;
+      if (command instanceof MapCommand single) {
+        result = apply(single, batch, observer);
+      } else if (command instanceof TransactionCommand transaction) {
+        result = apply(transaction, batch, observer);
+      } else {
+        result = leases.apply((LeaseCommand) command, batch);
+      }
+      results.put((byte) MapCommand.Result.BY_CODE.indexOf(result));
+    }
+    return Bytes.of(results.array());
+  }
+
+  private MapCommand.Result apply(
+      TransactionCommand transaction, MapBatch batch, Observer observer) {
+    transaction.keys().forEach(key -> removeIfExpired(entryOf(key), batch.nowMs(), observer));
+    MapCommand.Result result = evaluate(transaction, batch.limits());
+    if (result != MapCommand.Result.DONE) {
+      return result;
+    }
+    List<Runnable> notifications = new ArrayList<>();
+    Observer deferred =
+        (map, key, before, after) ->
+            notifications.add(() -> observer.onChange(map, key, before, after));
+    isolation.excludeLookups(() -> transaction.writes().forEach(each -> write(each, deferred)));
+    notifications.forEach(Runnable::run);
+    return result;
+  }
+
+  private void write(KeyState write, Observer observer) {
+    StoredEntry before = entryOf(write);
+    StoredEntry after = toEntry(write);
+    if (after != null) {
+      put(after);
+      observer.onChange(write.map(), write.key(), valueOf(before), after.value());
+    } else if (before != null) {
+      remove(before, observer);
+    }
+  }
+
+  private static @Nullable StoredEntry toEntry(KeyState write) {
+    Bytes value = write.value();
+    return value == null
+        ? null
+        : new StoredEntry(write.map(), write.key(), value, StoredEntry.NEVER);
   }
 
   private MapCommand.Result apply(MapCommand command, MapBatch batch, Observer observer) {
@@ -180,7 +296,7 @@ public final class MapState {
   }
 
   long digest() {
-    return digest.get();
+    return digest.get() + leases.digest();
   }
 
   List<StoredEntry> copyEntries() {

@@ -66,12 +66,13 @@ public final class RequestPipeline {
     void onFailure(boolean sent, String reason);
   }
 
-  private record Request(MapCommand command, Callback callback, long deadlineNanos) {}
+  private record Request(Command command, Callback callback, long deadlineNanos) {}
 
   /** A proposed batch. Requests that time out leave it from the front. */
   private static final class InFlight {
     final Deque<Request> requests;
     final byte[] entry;
+    final long sentNanos = System.nanoTime();
     final long deadlineNanos;
     volatile boolean needsRetry;
     volatile String lastError = "the leader has not confirmed it";
@@ -85,6 +86,7 @@ public final class RequestPipeline {
 
   private final long writer = new SecureRandom().nextLong();
   private final ReplicatedLog raft;
+  private final FormatGate gate;
   private final MapLimits limits;
   private final Duration timeout;
   private final CompletionQueue completions;
@@ -103,38 +105,56 @@ public final class RequestPipeline {
   private long lingerUntilNanos;
   private long countRefusals;
   private long sizeRefusals;
+  private volatile long lastConfirmedSendNanos = System.nanoTime();
   private volatile @Nullable String closeReason;
 
   public RequestPipeline(
       ReplicatedLog raft,
+      FormatGate gate,
       MapLimits limits,
       Duration timeout,
       Executor threads,
       ScheduledExecutorService timer) {
     this.lingerTimer = DeadlineTimer.on(timer, () -> sendNextBatch(/* sweepNeeded= */ false));
     this.raft = raft;
+    this.gate = gate;
     this.limits = limits;
     this.timeout = timeout;
     this.completions = new CompletionQueue(threads);
   }
 
   /** Queues a command. A refusal is reported on the calling thread. */
-  public void submit(MapCommand command, Callback callback) {
-    String refusal = enqueue(command, callback);
+  public void submit(Command command, Callback callback) {
+    submit(command, callback, /* limited= */ true);
+  }
+
+  /**
+   * Queues a renewal, release or expiry, which a flood of writes must not crowd out. The caller
+   * bounds their number.
+   */
+  public void submitWithoutLimit(Command command, Callback callback) {
+    submit(command, callback, /* limited= */ false);
+  }
+
+  private void submit(Command command, Callback callback, boolean limited) {
+    String refusal = enqueue(command, callback, limited);
     if (refusal != null) {
       callback.onFailure(/* sent= */ false, refusal);
     }
   }
 
-  private synchronized @Nullable String enqueue(MapCommand command, Callback callback) {
+  private synchronized @Nullable String enqueue(
+      Command command, Callback callback, boolean limited) {
     if (closeReason != null) {
       return closeReason;
     }
-    if (pending.get() + Math.max(0, completions.busyThreads() - UNCOUNTED_THREADS) >= MAX_PENDING) {
+    if (limited
+        && pending.get() + Math.max(0, completions.busyThreads() - UNCOUNTED_THREADS)
+            >= MAX_PENDING) {
       countRefusals++;
       return "this member has reached its limit of " + MAX_PENDING + " pending requests";
     }
-    if (pendingBytes.get() + command.encodedSize() > MAX_PENDING_BYTES) {
+    if (limited && pendingBytes.get() + command.encodedSize() > MAX_PENDING_BYTES) {
       sizeRefusals++;
       return "this member's pending requests have reached their limit of "
           + MAX_PENDING_BYTES
@@ -145,6 +165,16 @@ public final class RequestPipeline {
     queued.add(new Request(command, callback, System.nanoTime() + timeout.toNanos()));
     sendNextBatch(/* sweepNeeded= */ false);
     return null;
+  }
+
+  /** Returns the random number that identifies this run of the member in the log. */
+  public long writer() {
+    return writer;
+  }
+
+  /** Returns when the last batch that this member has seen applied was first proposed. */
+  public long lastConfirmedSendNanos() {
+    return lastConfirmedSendNanos;
   }
 
   public boolean isIdle() {
@@ -164,13 +194,23 @@ public final class RequestPipeline {
     }
     LogStatus status = raft.status();
     boolean leads = status.role() == Role.LEADER;
-    if (!status.quorum() || (queued.isEmpty() && !leads)) {
+    if (!status.quorum()) {
       return;
     }
-    Deque<Request> requests = takeBatch();
-    List<MapCommand> commands = requests.stream().map(Request::command).toList();
+    Optional<Bytes> history = gate.history();
+    if (history.isEmpty()) {
+      refuseFormat2();
+    }
+    if (queued.isEmpty() && !(sweepNeeded && leads)) {
+      return;
+    }
+    Deque<Request> requests = takeBatch(history);
+    List<Command> commands = requests.stream().map(Request::command).toList();
+    Bytes usedHistory =
+        commands.stream().anyMatch(Command::needsFormat2) ? history.orElseThrow() : Bytes.EMPTY;
     long nowMs = HostClock.system().clusterTimeMillis();
-    Bytes batch = new MapBatch(writer, ++sequence, nowMs, leads, limits, commands).encode();
+    Bytes batch =
+        new MapBatch(writer, ++sequence, nowMs, leads, limits, usedHistory, commands).encode();
     inFlight =
         new InFlight(
             requests,
@@ -181,15 +221,27 @@ public final class RequestPipeline {
     propose(inFlight);
   }
 
-  private Deque<Request> takeBatch() {
+  /** Fails the leading requests that need format 2. Later ones fail when their turn comes. */
+  private void refuseFormat2() {
+    while (!queued.isEmpty() && queued.element().command().needsFormat2()) {
+      String reason = gate.describeRefusal();
+      finish(queued.remove(), callback -> callback.onFailure(/* sent= */ false, reason));
+    }
+    completions.dispatch();
+  }
+
+  private Deque<Request> takeBatch(Optional<Bytes> history) {
     Deque<Request> requests = new ArrayDeque<>();
     Set<Bytes> keysRead = new HashSet<>();
-    int space = EntryCodec.MAX_SERVICE_BYTES - MapBatch.HEADER_BYTES;
+    int space = EntryCodec.MAX_SERVICE_BYTES - MapBatch.headerBytes(history.orElse(Bytes.EMPTY));
     while (!queued.isEmpty() && queued.element().command().encodedSize() <= space) {
-      MapCommand command = queued.element().command();
-      if (command.type() == MapCommand.Type.READ) {
-        keysRead.add(command.key());
-      } else if (keysRead.contains(command.key())) {
+      Command command = queued.element().command();
+      if (command.needsFormat2() && history.isEmpty()) {
+        break;
+      }
+      if (command instanceof MapCommand read && read.type() == MapCommand.Type.READ) {
+        keysRead.add(read.key());
+      } else if (writesAnyOf(keysRead, command)) {
         // A read takes its value after the whole batch, so it would see this later write.
         break;
       }
@@ -197,6 +249,14 @@ public final class RequestPipeline {
       requests.add(queued.remove());
     }
     return requests;
+  }
+
+  private static boolean writesAnyOf(Set<Bytes> keys, Command command) {
+    if (command instanceof TransactionCommand transaction) {
+      return !keys.isEmpty()
+          && transaction.writes().stream().anyMatch(write -> keys.contains(write.key()));
+    }
+    return command instanceof MapCommand write && keys.contains(write.key());
   }
 
   private void propose(InFlight batch) {
@@ -223,13 +283,13 @@ public final class RequestPipeline {
     if (batch == null || receipt == null || receipt.sequence() != sequence) {
       return;
     }
+    lastConfirmedSendNanos = batch.sentNanos;
     int index = receipt.results().length() - batch.requests.size();
     for (Request request : batch.requests) {
-      MapCommand command = request.command();
       MapCommand.Result result = MapCommand.Result.BY_CODE.get(receipt.results().at(index++));
       Bytes value =
-          command.type() == MapCommand.Type.READ
-              ? MapState.valueOf(state.entries(command.map()).get(command.key()))
+          request.command() instanceof MapCommand read && read.type() == MapCommand.Type.READ
+              ? MapState.valueOf(state.entries(read.map()).get(read.key()))
               : null;
       finish(request, callback -> callback.onResult(result, value));
     }

@@ -1,5 +1,6 @@
 /**
- * The state machine and the request pipeline behind the replicated maps. This package is internal.
+ * The state machine and the request pipeline behind the replicated maps and leases. This package is
+ * internal.
  */
 @NullMarked
 package io.ssyncd.embed.internal;

@@ -105,9 +105,9 @@ class MapServiceTest {
                 + "0000000100016d00016b000176000000000000000a");
     assertThat(service.apply(2, Arrays.copyOf(entry, entry.length - 1)))
         .isEqualTo(Outcome.MALFORMED);
-    assertThatThrownBy(() -> service.apply(3, new byte[] {2}))
+    assertThatThrownBy(() -> service.apply(3, new byte[] {3}))
         .isInstanceOf(UnsupportedEntryException.class);
-    assertThatThrownBy(() -> service.readSnapshot(new ByteArrayInputStream(new byte[] {2})))
+    assertThatThrownBy(() -> service.readSnapshot(new ByteArrayInputStream(new byte[] {3})))
         .hasMessageContaining("upgraded");
     assertThat(value()).isEqualTo("v");
   }

@@ -1,0 +1,191 @@
+package io.ssyncd.embed;
+
+import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.log.concurrent.FailureCause;
+import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.StatusPart;
+import io.ssyncd.node.Warning;
+import io.ssyncd.session.Bytes;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Implements {@link ClusterMember#runExclusively}. A job has a thread only while it runs. A waiting
+ * job watches the local replica, so it writes nothing to the log until its lease is free.
+ * Thread-safe.
+ */
+final class ExclusiveJobs implements StatusPart {
+  private static final Logger log = LoggerFactory.getLogger(ExclusiveJobs.class);
+
+  /** Lets the other members go first, and keeps a job that returns at once from spinning. */
+  private static final Duration PAUSE_AFTER_RUN = Duration.ofMillis(100);
+
+  private static final Duration PAUSE_AFTER_FAILED_ACQUISITION = Duration.ofMillis(500);
+  private static final Duration FIRST_BACKOFF = Duration.ofMillis(500);
+  private static final Duration MAX_BACKOFF = Duration.ofSeconds(30);
+
+  private final LeaseClient leases;
+  private final Set<Job> jobs = ConcurrentHashMap.newKeySet();
+  private long refusals;
+  private boolean closed;
+
+  ExclusiveJobs(LeaseClient leases) {
+    this.leases = leases;
+  }
+
+  synchronized Subscription add(Bytes name, long ttlMs, Consumer<Lease> code) {
+    if (closed) {
+      throw new IllegalStateException("The job cannot be added, because the member has stopped.");
+    }
+    if (jobs.size() >= ClusterMember.MAX_JOBS) {
+      refusals++;
+      throw new IllegalStateException(
+          "The job cannot be added, because this member has reached its limit of "
+              + ClusterMember.MAX_JOBS
+              + " jobs.");
+    }
+    Job job = new Job(name, ttlMs, code);
+    jobs.add(job);
+    return job;
+  }
+
+  /** Runs on the member's timer while there is a quorum. */
+  void tick() {
+    long now = System.nanoTime();
+    jobs.forEach(job -> job.competeIfDue(now));
+  }
+
+  /** Stops competing. {@link LeaseClient} interrupts the running jobs. */
+  synchronized void close() {
+    closed = true;
+    jobs.forEach(job -> job.cancelled = true);
+    jobs.clear();
+  }
+
+  @Override
+  public List<Warning> warnings() {
+    return List.of();
+  }
+
+  @Override
+  public synchronized List<NodeStatus.QueueStatus> queues() {
+    return List.of(
+        new NodeStatus.QueueStatus(
+            "exclusive jobs", jobs.size(), ClusterMember.MAX_JOBS, refusals));
+  }
+
+  /** Setting {@link #waiting} passes the plain fields from the job's thread to the timer. */
+  private final class Job implements Subscription {
+    private final Bytes name;
+    private final long ttlMs;
+    private final Consumer<Lease> code;
+    private final Backoff backoff = new Backoff(FIRST_BACKOFF, MAX_BACKOFF);
+    private volatile boolean waiting = true;
+    private volatile boolean cancelled;
+    private volatile @Nullable HeldLease current;
+    private long notBeforeNanos = System.nanoTime();
+    private boolean lastAcquisitionFailed;
+
+    /** Until the first answer, the replica may show a lease from a backup, which is void. */
+    private boolean answered;
+
+    Job(Bytes name, long ttlMs, Consumer<Lease> code) {
+      this.name = name;
+      this.ttlMs = ttlMs;
+      this.code = code;
+    }
+
+    void competeIfDue(long now) {
+      if (waiting && now - notBeforeNanos >= 0 && (!answered || leases.appearsFree(name))) {
+        waiting = false;
+        var unused = leases.acquire(name, ttlMs).whenComplete(this::onAnswer);
+      }
+    }
+
+    private void onAnswer(Optional<Lease> lease, @Nullable Throwable error) {
+      if (error != null) {
+        if (!lastAcquisitionFailed && !cancelled) {
+          log.warn(
+              "Job {} cannot start here yet, and keeps trying. {}",
+              name.text(),
+              FailureCause.unwrap(error).getMessage());
+        }
+        lastAcquisitionFailed = true;
+        waitFor(PAUSE_AFTER_FAILED_ACQUISITION);
+        return;
+      }
+      lastAcquisitionFailed = false;
+      answered = true;
+      if (lease.isEmpty()) {
+        waitFor(Duration.ZERO);
+        return;
+      }
+      try {
+        Threads.startDaemon("ssyncd-job-" + name.text(), () -> run((HeldLease) lease.get()));
+      } catch (OutOfMemoryError noThread) {
+        // Otherwise this member would renew the lease for ever, and the job would run nowhere.
+        lease.get().close();
+        waitFor(backOff(noThread));
+      }
+    }
+
+    private void run(HeldLease lease) {
+      Duration pause = PAUSE_AFTER_RUN;
+      long startedNanos = System.nanoTime();
+      current = lease;
+      try {
+        if (!cancelled && lease.beginJob()) {
+          code.accept(lease);
+          backoff.reset();
+        }
+      } catch (Throwable e) {
+        if (System.nanoTime() - startedNanos > MAX_BACKOFF.toNanos()) {
+          backoff.reset();
+        }
+        if (cancelled) {
+          log.info("Job {} ended with an exception after it was stopped.", name.text(), e);
+        } else {
+          pause = backOff(e);
+        }
+      } finally {
+        lease.finishJob();
+        current = null;
+        lease.close();
+        waitFor(pause);
+      }
+    }
+
+    private Duration backOff(Throwable failure) {
+      Duration pause = backoff.nextDelay();
+      log.error(
+          "Job {} failed. Its lease is released, and this member competes again in {} ms.",
+          name.text(),
+          pause.toMillis(),
+          failure);
+      return pause;
+    }
+
+    private void waitFor(Duration pause) {
+      notBeforeNanos = System.nanoTime() + pause.toNanos();
+      waiting = true;
+    }
+
+    @Override
+    public void close() {
+      cancelled = true;
+      jobs.remove(this);
+      HeldLease lease = current;
+      if (lease != null) {
+        leases.surrender(List.of(lease));
+      }
+    }
+  }
+}

@@ -1,0 +1,350 @@
+package io.ssyncd.embed;
+
+import io.ssyncd.embed.internal.Command;
+import io.ssyncd.embed.internal.CompletionQueue;
+import io.ssyncd.embed.internal.LeaseCommand;
+import io.ssyncd.embed.internal.LeaseTable;
+import io.ssyncd.embed.internal.LeaseTimers;
+import io.ssyncd.embed.internal.MapCommand;
+import io.ssyncd.embed.internal.RequestPipeline;
+import io.ssyncd.session.Bytes;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.NavigableSet;
+import java.util.Optional;
+import java.util.PriorityQueue;
+import java.util.Queue;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Acquires, renews and releases one member's leases, and proposes the expiry of any holder's leases
+ * while this member leads. {@link LeaseTimers} explains the timing. Thread-safe.
+ *
+ * <p>Every batch of this member renews all its grants. Each grant that the application does not
+ * hold, because it was lost or never confirmed, must therefore be released explicitly. The release
+ * is retried until it is applied.
+ *
+ * <p>This object's lock comes before the pipeline's. No user's code runs while it is held.
+ */
+final class LeaseClient {
+  private static final Logger log = LoggerFactory.getLogger(LeaseClient.class);
+
+  /** Up to this many leases that end together cannot delay each other's continuations. */
+  private static final int MAX_SIGNAL_THREADS = 64;
+
+  private record PlannedRelease(LeaseCommand.Release command, long dueNanos) {}
+
+  private final MapClient client;
+  private final RequestPipeline pipeline;
+  private final CompletionQueue signals;
+  private final LeaseTimers timers = new LeaseTimers();
+
+  /** All share one renewal time, so the first one is always the next to become overdue. */
+  private final NavigableSet<HeldLease> renewed =
+      new TreeSet<>(
+          Comparator.<HeldLease>comparingLong(lease -> lease.grant.ttlMs())
+              .thenComparingLong(HeldLease::token));
+
+  private final Queue<HeldLease> seenOverdue = new ConcurrentLinkedQueue<>();
+  private final Queue<PlannedRelease> plannedReleases =
+      new PriorityQueue<>((a, b) -> Long.signum(a.dueNanos() - b.dueNanos()));
+  private final Set<Long> expiringHolders = new HashSet<>();
+
+  /** When this member sent a batch that renewed every lease in {@link #renewed}. */
+  private volatile long renewedAtNanos = System.nanoTime();
+
+  private @Nullable LeaseTable checkedTable;
+  private long checkedRevocations;
+  private long lastRequest;
+  private int pendingAcquisitions;
+  private long renewalQueuedNanos;
+  private boolean renewalPending;
+  private boolean closing;
+
+  LeaseClient(MapClient client) {
+    this.client = client;
+    this.pipeline = client.pipeline;
+    this.signals = new CompletionQueue(client.callbackThreads);
+  }
+
+  /** Returns whether the local replica shows no holder. */
+  boolean appearsFree(Bytes name) {
+    return client.service.state().leases().get(name) == null;
+  }
+
+  long nanosSinceRenewal() {
+    return System.nanoTime() - renewedAtNanos;
+  }
+
+  void reportOverdue(HeldLease lease) {
+    seenOverdue.add(lease);
+  }
+
+  CompletableFuture<Optional<Lease>> acquire(Bytes name, long ttlMs) {
+    LeaseCommand.Acquire command;
+    synchronized (this) {
+      if (closing) {
+        return CompletableFuture.<Optional<Lease>>failedFuture(notGranted("the member is closed"))
+            .copy();
+      }
+      pendingAcquisitions++;
+      command = new LeaseCommand.Acquire(name, ++lastRequest, ttlMs, ClusterMember.MAX_LEASES);
+    }
+    CompletableFuture<Optional<Lease>> result = new CompletableFuture<>();
+    var unused =
+        client
+            .write(command)
+            .handle((granted, error) -> finishAcquisition(command, granted, error))
+            .whenComplete(
+                (lease, error) -> {
+                  if (error != null) {
+                    result.completeExceptionally(error);
+                  } else if (!result.complete(lease)) {
+                    // The caller has cancelled the future, and would never close the lease.
+                    lease.ifPresent(Lease::close);
+                  }
+                });
+    return result;
+  }
+
+  private synchronized Optional<Lease> finishAcquisition(
+      LeaseCommand.Acquire command, @Nullable Boolean granted, @Nullable Throwable error) {
+    pendingAcquisitions--;
+    notifyAll();
+    LeaseCommand.Release release = new LeaseCommand.Release(command.name(), command.request());
+    if (error != null) {
+      if (error instanceof OutcomeUnknownException) {
+        var unused = send(release);
+      }
+      throw new CompletionException(error);
+    }
+    if (!Boolean.TRUE.equals(granted)) {
+      return Optional.empty();
+    }
+    refresh();
+    LeaseTable.Grant grant = client.service.state().leases().get(command.name());
+    if (grant != null
+        && grant.holder() == pipeline.writer()
+        && grant.request() == command.request()) {
+      HeldLease lease = new HeldLease(this, grant);
+      if (!closing && !lease.isOverdue()) {
+        renewed.add(lease);
+        return Optional.of(lease);
+      }
+      var unused = send(release);
+    }
+    throw notGranted(
+        closing
+            ? "the member is closed"
+            : "its confirmation took about as long as its time to live");
+  }
+
+  static NotAppliedException notGranted(String reason) {
+    return new NotAppliedException("The lease was not acquired, because " + reason + ".");
+  }
+
+  /** Stops renewing a lease. The future completes after the first attempt to release it. */
+  synchronized CompletableFuture<Void> release(HeldLease lease) {
+    if (lease.release == null) {
+      lease.release = send(releaseOf(lease));
+      renewed.remove(lease);
+      notifyAll();
+    }
+    return lease.release;
+  }
+
+  private static LeaseCommand.Release releaseOf(HeldLease lease) {
+    return new LeaseCommand.Release(lease.name(), lease.grant.request());
+  }
+
+  private CompletableFuture<Void> send(LeaseCommand.Release command) {
+    return submit(
+        command,
+        applied -> {
+          if (!applied && pipeline.closeReason().isEmpty()) {
+            plannedReleases.add(new PlannedRelease(command, System.nanoTime()));
+          }
+        });
+  }
+
+  /** Calls {@code onFinished} under this object's lock, with whether the command was applied. */
+  private CompletableFuture<Void> submit(Command command, Consumer<Boolean> onFinished) {
+    CompletableFuture<Void> finished = new CompletableFuture<>();
+    pipeline.submitWithoutLimit(
+        command,
+        new RequestPipeline.Callback() {
+          @Override
+          public void onResult(MapCommand.Result result, @Nullable Bytes value) {
+            finish(/* applied= */ true);
+          }
+
+          @Override
+          public void onFailure(boolean sent, String reason) {
+            log.debug("A renewal, release or expiry of leases failed, because {}.", reason);
+            finish(/* applied= */ false);
+          }
+
+          private void finish(boolean applied) {
+            synchronized (LeaseClient.this) {
+              onFinished.accept(applied);
+            }
+            finished.complete(null);
+          }
+        });
+    return finished;
+  }
+
+  /** Runs on the member's timer, and sends at most one renewal for all leases. */
+  void tick(boolean leads) {
+    checkLeases(leads);
+    signals.tick();
+  }
+
+  private synchronized void checkLeases(boolean leads) {
+    Optional<String> closeReason = pipeline.closeReason();
+    if (closeReason.isPresent()) {
+      lose(List.copyOf(renewed), closeReason.get());
+      return;
+    }
+    refresh();
+    // The callback of a confirmed renewal can wait behind blocked continuations of the same batch.
+    boolean awaitsRenewal = renewalPending && renewedAtNanos - renewalQueuedNanos < 0;
+    if (!awaitsRenewal
+        && !renewed.isEmpty()
+        && nanosSinceRenewal() >= LeaseTimers.renewalNanos(renewed.first().grant.ttlMs())) {
+      renewalPending = true;
+      renewalQueuedNanos = System.nanoTime();
+      var unused = submit(MapCommand.BARRIER, applied -> renewalPending = false);
+    }
+    long now = System.nanoTime();
+    while (!plannedReleases.isEmpty() && now - plannedReleases.element().dueNanos() >= 0) {
+      var unused = send(plannedReleases.remove().command());
+    }
+    List<LeaseTable.Holder> holders = client.service.state().leases().holders();
+    for (LeaseCommand.Expire expiry : timers.findOverdue(holders, System.nanoTime())) {
+      if (leads && expiringHolders.add(expiry.holder())) {
+        var unused = submit(expiry, applied -> expiringHolders.remove(expiry.holder()));
+      }
+    }
+  }
+
+  /** Takes note of the last confirmed batch, and ends the leases that it did not renew in time. */
+  private void refresh() {
+    // Read this before the table. A lease that is still in the table was then renewed by the batch.
+    long confirmedAtNanos = pipeline.lastConfirmedSendNanos();
+    LeaseTable table = client.service.state().leases();
+    long revocations = table.revocations();
+    if (!table.equals(checkedTable) || revocations != checkedRevocations) {
+      checkedTable = table;
+      checkedRevocations = revocations;
+      // The deadline alone is not enough, because the clock stops while a host is suspended.
+      lose(
+          renewed.stream().filter(lease -> !lease.grant.equals(table.get(lease.name()))).toList(),
+          "the cluster has expired them");
+    }
+    renewedAtNanos = confirmedAtNanos;
+
+    List<HeldLease> overdue = new ArrayList<>();
+    for (HeldLease lease = seenOverdue.poll(); lease != null; lease = seenOverdue.poll()) {
+      if (renewed.remove(lease)) {
+        overdue.add(lease);
+      }
+    }
+    while (!renewed.isEmpty() && renewed.first().isOverdue()) {
+      overdue.add(renewed.pollFirst());
+    }
+    lose(overdue, "no renewal was confirmed in time");
+  }
+
+  /** Ends leases. Unless the application closes them, they are released after the usual margin. */
+  private void lose(List<HeldLease> leases, String reason) {
+    if (leases.isEmpty()) {
+      return;
+    }
+    leases.forEach(HeldLease::end);
+    signal(leases, lease -> {});
+    for (HeldLease lease : leases) {
+      renewed.remove(lease);
+      long dueNanos = System.nanoTime() + LeaseTimers.marginNanos(lease.grant.ttlMs());
+      plannedReleases.add(new PlannedRelease(releaseOf(lease), dueNanos));
+    }
+    notifyAll();
+    log.warn(
+        "This member has lost {} of its leases, including {}, because {}.",
+        leases.size(),
+        leases.get(0).name().text(),
+        reason);
+  }
+
+  private void signal(List<HeldLease> leases, Consumer<HeldLease> afterSignal) {
+    int leasesPerThread = (leases.size() + MAX_SIGNAL_THREADS - 1) / MAX_SIGNAL_THREADS;
+    int count = 0;
+    for (HeldLease lease : leases) {
+      signals.add(
+          () -> {
+            lease.signal();
+            afterSignal.accept(lease);
+          });
+      if (++count % leasesPerThread == 0) {
+        signals.dispatch();
+      }
+    }
+    signals.dispatch();
+  }
+
+  /**
+   * Ends leases, but renews each until its job has returned. A lease without a job is released
+   * after the continuations of {@link Lease#lost} have run.
+   */
+  synchronized void surrender(List<HeldLease> leases) {
+    leases.forEach(HeldLease::end);
+    signal(
+        leases,
+        lease -> {
+          if (!lease.hasJob()) {
+            var unused = release(lease);
+          }
+        });
+  }
+
+  /**
+   * Surrenders all leases, and waits until their releases are queued. After the timeout, or if the
+   * thread is interrupted, the remaining leases are left to expire.
+   */
+  synchronized void close(Duration timeout) {
+    if (!closing) {
+      closing = true;
+      surrender(List.copyOf(renewed));
+    }
+    long ownLeases = renewed.stream().filter(HeldLease::waitsForCurrentThread).count();
+    long deadline = System.nanoTime() + timeout.toNanos();
+    try {
+      while ((pendingAcquisitions > 0 || renewed.size() > ownLeases)
+          && pipeline.closeReason().isEmpty()
+          && deadline - System.nanoTime() > 0) {
+        TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    if (renewed.size() > ownLeases && pipeline.closeReason().isEmpty()) {
+      log.warn(
+          "The member closes, although {} of its leases, including {}, are still in use by a job or"
+              + " a continuation. They expire instead of being released.",
+          renewed.size(),
+          renewed.first().name().text());
+    }
+  }
+}

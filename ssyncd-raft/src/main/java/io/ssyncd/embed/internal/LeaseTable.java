@@ -1,0 +1,223 @@
+package io.ssyncd.embed.internal;
+
+import io.ssyncd.session.Bytes;
+import java.nio.ByteBuffer;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableSet;
+import java.util.Objects;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The replicated leases. The table contains no deadlines: every batch of a holder renews all its
+ * leases, and a lease ends only through a log entry. Only the log's thread writes, and the public
+ * methods never block.
+ */
+public final class LeaseTable {
+  /**
+   * The token floor is the time in microseconds. It outruns the tokens of an earlier history, which
+   * cannot grant a million leases a second, and stays below 2^53 until the year 2255.
+   */
+  private static final long TOKENS_PER_MS = 1000;
+
+  /**
+   * A lease that is held.
+   *
+   * @param holder the writer ID of one run of one member
+   * @param request see {@link LeaseCommand.Acquire}
+   */
+  public record Grant(Bytes name, long token, long holder, long request, long ttlMs) {
+    /** Returns the grant's form in a snapshot. */
+    byte[] encode() {
+      ByteBuffer to = ByteBuffer.allocate(Short.BYTES + name.length() + 4 * Long.BYTES);
+      MapBatch.writeBytes(name, to);
+      return to.putLong(token).putLong(holder).putLong(request).putLong(ttlMs).array();
+    }
+
+    private long checksum() {
+      CRC32C checksum = new CRC32C();
+      checksum.update(encode());
+      return checksum.getValue();
+    }
+  }
+
+  /**
+   * A writer that holds at least one lease.
+   *
+   * @param sequence its last applied batch
+   */
+  public record Holder(long writer, long sequence, long shortestTtlMs) {}
+
+  /** A point-in-time copy, for a snapshot. */
+  record Copy(
+      Bytes history,
+      Bytes previousHistory,
+      long lastToken,
+      List<Holder> holders,
+      List<Grant> grants) {}
+
+  private static final class Holdings {
+    final NavigableSet<Grant> byTtl =
+        new TreeSet<>(Comparator.comparingLong(Grant::ttlMs).thenComparingLong(Grant::token));
+    volatile long sequence;
+    volatile long shortestTtlMs = Long.MAX_VALUE;
+  }
+
+  private final Map<Bytes, Grant> grants = new ConcurrentHashMap<>();
+  private final Map<Long, Holdings> holders = new ConcurrentHashMap<>();
+  private final AtomicLong revocations = new AtomicLong();
+  private final AtomicLong checksums = new AtomicLong();
+
+  /** The cluster identity under which the leases were granted. Empty until format 2 is used. */
+  private volatile Bytes history = Bytes.EMPTY;
+
+  private Bytes previousHistory = Bytes.EMPTY;
+  private volatile long lastToken;
+
+  public @Nullable Grant get(Bytes name) {
+    return grants.get(name);
+  }
+
+  public int size() {
+    return grants.size();
+  }
+
+  public List<Holder> holders() {
+    return holders.entrySet().stream()
+        .map(
+            each ->
+                new Holder(each.getKey(), each.getValue().sequence, each.getValue().shortestTtlMs))
+        .toList();
+  }
+
+  /** Returns a number that changes after leases have ended without their holder's request. */
+  public long revocations() {
+    return revocations.get();
+  }
+
+  /** Returns whether the log has ever contained a batch of format 2. */
+  boolean isInUse() {
+    return history.length() > 0;
+  }
+
+  /** Renews the writer's leases. Call this before applying the commands of a batch. */
+  void beginBatch(MapBatch batch) {
+    Bytes proposed = batch.history();
+    // A running member's identity can change while it retries a batch that names the previous one.
+    if (proposed.length() > 0 && !proposed.equals(history) && !proposed.equals(previousHistory)) {
+      beginHistory(proposed, batch.nowMs());
+    }
+    Holdings holdings = holders.get(batch.writer());
+    if (holdings != null) {
+      holdings.sequence = batch.sequence();
+    }
+  }
+
+  /**
+   * A cluster gets a new identity whenever it may have lost committed entries, as in a restore. The
+   * lost entries may have released any lease, and granted tokens above {@link #lastToken}.
+   */
+  private void beginHistory(Bytes identity, long nowMs) {
+    previousHistory = history;
+    history = identity;
+    lastToken = Math.max(lastToken, nowMs * TOKENS_PER_MS);
+    grants.clear();
+    holders.clear();
+    checksums.set(0);
+    revocations.incrementAndGet();
+  }
+
+  MapCommand.Result apply(LeaseCommand command, MapBatch batch) {
+    if (command instanceof LeaseCommand.Acquire acquire) {
+      return acquire(acquire, batch);
+    }
+    if (command instanceof LeaseCommand.Release release) {
+      Grant grant = get(release.name());
+      if (grant == null
+          || grant.holder() != batch.writer()
+          || grant.request() != release.request()) {
+        return MapCommand.Result.CONDITION_FAILED;
+      }
+      remove(grant);
+      return MapCommand.Result.DONE;
+    }
+    return expire((LeaseCommand.Expire) command);
+  }
+
+  private MapCommand.Result acquire(LeaseCommand.Acquire command, MapBatch batch) {
+    if (grants.containsKey(command.name())) {
+      return MapCommand.Result.CONDITION_FAILED;
+    }
+    if (grants.size() >= command.maxLeases()) {
+      return MapCommand.Result.TOO_MANY_LEASES;
+    }
+    long token = lastToken + 1;
+    lastToken = token;
+    add(
+        new Grant(command.name(), token, batch.writer(), command.request(), command.ttlMs()),
+        batch.sequence());
+    return MapCommand.Result.DONE;
+  }
+
+  private MapCommand.Result expire(LeaseCommand.Expire command) {
+    Holdings holdings = holders.get(command.holder());
+    if (holdings == null || holdings.sequence != command.sequence()) {
+      return MapCommand.Result.CONDITION_FAILED;
+    }
+    while (!holdings.byTtl.isEmpty() && holdings.shortestTtlMs <= command.silentMs()) {
+      remove(holdings.byTtl.first());
+    }
+    revocations.incrementAndGet();
+    return MapCommand.Result.DONE;
+  }
+
+  private void add(Grant grant, long sequence) {
+    Holdings holdings = holders.get(grant.holder());
+    if (holdings == null) {
+      holdings = new Holdings();
+      holdings.sequence = sequence;
+      holders.put(grant.holder(), holdings);
+    }
+    holdings.byTtl.add(grant);
+    holdings.shortestTtlMs = holdings.byTtl.first().ttlMs();
+    grants.put(grant.name(), grant);
+    checksums.addAndGet(grant.checksum());
+  }
+
+  private void remove(Grant grant) {
+    grants.remove(grant.name());
+    checksums.addAndGet(-grant.checksum());
+    Holdings holdings = Objects.requireNonNull(holders.get(grant.holder()));
+    holdings.byTtl.remove(grant);
+    if (holdings.byTtl.isEmpty()) {
+      holders.remove(grant.holder());
+    } else {
+      holdings.shortestTtlMs = holdings.byTtl.first().ttlMs();
+    }
+  }
+
+  /** Returns 0 until format 2 is used, so that the digest agrees with that of release 1.1.0. */
+  long digest() {
+    return checksums.get() + lastToken;
+  }
+
+  Copy copy() {
+    return new Copy(history, previousHistory, lastToken, holders(), List.copyOf(grants.values()));
+  }
+
+  /** Fills an empty table. */
+  void restore(Copy copy) {
+    history = copy.history();
+    previousHistory = copy.previousHistory();
+    lastToken = copy.lastToken();
+    copy.grants().forEach(grant -> add(grant, 0));
+    for (Holder holder : copy.holders()) {
+      Objects.requireNonNull(holders.get(holder.writer())).sequence = holder.sequence();
+    }
+  }
+}
