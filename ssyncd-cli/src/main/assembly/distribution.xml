@@ -31,7 +31,7 @@
       </includes>
       <excludes>
         <exclude>deploy/debian/**</exclude>
-        <exclude>example/target/**</exclude>
+        <exclude>example/**/target/**</exclude>
       </excludes>
       <outputDirectory>.</outputDirectory>
       <fileMode>0644</fileMode>

@@ -75,6 +75,9 @@ public final class ClusterMember implements AutoCloseable {
 
   private static final Duration INCOMPLETE_REPLICA_WAIT = Duration.ofSeconds(2);
 
+  /** Lets a closing member release the lease of a job that returned at the last moment. */
+  private static final Duration FINAL_RELEASE_WAIT = Duration.ofSeconds(1);
+
   private static final int MAX_NAME_BYTES = 255;
 
   /** A shorter lease would be lost between two ticks of the timer on a busy host. */
@@ -89,6 +92,7 @@ public final class ClusterMember implements AutoCloseable {
   private final LeaseClient leases;
   private final ExclusiveJobs jobs;
   private final Duration requestTimeout;
+
   private final SyncNode node;
 
   /** A stopped log reports term 0. */
@@ -109,9 +113,10 @@ public final class ClusterMember implements AutoCloseable {
     this.client =
         new MapClient(
             raft, new MapLimits(builder.maxEntries, builder.maxBytes), builder.timeout, timer);
-    this.leases = new LeaseClient(client);
+    this.leases = new LeaseClient(client, builder.timeout);
     this.jobs = new ExclusiveJobs(leases);
     this.requestTimeout = builder.timeout;
+
     this.node = new SyncNode(config, raft, builder.endpoints, List.of(client.service));
   }
 
@@ -211,7 +216,8 @@ public final class ClusterMember implements AutoCloseable {
    *     s or more, the holder normally keeps the lease during an election.
    * @return the lease, or empty if any member holds it, including this one. Fails like a write to a
    *     {@link ReplicatedMap}. A grant that was not confirmed, or whose future was cancelled, is
-   *     released or expires.
+   *     released or expires. Merely ceasing to wait, as {@code get(timeout)} does, leaves the lease
+   *     held.
    */
   public CompletableFuture<Optional<Lease>> tryAcquire(String leaseName, Duration timeToLive) {
     return leases.acquire(encodeName("lease", leaseName), toLeaseMillis(timeToLive));
@@ -219,24 +225,29 @@ public final class ClusterMember implements AutoCloseable {
 
   /**
    * Runs a job on its own thread whenever this member gets the lease, and interrupts it when the
-   * lease is lost. When the job returns, the lease is released and all members compete again. After
-   * an exception, this member first waits for 0.5 s, doubling up to 30 s. If the lease cannot be
-   * acquired, for example during a rolling upgrade, the member logs the reason and keeps trying.
+   * lease is lost. When the job returns, the lease is released and all members compete again, so
+   * the job runs repeatedly. After an exception, this member first waits for 0.5 s, doubling up to
+   * 30 s. If the lease cannot be acquired, for example during a rolling upgrade, the member logs
+   * the reason and keeps trying.
    *
    * <p>A job that is paused, or that ignores the interrupt, can overlap with its successor. {@link
    * Lease} explains how to protect its writes.
    *
-   * @return closing it interrupts the job, and releases the lease once the job has returned
+   * @return closing it does not wait. It interrupts the job, and releases the lease once the job
+   *     has returned. If that takes longer than the request timeout, the lease expires instead.
    * @throws IllegalStateException if the member is closed, has halted or has {@link #MAX_JOBS} jobs
    * @see #tryAcquire
    */
   public Subscription runExclusively(String leaseName, Duration timeToLive, Consumer<Lease> job) {
     return jobs.add(
-        encodeName("lease", leaseName), toLeaseMillis(timeToLive), Objects.requireNonNull(job));
+        encodeName("lease", leaseName),
+        toLeaseMillis(timeToLive),
+        Objects.requireNonNull(job, "The job must not be null."));
   }
 
   private static Bytes encodeName(String owner, String text) {
-    Bytes encoded = Bytes.of(Codec.UTF8.encode(text));
+    Bytes encoded =
+        Bytes.of(Codec.UTF8.encode(Objects.requireNonNull(text, "The name must not be null.")));
     if (encoded.length() == 0 || encoded.length() > MAX_NAME_BYTES) {
       throw new IllegalArgumentException(
           "A "
@@ -251,6 +262,7 @@ public final class ClusterMember implements AutoCloseable {
   }
 
   private static long toLeaseMillis(Duration timeToLive) {
+    Objects.requireNonNull(timeToLive, "The time to live must not be null.");
     if (timeToLive.compareTo(MIN_LEASE_TTL) < 0 || timeToLive.compareTo(MAX_LEASE_TTL) > 0) {
       throw new IllegalArgumentException(
           "A lease's time to live must be from 500 ms to 365 days, but is " + timeToLive + ".");
@@ -259,7 +271,8 @@ public final class ClusterMember implements AutoCloseable {
   }
 
   /**
-   * Waits until the cluster has a leader, and the local maps contain all earlier writes.
+   * Waits until the cluster has a leader, and the local maps contain all earlier writes. Each call
+   * commits one log entry, so it also serves as a readiness check.
    *
    * @return the leader's name
    * @throws ClusterUnavailableException after the timeout, or if the member is closed or has halted
@@ -372,15 +385,15 @@ public final class ClusterMember implements AutoCloseable {
    *
    * <p>It first signals the loss of all leases and interrupts the jobs. Each lease is released once
    * its job has returned, or without a job, once the continuations of {@link Lease#lost} have run.
-   * If that takes longer than the request timeout, the lease expires instead. The member then waits
-   * up to the request timeout for pending writes, fails the remaining ones, and transfers
-   * leadership.
+   * If that takes longer than the request timeout, the lease expires instead. Pending writes get at
+   * most a second more, and then fail. Finally, the member transfers leadership.
    */
   @Override
   public void close() {
+    long deadlineNanos = System.nanoTime() + requestTimeout.plus(FINAL_RELEASE_WAIT).toNanos();
     jobs.close();
-    leases.close(requestTimeout);
-    client.pipeline.awaitEarlierRequests();
+    leases.close();
+    client.pipeline.awaitEarlierRequests(deadlineNanos);
     client.pipeline.close("the member is closed");
     client.service.allListeners().forEach(ListenerQueue::close);
     node.close();

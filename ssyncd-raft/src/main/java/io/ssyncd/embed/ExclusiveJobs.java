@@ -114,7 +114,7 @@ final class ExclusiveJobs implements StatusPart {
       if (error != null) {
         if (!lastAcquisitionFailed && !cancelled) {
           log.warn(
-              "Job {} cannot start here yet, and keeps trying. {}",
+              "This member cannot compete for job {} now, and keeps trying. {}",
               name.text(),
               FailureCause.unwrap(error).getMessage());
         }
@@ -143,6 +143,7 @@ final class ExclusiveJobs implements StatusPart {
       current = lease;
       try {
         if (!cancelled && lease.beginJob()) {
+          log.debug("Job {} starts on this member with token {}.", name.text(), lease.token());
           code.accept(lease);
           backoff.reset();
         }
@@ -150,8 +151,11 @@ final class ExclusiveJobs implements StatusPart {
         if (System.nanoTime() - startedNanos > MAX_BACKOFF.toNanos()) {
           backoff.reset();
         }
-        if (cancelled) {
-          log.info("Job {} ended with an exception after it was stopped.", name.text(), e);
+        if (lease.wasTakenAway()) {
+          log.info(
+              "Job {} lost its lease or was stopped, and ended with {}.",
+              name.text(),
+              e.toString());
         } else {
           pause = backOff(e);
         }
@@ -166,7 +170,7 @@ final class ExclusiveJobs implements StatusPart {
     private Duration backOff(Throwable failure) {
       Duration pause = backoff.nextDelay();
       log.error(
-          "Job {} failed. Its lease is released, and this member competes again in {} ms.",
+          "Job {} failed. This member gives up the lease, and competes again in {} ms.",
           name.text(),
           pause.toMillis(),
           failure);
@@ -184,7 +188,7 @@ final class ExclusiveJobs implements StatusPart {
       jobs.remove(this);
       HeldLease lease = current;
       if (lease != null) {
-        leases.surrender(List.of(lease));
+        leases.surrender(lease);
       }
     }
   }

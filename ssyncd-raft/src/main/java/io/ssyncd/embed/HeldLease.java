@@ -10,8 +10,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * The holder's side of one grant. A lease first <em>ends</em>, which the application sees, and is
  * then released. {@link LeaseClient} may keep renewing it in between, while its job returns.
- *
- * <p>Lock order: the client's lock comes before this object's.
  */
 final class HeldLease implements Lease {
   final LeaseTable.Grant grant;
@@ -21,9 +19,17 @@ final class HeldLease implements Lease {
 
   private final LeaseClient client;
   private volatile boolean valid = true;
-  private boolean ended;
-  private @Nullable CompletableFuture<Void> lost;
-  private @Nullable Thread job;
+  private volatile boolean takenAway;
+  private volatile boolean closed;
+  private final LossSignal lost = new LossSignal();
+
+  /**
+   * Keeps an interrupt from arriving after the job has returned. The timer never takes this lock.
+   */
+  private final Object interruptLock = new Object();
+
+  private boolean jobInterrupted;
+  private volatile @Nullable Thread job;
   private volatile @Nullable Thread signallingThread;
 
   HeldLease(LeaseClient client, LeaseTable.Grant grant) {
@@ -55,67 +61,77 @@ final class HeldLease implements Lease {
   }
 
   @Override
-  public synchronized CompletableFuture<Void> lost() {
-    if (ended) {
-      return CompletableFuture.completedFuture(null);
-    }
-    // An earlier caller may have cancelled the future, or let it time out.
-    if (lost == null || lost.isDone()) {
-      lost = new CompletableFuture<>();
-    }
-    return lost;
+  public CompletableFuture<Void> lost() {
+    return valid ? lost : CompletableFuture.completedFuture(null);
   }
 
-  /** Lets the calling thread be interrupted when the lease ends. Returns false if it has ended. */
-  synchronized boolean beginJob() {
-    if (!isValid()) {
-      return false;
-    }
+  /** Makes the calling thread the lease's job. Returns false if the lease has ended. */
+  boolean beginJob() {
     job = Thread.currentThread();
-    return true;
+    return isValid();
   }
 
   /** Clears the calling thread's interrupt, which was meant for the job. */
-  synchronized void finishJob() {
-    job = null;
-    Thread.interrupted();
+  void finishJob() {
+    synchronized (interruptLock) {
+      job = null;
+      Thread.interrupted();
+    }
   }
 
-  synchronized boolean hasJob() {
+  /** Interrupts the job, at most once. This blocks while the job is stuck in a file's channel. */
+  void interruptJob() {
+    synchronized (interruptLock) {
+      Thread running = job;
+      if (running != null && !jobInterrupted) {
+        jobInterrupted = true;
+        running.interrupt();
+      }
+    }
+  }
+
+  boolean hasJob() {
     return job != null;
   }
 
-  /** Returns whether the lease's release waits for code that runs on the calling thread. */
-  synchronized boolean waitsForCurrentThread() {
-    return Thread.currentThread().equals(job) || Thread.currentThread().equals(signallingThread);
+  boolean isJobOfCurrentThread() {
+    return Thread.currentThread().equals(job);
   }
 
-  /** Invalidates the lease and interrupts its job. The caller must then call {@link #signal}. */
-  synchronized void end() {
+  /** Returns whether the lease's release waits for code that runs on the calling thread. */
+  boolean waitsForCurrentThread() {
+    return isJobOfCurrentThread() || Thread.currentThread().equals(signallingThread);
+  }
+
+  /** Returns whether the lease has ended for another reason than a call of {@link #close}. */
+  boolean wasTakenAway() {
+    return takenAway || (!closed && !isValid());
+  }
+
+  /** Invalidates the lease. The caller must then interrupt the job, and call {@link #signal}. */
+  void takeAway() {
+    takenAway = true;
     valid = false;
-    if (!ended && job != null && !job.equals(Thread.currentThread())) {
-      job.interrupt();
-    }
-    ended = true;
   }
 
   /** Runs the continuations of {@link #lost}, which may block. */
   void signal() {
-    CompletableFuture<Void> future;
-    synchronized (this) {
-      future = lost;
-    }
-    if (future != null && !future.isDone()) {
+    if (!lost.isDone()) {
       signallingThread = Thread.currentThread();
-      future.complete(null);
+      lost.signal();
       signallingThread = null;
     }
   }
 
   @Override
   public void close() {
+    if (hasJob() && !isJobOfCurrentThread()) {
+      client.surrender(this);
+      return;
+    }
     boolean wasValid = isValid();
-    end();
+    closed = true;
+    valid = false;
     signal();
     CompletableFuture<Void> released = client.release(this);
     if (wasValid) {

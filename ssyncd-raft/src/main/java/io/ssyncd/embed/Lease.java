@@ -14,7 +14,8 @@ import java.util.concurrent.CompletableFuture;
 public interface Lease extends AutoCloseable {
   /**
    * Returns the fencing token, which is greater than that of every earlier grant in the cluster.
-   * Tokens need 64 bits.
+   * After a restore from a backup, that holds only if the wall clock is later than the old
+   * cluster's clocks were. Tokens need 64 bits.
    */
   long token();
 
@@ -26,14 +27,15 @@ public interface Lease extends AutoCloseable {
 
   /**
    * Returns a future that completes when the lease stops being valid for any reason, including
-   * {@link #close}. Its continuations may block.
+   * {@link #close}. Its continuations may block. Callers cannot complete or cancel it.
    */
   CompletableFuture<Void> lost();
 
   /**
    * Releases the lease. If it is valid, this waits up to the request timeout until other members
    * can acquire it, unless the thread is interrupted. Without a quorum, the lease expires instead.
-   * Idempotent; never throws.
+   * A job's lease that another thread closes is released when the job has returned. Idempotent;
+   * never throws.
    */
   @Override
   void close();

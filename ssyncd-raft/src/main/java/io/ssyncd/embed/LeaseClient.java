@@ -2,6 +2,7 @@ package io.ssyncd.embed;
 
 import io.ssyncd.embed.internal.Command;
 import io.ssyncd.embed.internal.CompletionQueue;
+import io.ssyncd.embed.internal.History;
 import io.ssyncd.embed.internal.LeaseCommand;
 import io.ssyncd.embed.internal.LeaseTable;
 import io.ssyncd.embed.internal.LeaseTimers;
@@ -9,6 +10,7 @@ import io.ssyncd.embed.internal.MapCommand;
 import io.ssyncd.embed.internal.RequestPipeline;
 import io.ssyncd.session.Bytes;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -46,7 +48,10 @@ final class LeaseClient {
 
   private record PlannedRelease(LeaseCommand.Release command, long dueNanos) {}
 
+  private record Surrender(HeldLease lease, long deadlineNanos) {}
+
   private final MapClient client;
+  private final Duration surrenderTimeout;
   private final RequestPipeline pipeline;
   private final CompletionQueue signals;
   private final LeaseTimers timers = new LeaseTimers();
@@ -60,6 +65,7 @@ final class LeaseClient {
   private final Queue<HeldLease> seenOverdue = new ConcurrentLinkedQueue<>();
   private final Queue<PlannedRelease> plannedReleases =
       new PriorityQueue<>((a, b) -> Long.signum(a.dueNanos() - b.dueNanos()));
+  private final Queue<Surrender> surrenders = new ArrayDeque<>();
   private final Set<Long> expiringHolders = new HashSet<>();
 
   /** When this member sent a batch that renewed every lease in {@link #renewed}. */
@@ -73,8 +79,12 @@ final class LeaseClient {
   private boolean renewalPending;
   private boolean closing;
 
-  LeaseClient(MapClient client) {
+  /**
+   * @param surrenderTimeout how long a surrendered lease is renewed for a job that has not returned
+   */
+  LeaseClient(MapClient client, Duration surrenderTimeout) {
     this.client = client;
+    this.surrenderTimeout = surrenderTimeout;
     this.pipeline = client.pipeline;
     this.signals = new CompletionQueue(client.callbackThreads);
   }
@@ -102,11 +112,12 @@ final class LeaseClient {
       pendingAcquisitions++;
       command = new LeaseCommand.Acquire(name, ++lastRequest, ttlMs, ClusterMember.MAX_LEASES);
     }
+    History history = client.gate.history();
     CompletableFuture<Optional<Lease>> result = new CompletableFuture<>();
     var unused =
         client
             .write(command)
-            .handle((granted, error) -> finishAcquisition(command, granted, error))
+            .handle((granted, error) -> finishAcquisition(command, history, granted, error))
             .whenComplete(
                 (lease, error) -> {
                   if (error != null) {
@@ -120,7 +131,10 @@ final class LeaseClient {
   }
 
   private synchronized Optional<Lease> finishAcquisition(
-      LeaseCommand.Acquire command, @Nullable Boolean granted, @Nullable Throwable error) {
+      LeaseCommand.Acquire command,
+      History history,
+      @Nullable Boolean granted,
+      @Nullable Throwable error) {
     pendingAcquisitions--;
     notifyAll();
     LeaseCommand.Release release = new LeaseCommand.Release(command.name(), command.request());
@@ -134,6 +148,11 @@ final class LeaseClient {
       return Optional.empty();
     }
     refresh();
+    // A retried batch still names the earlier history, so its token may repeat a lost one.
+    if (history.isKnown() && !history.equals(client.gate.history())) {
+      var unused = send(release);
+      throw notGranted("the cluster may have lost log entries meanwhile");
+    }
     LeaseTable.Grant grant = client.service.state().leases().get(command.name());
     if (grant != null
         && grant.holder() == pipeline.writer()
@@ -216,6 +235,7 @@ final class LeaseClient {
     Optional<String> closeReason = pipeline.closeReason();
     if (closeReason.isPresent()) {
       lose(List.copyOf(renewed), closeReason.get());
+      notifyAll();
       return;
     }
     refresh();
@@ -229,6 +249,9 @@ final class LeaseClient {
       var unused = submit(MapCommand.BARRIER, applied -> renewalPending = false);
     }
     long now = System.nanoTime();
+    while (!surrenders.isEmpty() && now - surrenders.element().deadlineNanos() >= 0) {
+      abandon(surrenders.remove().lease());
+    }
     while (!plannedReleases.isEmpty() && now - plannedReleases.element().dueNanos() >= 0) {
       var unused = send(plannedReleases.remove().command());
     }
@@ -252,7 +275,7 @@ final class LeaseClient {
       // The deadline alone is not enough, because the clock stops while a host is suspended.
       lose(
           renewed.stream().filter(lease -> !lease.grant.equals(table.get(lease.name()))).toList(),
-          "the cluster has expired them");
+          "the cluster has recorded an expiry");
     }
     renewedAtNanos = confirmedAtNanos;
 
@@ -273,8 +296,9 @@ final class LeaseClient {
     if (leases.isEmpty()) {
       return;
     }
-    leases.forEach(HeldLease::end);
-    signal(leases, lease -> {});
+    leases.forEach(HeldLease::takeAway);
+    interruptJobs(leases);
+    dispatch(leases, HeldLease::signal);
     for (HeldLease lease : leases) {
       renewed.remove(lease);
       long dueNanos = System.nanoTime() + LeaseTimers.marginNanos(lease.grant.ttlMs());
@@ -282,21 +306,18 @@ final class LeaseClient {
     }
     notifyAll();
     log.warn(
-        "This member has lost {} of its leases, including {}, because {}.",
-        leases.size(),
+        "This member has lost lease {}{}, because {}.",
         leases.get(0).name().text(),
+        leases.size() == 1 ? "" : " and " + (leases.size() - 1) + " more",
         reason);
   }
 
-  private void signal(List<HeldLease> leases, Consumer<HeldLease> afterSignal) {
+  /** Runs an action that may block for each lease, on other threads. */
+  private void dispatch(List<HeldLease> leases, Consumer<HeldLease> action) {
     int leasesPerThread = (leases.size() + MAX_SIGNAL_THREADS - 1) / MAX_SIGNAL_THREADS;
     int count = 0;
     for (HeldLease lease : leases) {
-      signals.add(
-          () -> {
-            lease.signal();
-            afterSignal.accept(lease);
-          });
+      signals.add(() -> action.accept(lease));
       if (++count % leasesPerThread == 0) {
         signals.dispatch();
       }
@@ -304,47 +325,69 @@ final class LeaseClient {
     signals.dispatch();
   }
 
-  /**
-   * Ends leases, but renews each until its job has returned. A lease without a job is released
-   * after the continuations of {@link Lease#lost} have run.
-   */
-  synchronized void surrender(List<HeldLease> leases) {
-    leases.forEach(HeldLease::end);
-    signal(
+  private void interruptJobs(List<HeldLease> leases) {
+    dispatch(leases.stream().filter(HeldLease::hasJob).toList(), HeldLease::interruptJob);
+  }
+
+  /** Ends a lease and interrupts its job, but renews the lease until the job has returned. */
+  synchronized void surrender(HeldLease lease) {
+    beginSurrender(List.of(lease));
+    interruptJobs(List.of(lease));
+  }
+
+  /** A lease without a job is released after the continuations of {@link Lease#lost} have run. */
+  private void beginSurrender(List<HeldLease> leases) {
+    long deadlineNanos = System.nanoTime() + surrenderTimeout.toNanos();
+    for (HeldLease lease : leases) {
+      lease.takeAway();
+      surrenders.add(new Surrender(lease, deadlineNanos));
+    }
+    dispatch(
         leases,
         lease -> {
+          lease.signal();
           if (!lease.hasJob()) {
             var unused = release(lease);
           }
         });
   }
 
+  /** Lets a surrendered lease end after its time to live, unless it has been released. */
+  private void abandon(HeldLease lease) {
+    if (renewed.remove(lease)) {
+      long dueNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(lease.grant.ttlMs());
+      plannedReleases.add(new PlannedRelease(releaseOf(lease), dueNanos));
+      notifyAll();
+      log.warn(
+          "The job of lease {}, or a continuation of lost(), did not return within {} ms after it"
+              + " was told to stop. The lease now expires, so a successor can run beside that"
+              + " code.",
+          lease.name().text(),
+          surrenderTimeout.toMillis());
+    }
+  }
+
   /**
-   * Surrenders all leases, and waits until their releases are queued. After the timeout, or if the
-   * thread is interrupted, the remaining leases are left to expire.
+   * Surrenders all leases, and waits until each is released or abandoned. If the thread is
+   * interrupted, the remaining leases are left to expire.
    */
-  synchronized void close(Duration timeout) {
+  synchronized void close() {
     if (!closing) {
       closing = true;
-      surrender(List.copyOf(renewed));
+      List<HeldLease> leases = List.copyOf(renewed);
+      beginSurrender(leases);
+      // A job that closes its own member must be able to wait for the other jobs.
+      interruptJobs(leases.stream().filter(lease -> !lease.isJobOfCurrentThread()).toList());
     }
     long ownLeases = renewed.stream().filter(HeldLease::waitsForCurrentThread).count();
-    long deadline = System.nanoTime() + timeout.toNanos();
     try {
+      // The timer ends this wait: it abandons the leases, and fails the pending acquisitions.
       while ((pendingAcquisitions > 0 || renewed.size() > ownLeases)
-          && pipeline.closeReason().isEmpty()
-          && deadline - System.nanoTime() > 0) {
-        TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
+          && pipeline.closeReason().isEmpty()) {
+        wait();
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-    }
-    if (renewed.size() > ownLeases && pipeline.closeReason().isEmpty()) {
-      log.warn(
-          "The member closes, although {} of its leases, including {}, are still in use by a job or"
-              + " a continuation. They expire instead of being released.",
-          renewed.size(),
-          renewed.first().name().text());
     }
   }
 }

@@ -77,7 +77,7 @@ final class MapClient implements StatusPart {
       ReplicatedLog raft, MapLimits limits, Duration timeout, ScheduledExecutorService timer) {
     this.raft = raft;
     this.limits = limits;
-    this.gate = new FormatGate(raft::identity);
+    this.gate = new FormatGate(raft::identity, raft::restoredIndex);
     this.pipeline = new RequestPipeline(raft, gate, limits, timeout, callbackThreads, timer);
     this.service = new MapService(pipeline::onApplied);
   }

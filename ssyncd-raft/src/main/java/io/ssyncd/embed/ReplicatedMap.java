@@ -181,6 +181,9 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
    * each later change as {@link #onChange} does. The listener never misses a key's final value. An
    * entry that has just expired may still arrive, followed by its removal.
    *
+   * <p>This method returns before the entries are delivered, and a transaction arrives one key at a
+   * time. For a complete and consistent view, read the map itself.
+   *
    * @throws IllegalStateException if the member is closed, has halted or was removed
    */
   public Subscription watch(Consumer<MapChange<K, V>> listener) {

@@ -7,6 +7,7 @@ import static io.ssyncd.embed.RecoveryRig.await;
 import static io.ssyncd.embed.RecoveryRig.map;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.nio.channels.spi.AbstractInterruptibleChannel;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
@@ -108,13 +109,69 @@ class ExclusiveJobTest {
                 });
         assertThat(events.take()).isEqualTo("start");
       }
+      Subscription closed =
+          cluster
+              .member("n2")
+              .runExclusively(
+                  "closed",
+                  SHORT,
+                  lease -> {
+                    events.add("start");
+                    unblock.join();
+                  });
+      assertThat(events.take()).isEqualTo("start");
+      closed.close();
+      assertThat(cluster.member("n3").tryAcquire("closed", LONG).join()).isEmpty();
       cluster.stop("n1");
       cluster.awaitLeader();
+      assertThat(awaitLease(cluster.member("n3"), "closed").isValid()).isTrue();
 
       assertThat(awaitLease(cluster.member("n2"), SHORT.toString()).isValid()).isTrue();
       assertThat(cluster.member("n2").tryAcquire(LONG.toString(), LONG).join()).isEmpty();
     } finally {
       unblock.complete(null);
+    }
+  }
+
+  /** An interrupt closes a thread's channel, and waits while the channel's disk hangs. */
+  private static final class HangingChannel extends AbstractInterruptibleChannel {
+    final CompletableFuture<Void> diskResponds = new CompletableFuture<>();
+
+    void force() {
+      begin();
+      diskResponds.join();
+    }
+
+    @Override
+    protected void implCloseChannel() {
+      diskResponds.join();
+    }
+  }
+
+  @Test
+  void jobThatHangsInAChannelDelaysNoOtherJob() throws InterruptedException {
+    HangingChannel channel = new HangingChannel();
+    try (TestCluster cluster = TestCluster.start(1, (name, builder) -> {})) {
+      ClusterMember member = cluster.member("n1");
+      Subscription hanging = member.runExclusively("hanging", LONG, lease -> channel.force());
+      await(() -> channel.diskResponds.getNumberOfDependents() == 1);
+      hanging.close();
+      await(() -> channel.diskResponds.getNumberOfDependents() == 2);
+
+      CompletableFuture<Subscription> own = new CompletableFuture<>();
+      own.complete(
+          member.runExclusively(
+              "job",
+              LONG,
+              lease -> {
+                own.join().close();
+                awaitInterrupt("itself");
+              }));
+      assertThat(events.take()).isEqualTo("start itself");
+      assertThat(events.take()).isEqualTo("interrupt itself");
+      assertThat(awaitLease(member, "job").isValid()).isTrue();
+    } finally {
+      channel.diskResponds.complete(null);
     }
   }
 

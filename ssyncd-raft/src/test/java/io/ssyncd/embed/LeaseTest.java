@@ -11,6 +11,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
@@ -68,8 +70,10 @@ class LeaseTest {
       assertThat(first.tryAcquire("job", LONG).join()).isEmpty();
       assertThat(second.tryAcquire("job", LONG).join()).isEmpty();
       assertThat(writeFenced(first, lease)).isTrue();
-      lease.lost().cancel(false);
       CompletableFuture<Void> lost = lease.lost();
+      lease.lost().cancel(false);
+      assertThatThrownBy(lease.lost().orTimeout(1, TimeUnit.MILLISECONDS)::join)
+          .hasCauseInstanceOf(TimeoutException.class);
       assertThat(lost).isNotDone();
 
       lease.close();
@@ -203,6 +207,23 @@ class LeaseTest {
       assertThatThrownBy(() -> other.tryAcquire("", LONG)).hasMessageContaining("1 to 255 bytes");
       assertThatThrownBy(() -> other.tryAcquire("job", Duration.ofMillis(499)))
           .hasMessageContaining("500 ms");
+    }
+  }
+
+  @Test
+  void survivorKeepsItsLeaseWhenTheMajorityLosesItsLogs(@TempDir Path directory) throws Exception {
+    try (RecoveryRig rig = new RecoveryRig(directory, 3)) {
+      rig.start("n1", "n2", "n3");
+      rig.awaitLeader("n1", "n2", "n3");
+      Lease lease = acquire(rig.member("n1"), "job", LONG);
+      rig.moveAside("n2", "n3");
+      rig.start("n2", "n3");
+      rig.awaitLeader("n1", "n2", "n3");
+
+      assertThat(rig.member("n2").tryAcquire("job", LONG).join()).isEmpty();
+      assertThat(writeFenced(rig.member("n1"), lease)).isTrue();
+      assertThat(acquire(rig.member("n3"), "other", LONG).token())
+          .isGreaterThan(lease.token() + 1000);
     }
   }
 

@@ -127,14 +127,15 @@ class ReplicatedMapTest {
     try (TestCluster cluster = TestCluster.start()) {
       ClusterMember lagging = follower(cluster);
       flags(lagging).put("gone", "1").join();
-      Map<String, String> copy = new ConcurrentHashMap<>(Map.of("gone", "1"));
+      Map<String, String> copy = new ConcurrentHashMap<>();
       AtomicInteger calls = new AtomicInteger();
       flags(lagging)
-          .onChange(
+          .watch(
               each -> {
                 calls.incrementAndGet();
                 copy.compute(each.key(), (key, old) -> each.after().orElse(null));
               });
+      await(() -> copy.containsKey("gone"));
       cluster.isolate(lagging.name());
       ReplicatedMap<String, String> flags = flags(cluster.awaitLeader());
       flags.remove("gone").join();

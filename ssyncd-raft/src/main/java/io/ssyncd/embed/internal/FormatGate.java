@@ -4,6 +4,7 @@ import io.ssyncd.session.Bytes;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -15,10 +16,12 @@ import java.util.function.Supplier;
  */
 public final class FormatGate {
   private final Supplier<Optional<String>> identity;
+  private final LongSupplier restoredIndex;
   private volatile List<String> olderMembers = List.of();
 
-  public FormatGate(Supplier<Optional<String>> identity) {
+  public FormatGate(Supplier<Optional<String>> identity, LongSupplier restoredIndex) {
     this.identity = identity;
+    this.restoredIndex = restoredIndex;
   }
 
   /** Takes note of the newest format that each other member has announced. */
@@ -33,9 +36,13 @@ public final class FormatGate {
             .toList();
   }
 
-  /** Returns the {@link MapBatch#history} for a batch of format 2, or empty if it is refused. */
-  Optional<Bytes> history() {
-    return olderMembers.isEmpty() ? identity.get().map(Bytes::utf8) : Optional.empty();
+  /** Returns the history for a batch of format 2, or {@link History#NONE} if it is refused. */
+  public History history() {
+    // Read the identity first. The index is known from the same moment on.
+    Optional<String> known = olderMembers.isEmpty() ? identity.get() : Optional.empty();
+    return known
+        .map(text -> new History(Bytes.utf8(text), restoredIndex.getAsLong()))
+        .orElse(History.NONE);
   }
 
   String describeRefusal() {

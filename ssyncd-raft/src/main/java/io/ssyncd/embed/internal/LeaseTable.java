@@ -54,12 +54,7 @@ public final class LeaseTable {
   public record Holder(long writer, long sequence, long shortestTtlMs) {}
 
   /** A point-in-time copy, for a snapshot. */
-  record Copy(
-      Bytes history,
-      Bytes previousHistory,
-      long lastToken,
-      List<Holder> holders,
-      List<Grant> grants) {}
+  record Copy(History history, long lastToken, List<Holder> holders, List<Grant> grants) {}
 
   private static final class Holdings {
     final NavigableSet<Grant> byTtl =
@@ -73,10 +68,7 @@ public final class LeaseTable {
   private final AtomicLong revocations = new AtomicLong();
   private final AtomicLong checksums = new AtomicLong();
 
-  /** The cluster identity under which the leases were granted. Empty until format 2 is used. */
-  private volatile Bytes history = Bytes.EMPTY;
-
-  private Bytes previousHistory = Bytes.EMPTY;
+  private volatile History history = History.NONE;
   private volatile long lastToken;
 
   public @Nullable Grant get(Bytes name) {
@@ -102,15 +94,13 @@ public final class LeaseTable {
 
   /** Returns whether the log has ever contained a batch of format 2. */
   boolean isInUse() {
-    return history.length() > 0;
+    return history.isKnown();
   }
 
   /** Renews the writer's leases. Call this before applying the commands of a batch. */
   void beginBatch(MapBatch batch) {
-    Bytes proposed = batch.history();
-    // A running member's identity can change while it retries a batch that names the previous one.
-    if (proposed.length() > 0 && !proposed.equals(history) && !proposed.equals(previousHistory)) {
-      beginHistory(proposed, batch.nowMs());
+    if (batch.history().isKnown() && !batch.history().equals(history)) {
+      beginHistory(batch.history(), batch.nowMs());
     }
     Holdings holdings = holders.get(batch.writer());
     if (holdings != null) {
@@ -119,17 +109,18 @@ public final class LeaseTable {
   }
 
   /**
-   * A cluster gets a new identity whenever it may have lost committed entries, as in a restore. The
-   * lost entries may have released any lease, and granted tokens above {@link #lastToken}.
+   * Lost entries may have granted tokens above {@link #lastToken}. Only a restore drops the leases,
+   * because in any other case a surviving member may still hold one.
    */
-  private void beginHistory(Bytes identity, long nowMs) {
-    previousHistory = history;
-    history = identity;
+  private void beginHistory(History next, long nowMs) {
     lastToken = Math.max(lastToken, nowMs * TOKENS_PER_MS);
-    grants.clear();
-    holders.clear();
-    checksums.set(0);
-    revocations.incrementAndGet();
+    if (next.restoredIndex() != history.restoredIndex()) {
+      grants.clear();
+      holders.clear();
+      checksums.set(0);
+      revocations.incrementAndGet();
+    }
+    history = next;
   }
 
   MapCommand.Result apply(LeaseCommand command, MapBatch batch) {
@@ -207,13 +198,13 @@ public final class LeaseTable {
   }
 
   Copy copy() {
-    return new Copy(history, previousHistory, lastToken, holders(), List.copyOf(grants.values()));
+    return new Copy(history, lastToken, holders(), List.copyOf(grants.values()));
   }
 
   /** Fills an empty table. */
   void restore(Copy copy) {
     history = copy.history();
-    previousHistory = copy.previousHistory();
+
     lastToken = copy.lastToken();
     copy.grants().forEach(grant -> add(grant, 0));
     for (Holder holder : copy.holders()) {

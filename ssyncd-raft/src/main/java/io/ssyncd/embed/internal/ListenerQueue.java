@@ -90,7 +90,10 @@ public final class ListenerQueue<V> {
       try {
         listener.accept(change);
       } catch (Throwable e) {
-        log.error("A listener failed. It continues to receive later changes.", e);
+        log.error(
+            "A listener, or the decoding of a change for it, failed. It continues to receive later"
+                + " changes.",
+            e);
       }
     }
   }

@@ -24,7 +24,7 @@ import java.util.Optional;
  * @param sequence increases with each batch of the writer
  * @param nowMs the cluster time when the batch was proposed
  * @param sweep whether the batch also removes the expired entries of all maps
- * @param history the cluster's identity in format 2, and empty in format 1
+ * @param history {@link History#NONE} in format 1
  */
 record MapBatch(
     long writer,
@@ -32,7 +32,7 @@ record MapBatch(
     long nowMs,
     boolean sweep,
     MapLimits limits,
-    Bytes history,
+    History history,
     List<? extends Command> commands) {
   static final int FORMAT_1 = 1;
   static final int FORMAT_2 = 2;
@@ -46,15 +46,16 @@ record MapBatch(
       boolean sweep,
       MapLimits limits,
       List<MapCommand> commands) {
-    this(writer, sequence, nowMs, sweep, limits, Bytes.EMPTY, commands);
+    this(writer, sequence, nowMs, sweep, limits, History.NONE, commands);
   }
 
-  static int headerBytes(Bytes history) {
-    return FORMAT_1_HEADER_BYTES + (history.length() == 0 ? 0 : Short.BYTES + history.length());
+  static int headerBytes(History history) {
+    return FORMAT_1_HEADER_BYTES
+        + (history.isKnown() ? Short.BYTES + history.identity().length() + Long.BYTES : 0);
   }
 
   Bytes encode() {
-    boolean isFormat2 = history.length() > 0;
+    boolean isFormat2 = history.isKnown();
     ByteBuffer to =
         ByteBuffer.allocate(
             headerBytes(history) + commands.stream().mapToInt(Command::encodedSize).sum());
@@ -65,7 +66,8 @@ record MapBatch(
         .put((byte) (sweep ? 1 : 0));
     to.putInt(limits.maxEntries()).putLong(limits.maxBytes());
     if (isFormat2) {
-      writeBytes(history, to);
+      writeBytes(history.identity(), to);
+      to.putLong(history.restoredIndex());
     }
     commands.forEach(command -> command.writeTo(to));
     return Bytes.of(to.array());
@@ -91,7 +93,7 @@ record MapBatch(
               from.getLong(),
               from.get() != 0,
               new MapLimits(from.getInt(), from.getLong()),
-              version == FORMAT_2 ? readBytes(from) : Bytes.EMPTY,
+              version == FORMAT_2 ? new History(readBytes(from), from.getLong()) : History.NONE,
               commands);
       while (from.hasRemaining()) {
         commands.add(readCommand(version, from));

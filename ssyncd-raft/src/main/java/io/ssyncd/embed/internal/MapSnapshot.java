@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * n i32, then n times: writer i64 | sequence i64 | results
  * n i32, then n times: map | key | value | expiresAtMs i64
  * only in format 2:
- * history | previousHistory | lastToken i64
+ * history | lastToken i64
  * n i32, then n times: writer i64 | sequence i64 | shortestTtlMs i64
  * n i32, then n times: name | token i64 | holder i64 | request i64 | ttlMs i64
  * </pre>
@@ -51,8 +51,8 @@ record MapSnapshot(
   }
 
   private static void writeLeases(LeaseTable.Copy leases, DataOutputStream to) throws IOException {
-    writeBytes(leases.history(), to);
-    writeBytes(leases.previousHistory(), to);
+    writeBytes(leases.history().identity(), to);
+    to.writeLong(leases.history().restoredIndex());
     to.writeLong(leases.lastToken());
     to.writeInt(leases.holders().size());
     for (LeaseTable.Holder holder : leases.holders()) {
@@ -93,8 +93,7 @@ record MapSnapshot(
   private static LeaseTable.Copy readLeases(DataInputStream from) throws IOException {
     LeaseTable.Copy copy =
         new LeaseTable.Copy(
-            readBytes(from),
-            readBytes(from),
+            new History(readBytes(from), from.readLong()),
             from.readLong(),
             new ArrayList<>(),
             new ArrayList<>());

@@ -197,8 +197,8 @@ public final class RequestPipeline {
     if (!status.quorum()) {
       return;
     }
-    Optional<Bytes> history = gate.history();
-    if (history.isEmpty()) {
+    History history = gate.history();
+    if (!history.isKnown()) {
       refuseFormat2();
     }
     if (queued.isEmpty() && !(sweepNeeded && leads)) {
@@ -206,8 +206,8 @@ public final class RequestPipeline {
     }
     Deque<Request> requests = takeBatch(history);
     List<Command> commands = requests.stream().map(Request::command).toList();
-    Bytes usedHistory =
-        commands.stream().anyMatch(Command::needsFormat2) ? history.orElseThrow() : Bytes.EMPTY;
+    History usedHistory =
+        commands.stream().anyMatch(Command::needsFormat2) ? history : History.NONE;
     long nowMs = HostClock.system().clusterTimeMillis();
     Bytes batch =
         new MapBatch(writer, ++sequence, nowMs, leads, limits, usedHistory, commands).encode();
@@ -230,13 +230,13 @@ public final class RequestPipeline {
     completions.dispatch();
   }
 
-  private Deque<Request> takeBatch(Optional<Bytes> history) {
+  private Deque<Request> takeBatch(History history) {
     Deque<Request> requests = new ArrayDeque<>();
     Set<Bytes> keysRead = new HashSet<>();
-    int space = EntryCodec.MAX_SERVICE_BYTES - MapBatch.headerBytes(history.orElse(Bytes.EMPTY));
+    int space = EntryCodec.MAX_SERVICE_BYTES - MapBatch.headerBytes(history);
     while (!queued.isEmpty() && queued.element().command().encodedSize() <= space) {
       Command command = queued.element().command();
-      if (command.needsFormat2() && history.isEmpty()) {
+      if (command.needsFormat2() && !history.isKnown()) {
         break;
       }
       if (command instanceof MapCommand read && read.type() == MapCommand.Type.READ) {
@@ -368,12 +368,15 @@ public final class RequestPipeline {
         });
   }
 
-  /** Blocks until the requests submitted so far have an outcome, or the thread is interrupted. */
-  public synchronized void awaitEarlierRequests() {
+  /**
+   * Blocks until the requests submitted so far have an outcome, the deadline passes, or the thread
+   * is interrupted.
+   */
+  public synchronized void awaitEarlierRequests(long deadlineNanos) {
     long submitted = finished + queued.size() + (inFlight == null ? 0 : inFlight.requests.size());
     try {
-      while (finished < submitted) {
-        wait();
+      while (finished < submitted && deadlineNanos - System.nanoTime() > 0) {
+        TimeUnit.NANOSECONDS.timedWait(this, deadlineNanos - System.nanoTime());
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

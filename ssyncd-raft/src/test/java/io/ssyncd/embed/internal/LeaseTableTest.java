@@ -27,14 +27,13 @@ class LeaseTableTest {
   private static final Bytes MAP = Bytes.utf8("m");
 
   private final MapService service = new MapService(state -> {});
-  private String history = "h";
+  private History history = new History(Bytes.utf8("h"), 0);
   private MapLimits limits = new MapLimits(2, 4096);
   private long nowMs = 1;
   private long sequence;
 
   private byte[] batch(long writer, Command... commands) {
-    return new MapBatch(
-            writer, ++sequence, nowMs, false, limits, Bytes.utf8(history), List.of(commands))
+    return new MapBatch(writer, ++sequence, nowMs, false, limits, history, List.of(commands))
         .encode()
         .toArray();
   }
@@ -109,21 +108,24 @@ class LeaseTableTest {
   }
 
   @Test
-  void newHistoryDropsLeasesAndContinuesAboveTheOldTokensAndTheClock() throws IOException {
+  void newHistoryContinuesAboveTheOldTokensAndTheClockButOnlyARestoreDropsLeases()
+      throws IOException {
     nowMs = 5000;
     long first = acquire(1, A, 1000);
     assertThat(first).isEqualTo(5_000_001);
 
-    history = "restored with a slow clock";
+    history = new History(Bytes.utf8("restored with a slow clock"), 1);
     nowMs = 10;
     assertThat(acquire(2, A, 1000)).isEqualTo(first + 1);
-    history = "restored later";
+    history = new History(Bytes.utf8("restored later"), 2);
     nowMs = 6000;
     assertThat(acquire(3, A, 1000)).isEqualTo(6_000_001);
 
     reloadSnapshot();
-    history = "restored with a slow clock";
+    history = new History(Bytes.utf8("continued by a survivor"), 2);
+    nowMs = 7000;
     assertThat(apply(2, new Acquire(A, 2, 1000, 2))).isEqualTo(Result.CONDITION_FAILED);
+    assertThat(acquire(2, B, 1000)).isEqualTo(7_000_001);
   }
 
   @Test
@@ -193,7 +195,8 @@ class LeaseTableTest {
         .isEqualTo(
             String.join(
                 "",
-                "02" + writerAndSequence + "000000000000000100000000020000000000001000000168",
+                "02" + writerAndSequence + "000000000000000100000000020000000000001000",
+                "0001680000000000000000",
                 "110001610000000000000003000000000000000400000005",
                 "10000100016100000000000003e9",
                 "000100016d000162000000000100016d00016201000176",
@@ -205,7 +208,7 @@ class LeaseTableTest {
                 "",
                 "0200000001" + writerAndSequence + "000400000101",
                 "0000000100016d0001620001767fffffffffffffff",
-                "000168000000000000000003e9",
+                "000168000000000000000000000000000003e9",
                 "00000001" + writerAndSequence + "0000000000000004",
                 "0000000100016100000000000003e9",
                 "000000000000000700000000000000030000000000000004"));
@@ -213,12 +216,12 @@ class LeaseTableTest {
 
   @Test
   void format2NeedsAnIdentityAndNoOlderMember() {
-    assertThat(new FormatGate(Optional::empty).history()).isEmpty();
-    FormatGate gate = new FormatGate(() -> Optional.of("h"));
+    assertThat(new FormatGate(Optional::empty, () -> 0).history()).isEqualTo(History.NONE);
+    FormatGate gate = new FormatGate(() -> Optional.of("h"), () -> 0);
     gate.update(Map.of("n2", Bytes.of((byte) 2), "n3", Bytes.of((byte) 1)));
-    assertThat(gate.history()).isEmpty();
+    assertThat(gate.history()).isEqualTo(History.NONE);
     assertThat(gate.describeRefusal()).endsWith("upgrade n3");
     gate.update(Map.of("n2", Bytes.of((byte) 2)));
-    assertThat(gate.history()).contains(Bytes.utf8("h"));
+    assertThat(gate.history()).isEqualTo(history);
   }
 }

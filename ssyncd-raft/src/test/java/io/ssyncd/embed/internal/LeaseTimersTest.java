@@ -98,6 +98,6 @@ class LeaseTimersTest {
 
   private static MapBatch batch(long writer, long sequence, Command command) {
     return new MapBatch(
-        writer, sequence, 0, false, new MapLimits(1, 1), Bytes.utf8("h"), List.of(command));
+        writer, sequence, 0, false, new MapLimits(1, 1), new History(NAME, 0), List.of(command));
   }
 }

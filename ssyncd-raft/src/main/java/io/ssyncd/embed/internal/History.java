@@ -1,0 +1,21 @@
+package io.ssyncd.embed.internal;
+
+import io.ssyncd.session.Bytes;
+
+/**
+ * Names a line of committed entries. It changes whenever the cluster may have lost some. The stored
+ * form is {@code identity | restoredIndex i64}.
+ *
+ * @param identity the cluster's identity, which changes after a restore and after a majority has
+ *     lost its logs
+ * @param restoredIndex the last log index of the backup from which the cluster was formed, or 0.
+ *     After a restore, it exceeds every such index that the backup contains.
+ */
+public record History(Bytes identity, long restoredIndex) {
+  /** The history of a batch in format 1, and of a state that has never applied format 2. */
+  public static final History NONE = new History(Bytes.EMPTY, 0);
+
+  public boolean isKnown() {
+    return !equals(NONE);
+  }
+}
