@@ -54,14 +54,53 @@ public final class DaemonProcess implements AutoCloseable {
     command.add(distribution.ssyncdPath().toString());
     command.add("--config");
     command.add(config.toString());
+    DaemonProcess daemon = launch(command, environment, log);
+    try {
+      daemon.process.getOutputStream().close();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return daemon;
+  }
+
+  /**
+   * Starts a Java program that embeds a member, in place of the daemon. It reads the lines of
+   * {@link #sendLine}, and should exit at the end of its input.
+   */
+  public static DaemonProcess startProgram(
+      List<String> commandPrefix,
+      String classPath,
+      Class<?> mainClass,
+      List<String> arguments,
+      Map<String, String> environment,
+      Path log) {
+    List<String> command = new ArrayList<>(commandPrefix);
+    command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
+    command.addAll(List.of("-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"));
+    command.add("-Dlogback.configurationFile=" + System.getProperty("logback.configurationFile"));
+    command.addAll(List.of("-Dfile.encoding=UTF-8", "-cp", classPath, mainClass.getName()));
+    command.addAll(arguments);
+    return launch(command, environment, log);
+  }
+
+  private static DaemonProcess launch(
+      List<String> command, Map<String, String> environment, Path log) {
     ProcessBuilder builder = new ProcessBuilder(command);
     builder.environment().putAll(environment);
     builder.redirectErrorStream(true);
     builder.redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()));
     try {
-      Process process = builder.start();
-      process.getOutputStream().close();
-      return new DaemonProcess(process, log);
+      return new DaemonProcess(builder.start(), log);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** Writes a line to the standard input of a program from {@link #startProgram}. */
+  public void sendLine(String line) {
+    try {
+      process.getOutputStream().write((line + "\n").getBytes(StandardCharsets.UTF_8));
+      process.getOutputStream().flush();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

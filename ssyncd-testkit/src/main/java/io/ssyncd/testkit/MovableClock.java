@@ -21,7 +21,7 @@ import java.util.Optional;
  * Monotonic clocks are unaffected, as with a real clock change. gcc compiles the library once per
  * JVM.
  */
-final class MovableClock {
+public final class MovableClock {
   private static final String SOURCE = "/clock/movable_clock.c";
   private static final String OFFSET_VARIABLE = "SSYNCD_TEST_CLOCK";
 
@@ -33,7 +33,7 @@ final class MovableClock {
   }
 
   /** Returns why the clock's preload library could not be compiled, or empty if it is available. */
-  static Optional<String> unavailableReason() {
+  public static Optional<String> unavailableReason() {
     return PreloadLibrary.BUILT.compileError();
   }
 
@@ -42,14 +42,14 @@ final class MovableClock {
    *
    * @param offsetFile the file to create for the clock's offset
    */
-  static MovableClock create(Path offsetFile) {
+  public static MovableClock create(Path offsetFile) {
     MovableClock made = new MovableClock(offsetFile);
     made.writeClockOffsetFile();
     return made;
   }
 
   /** Returns the environment variables that make a process use this clock. */
-  Map<String, String> environmentVariables() {
+  public Map<String, String> environmentVariables() {
     PreloadLibrary built = PreloadLibrary.BUILT;
     built
         .compileError()
@@ -61,7 +61,7 @@ final class MovableClock {
   }
 
   /** Shifts the clock forward or backward, relative to its current setting. */
-  void shiftTime(Duration by) {
+  public void shiftTime(Duration by) {
     moved = moved.plus(by);
     writeClockOffsetFile();
   }
