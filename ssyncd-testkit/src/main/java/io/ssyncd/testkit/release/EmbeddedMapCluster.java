@@ -30,16 +30,16 @@ public final class EmbeddedMapCluster implements AutoCloseable {
    */
   public static EmbeddedMapCluster start(Path directory)
       throws LogRefusedException, InterruptedException {
+    return start(directory, NAMES);
+  }
+
+  /** Starts only the named members. The others may run in another JVM, or be added later. */
+  public static EmbeddedMapCluster start(Path directory, List<String> names)
+      throws LogRefusedException, InterruptedException {
     EmbeddedMapCluster cluster = new EmbeddedMapCluster();
     try {
-      for (String name : NAMES) {
-        cluster.members.add(
-            ClusterMember.builder("maps", name)
-                .members("n1=127.1.1.0:17701", "n2=127.1.1.0:17702", "n3=127.1.1.0:17703")
-                .directory(directory.resolve(name))
-                .plainText()
-                .requestTimeout(TIMEOUT)
-                .start());
+      for (String name : names) {
+        cluster.add(directory, name);
       }
       cluster.awaitAllMembersCaughtUp();
       return cluster;
@@ -49,13 +49,31 @@ public final class EmbeddedMapCluster implements AutoCloseable {
     }
   }
 
-  /** Waits until all members have applied every committed write, and returns the leader. */
+  /** Starts one more member in this JVM. */
+  public void add(Path directory, String name) throws LogRefusedException {
+    members.add(startMember(directory, name));
+  }
+
+  /** Starts a member that the caller must close. */
+  public static ClusterMember startMember(Path directory, String name) throws LogRefusedException {
+    return ClusterMember.builder("maps", name)
+        .members("n1=127.1.1.0:17701", "n2=127.1.1.0:17702", "n3=127.1.1.0:17703")
+        .directory(directory.resolve(name))
+        .plainText()
+        .requestTimeout(TIMEOUT)
+        .start();
+  }
+
+  /**
+   * Waits until the members in this JVM have applied every committed write, and returns the leader,
+   * which must be one of them.
+   */
   public ClusterMember awaitAllMembersCaughtUp() throws InterruptedException {
     String leader = "";
     for (ClusterMember member : members) {
       leader = member.awaitLeader(TIMEOUT);
     }
-    return members.get(NAMES.indexOf(leader));
+    return members.get(members.stream().map(ClusterMember::name).toList().indexOf(leader));
   }
 
   public List<ClusterMember> members() {
