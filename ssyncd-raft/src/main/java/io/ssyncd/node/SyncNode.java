@@ -609,7 +609,10 @@ public final class SyncNode implements AutoCloseable {
     return raft.removeMember(name, force);
   }
 
-  /** Returns a future that completes with the reason when a fatal error halts this member. */
+  /**
+   * Returns a future that completes with the reason when a fatal error halts this member. Keep the
+   * future instead of polling this method, because each one stays in memory until then.
+   */
   public CompletableFuture<String> halted() {
     return lifecycle.whenHalted();
   }

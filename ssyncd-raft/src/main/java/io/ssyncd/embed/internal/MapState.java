@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The entries of all maps, and the leases. Only the log's thread writes. A read waits at most until
- * the transactions that are being applied are complete.
+ * the transaction that is being applied is complete.
  */
 public final class MapState {
   /** Bounds the time for which one batch holds up the log. */
@@ -67,7 +67,7 @@ public final class MapState {
 
   /** Returns a copy of a map that contains each transaction completely or not at all. */
   public List<StoredEntry> copyEntries(Bytes map) {
-    return isolation.scan(() -> new ArrayList<>(entries(map).values()));
+    return isolation.copy(map, () -> entries(map).values());
   }
 
   /** Returns a live view of a map, which can show a part of a transaction to other threads. */
@@ -165,11 +165,7 @@ public final class MapState {
         break;
       }
     }
-    Bytes results =
-        batch.commands().stream().anyMatch(TransactionCommand.class::isInstance)
-            ? isolation.excludeScans(() -> applyCommands(batch, observer))
-            : applyCommands(batch, observer);
-    addReceipt(new Receipt(batch.writer(), batch.sequence(), results));
+    addReceipt(new Receipt(batch.writer(), batch.sequence(), applyCommands(batch, observer)));
     return Outcome.APPLIED;
   }
 
@@ -200,7 +196,7 @@ public final class MapState {
     Observer deferred =
         (map, key, before, after) ->
             notifications.add(() -> observer.onChange(map, key, before, after));
-    isolation.excludeLookups(() -> transaction.writes().forEach(each -> write(each, deferred)));
+    isolation.applyAtomically(() -> transaction.writes().forEach(each -> write(each, deferred)));
     notifications.forEach(Runnable::run);
     return result;
   }
@@ -256,6 +252,7 @@ public final class MapState {
     StoredEntry before = map.entries().get(entry.key());
     Bytes key = before == null ? entry.key() : before.key();
     StoredEntry stored = new StoredEntry(map.name(), key, entry.value(), entry.expiresAtMs());
+    isolation.beforeChange(map.name(), key, before);
     map.entries().put(key, stored);
     if (before != null) {
       account(before, -1);
@@ -273,6 +270,7 @@ public final class MapState {
 
   private void remove(StoredEntry entry, Observer observer) {
     Map<Bytes, StoredEntry> map = entries(entry.map());
+    isolation.beforeChange(entry.map(), entry.key(), entry);
     map.remove(entry.key());
     if (map.isEmpty()) {
       maps.remove(entry.map());

@@ -66,7 +66,7 @@ public final class RequestPipeline {
     void onFailure(boolean sent, String reason);
   }
 
-  private record Request(Command command, Callback callback, long deadlineNanos) {}
+  private record Request(Command command, Callback callback, long deadlineNanos, boolean limited) {}
 
   /** A proposed batch. Requests that time out leave it from the front. */
   private static final class InFlight {
@@ -129,8 +129,8 @@ public final class RequestPipeline {
   }
 
   /**
-   * Queues a renewal, release or expiry, which a flood of writes must not crowd out. The caller
-   * bounds their number.
+   * Queues a renewal, release or expiry, which neither counts towards the limits nor is refused by
+   * them. The caller bounds their number.
    */
   public void submitWithoutLimit(Command command, Callback callback) {
     submit(command, callback, /* limited= */ false);
@@ -160,9 +160,11 @@ public final class RequestPipeline {
           + MAX_PENDING_BYTES
           + " bytes";
     }
-    pending.incrementAndGet();
-    pendingBytes.addAndGet(command.encodedSize());
-    queued.add(new Request(command, callback, System.nanoTime() + timeout.toNanos()));
+    if (limited) {
+      pending.incrementAndGet();
+      pendingBytes.addAndGet(command.encodedSize());
+    }
+    queued.add(new Request(command, callback, System.nanoTime() + timeout.toNanos(), limited));
     sendNextBatch(/* sweepNeeded= */ false);
     return null;
   }
@@ -362,8 +364,10 @@ public final class RequestPipeline {
     notifyAll();
     completions.add(
         () -> {
-          pending.decrementAndGet();
-          pendingBytes.addAndGet(-request.command().encodedSize());
+          if (request.limited()) {
+            pending.decrementAndGet();
+            pendingBytes.addAndGet(-request.command().encodedSize());
+          }
           outcome.accept(request.callback());
         });
   }

@@ -178,6 +178,28 @@ class LeaseTableTest {
   }
 
   @Test
+  void copyUndoesTheChangesThatOverlapWithIt() {
+    ReadIsolation isolation = new ReadIsolation();
+    StoredEntry changed = new StoredEntry(MAP, A, A, StoredEntry.NEVER);
+    StoredEntry removed = new StoredEntry(MAP, B, B, StoredEntry.NEVER);
+    List<StoredEntry> copy =
+        isolation.copy(
+            MAP,
+            () -> {
+              isolation.applyAtomically(
+                  () -> {
+                    isolation.beforeChange(MAP, A, changed);
+                    isolation.beforeChange(MAP, B, removed);
+                    isolation.beforeChange(MAP, C, null);
+                  });
+              return List.of(
+                  new StoredEntry(MAP, A, C, StoredEntry.NEVER),
+                  new StoredEntry(MAP, C, C, StoredEntry.NEVER));
+            });
+    assertThat(copy).containsExactlyInAnyOrder(changed, removed);
+  }
+
+  @Test
   void keepsStoredFormat2() throws IOException {
     byte[] entry =
         batch(
