@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 
 /**
@@ -103,9 +104,9 @@ final class EtcdCluster implements MeasuredCluster {
   }
 
   /** Connects to the leader or to a follower. {@link #verify} does not expect these puts. */
-  EtcdPutClient connect(boolean toLeader) throws IOException {
+  EtcdClient connect(boolean toLeader) throws IOException {
     Host host = hosts.get((hosts.indexOf(leader) + (toLeader ? 0 : 1)) % hosts.size());
-    return new EtcdPutClient(new InetSocketAddress(host.address(), CLIENT_PORT));
+    return new EtcdClient(new InetSocketAddress(host.address(), CLIENT_PORT));
   }
 
   @Override
@@ -122,6 +123,13 @@ final class EtcdCluster implements MeasuredCluster {
   }
 
   void createRecords(SessionKeyGenerator keys, int count, int inFlight) {
+    callConcurrently(/* onLeader= */ true, i -> EtcdRequest.put(keys.key(i)), count, inFlight);
+    putCount += count;
+  }
+
+  /** Spreads numbered requests over several connections to one member, and awaits the responses. */
+  void callConcurrently(
+      boolean onLeader, IntFunction<EtcdRequest> requests, int count, int inFlight) {
     List<CompletableFuture<Void>> senders = new ArrayList<>();
     for (int i = 0; i < CONNECTIONS; i++) {
       int sender = i;
@@ -130,9 +138,9 @@ final class EtcdCluster implements MeasuredCluster {
       Thread thread =
           new Thread(
               () -> {
-                try (EtcdPutClient puts =
-                    new EtcdPutClient(new InetSocketAddress(leader.address(), CLIENT_PORT))) {
-                  puts.putKeyRange(keys, sender, CONNECTIONS, count, inFlight / CONNECTIONS);
+                try (EtcdClient connection = connect(onLeader)) {
+                  connection.callRange(
+                      requests, sender, CONNECTIONS, count, inFlight / CONNECTIONS);
                   done.complete(null);
                 } catch (IOException e) {
                   done.completeExceptionally(e);
@@ -143,14 +151,12 @@ final class EtcdCluster implements MeasuredCluster {
       thread.start();
     }
     senders.forEach(CompletableFuture::join);
-    putCount += count;
   }
 
   @Override
   public void createRecordsAtRate(SessionKeyGenerator keys, int perSecond, int seconds)
       throws IOException, InterruptedException {
-    try (EtcdPutClient puts =
-        new EtcdPutClient(new InetSocketAddress(leader.address(), CLIENT_PORT))) {
+    try (EtcdClient puts = new EtcdClient(new InetSocketAddress(leader.address(), CLIENT_PORT))) {
       puts.putOnSchedule(keys, perSecond * seconds, Schedule.perSecond(perSecond));
     }
     putCount += (long) perSecond * seconds;
@@ -167,6 +173,13 @@ final class EtcdCluster implements MeasuredCluster {
         }
         TimeUnit.MILLISECONDS.sleep(50);
       }
+    }
+    requireNoElection();
+  }
+
+  /** Throws if the member that {@link #connect} takes for the leader may have lost that role. */
+  void requireNoElection() throws IOException, InterruptedException {
+    for (int i = 0; i < hosts.size(); i++) {
       if (readStatus(i).required("raftTerm").asLong() != term) {
         throw new IOException("etcd has left term " + term + ", so the results are invalid.");
       }

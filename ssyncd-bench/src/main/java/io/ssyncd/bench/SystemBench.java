@@ -135,6 +135,10 @@ public final class SystemBench {
                     .run(configuredRoundCount(30), addResultSection("haproxyReload"));
         case "embed" ->
             MapBenchmark.run(directory, configuredRoundCount(5), addResultSection("embed"));
+        case "leases" ->
+            passed &=
+                new LeaseBenchmark(directory, configuredRoundCount(5))
+                    .run(addResultSection("leases"));
         case "haproxy-lag" ->
             passed &=
                 new StandbyLagBenchmark(directory)

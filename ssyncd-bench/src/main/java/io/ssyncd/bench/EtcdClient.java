@@ -9,14 +9,16 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.HashSet;
-import java.util.Set;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.IntFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Sends concurrent put requests to etcd over one connection. It implements only the necessary parts
- * of HTTP/2 and gRPC, so that it takes little CPU from etcd. Not thread-safe.
+ * Sends concurrent requests to etcd over one connection. It implements only the necessary parts of
+ * HTTP/2 and gRPC, so that it takes little CPU from etcd. Not thread-safe.
  */
-final class EtcdPutClient implements AutoCloseable {
+final class EtcdClient implements AutoCloseable {
   private static final int DATA = 0;
   private static final int HEADERS = 1;
   private static final int RESET = 3;
@@ -31,28 +33,30 @@ final class EtcdPutClient implements AutoCloseable {
   /** The initial HTTP/2 flow control window of a connection, in bytes. */
   private static final int WINDOW = 65_535;
 
-  /** The value of every put. It is about as long as the value of an ssyncd session record. */
-  private static final byte[] VALUE =
-      "1/0/3 10.0.0.17 17666666".getBytes(StandardCharsets.US_ASCII);
+  /** A gRPC message begins with a compression flag and its length. */
+  private static final int GRPC_PREFIX_BYTES = 5;
 
   private static final int RESPONSE_TIMEOUT_MS = 60_000;
+
+  private record Call(EtcdRequest request, ByteArrayOutputStream response) {}
 
   private final Socket socket;
   private final DataInputStream in;
   private final OutputStream out;
   private final ByteArrayOutputStream pending = new ByteArrayOutputStream();
-  private final byte[] headers;
-  private final Set<Integer> streamsWithResponse = new HashSet<>();
+  private final String authority;
+  private final Map<String, byte[]> headersByMethod = new HashMap<>();
+  private final Map<Integer, Call> callsByStream = new HashMap<>();
   private long window = WINDOW;
   private int stream = 1;
 
-  EtcdPutClient(InetSocketAddress address) throws IOException {
+  EtcdClient(InetSocketAddress address) throws IOException {
     socket = new Socket(address.getAddress(), address.getPort());
     socket.setTcpNoDelay(true);
     socket.setSoTimeout(RESPONSE_TIMEOUT_MS);
     in = new DataInputStream(new BufferedInputStream(socket.getInputStream(), 64 * 1024));
     out = socket.getOutputStream();
-    headers = encodeHeaders(address.getHostString());
+    authority = address.getHostString();
     pending.writeBytes("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
     queueFrame(SETTINGS, 0, 0, new byte[0]);
     // Enlarge the receive window to its maximum, so that all responses of a run fit without further
@@ -65,7 +69,7 @@ final class EtcdPutClient implements AutoCloseable {
    * Encodes the request headers in HPACK, using only static table indexes and literal strings
    * without Huffman coding.
    */
-  private static byte[] encodeHeaders(String authority) {
+  private byte[] encodeHeaders(String method) {
     ByteArrayOutputStream to = new ByteArrayOutputStream();
     to.writeBytes(
         new byte[] {
@@ -73,7 +77,7 @@ final class EtcdPutClient implements AutoCloseable {
           // encode ":method: POST", ":scheme: http" and the header name ":path".
           (byte) 0x83, (byte) 0x86, 0x04
         });
-    writeHpackString(to, "/etcdserverpb.KV/Put");
+    writeHpackString(to, method);
     // The byte 0x01 selects the header ":authority" from the HPACK static table. The header's value
     // follows.
     to.write(0x01);
@@ -97,26 +101,27 @@ final class EtcdPutClient implements AutoCloseable {
     to.writeBytes(bytes);
   }
 
+  /** Sends one request and waits for its response. */
+  void call(EtcdRequest request) throws IOException {
+    callRange(unused -> request, 0, 1, 1, 1);
+  }
+
   /**
-   * Writes a range of numbered keys to etcd and waits for all responses.
+   * Sends a range of numbered requests and waits for all responses.
    *
-   * @param step the difference between consecutive key numbers, which lets several connections
-   *     share one range
+   * @param step the difference between consecutive numbers, which lets several connections share
+   *     one range
    * @param maxInFlight the maximum number of requests that await a response
-   * @throws IOException if etcd rejects a put request
+   * @throws IOException if a request does not succeed
    */
-  void putKeyRange(
-      SessionKeyGenerator keys,
-      int firstKeyNumber,
-      int step,
-      int endKeyNumberExclusive,
-      int maxInFlight)
+  void callRange(
+      IntFunction<EtcdRequest> requests, int first, int step, int endExclusive, int maxInFlight)
       throws IOException {
-    int next = firstKeyNumber;
+    int next = first;
     int inFlight = 0;
-    while (next < endKeyNumberExclusive || inFlight > 0) {
-      while (next < endKeyNumberExclusive && inFlight < maxInFlight && window > WINDOW / 2) {
-        queuePutRequest(keys.key(next));
+    while (next < endExclusive || inFlight > 0) {
+      while (next < endExclusive && inFlight < maxInFlight && window > WINDOW / 2) {
+        queueRequest(requests.apply(next));
         next += step;
         inFlight++;
       }
@@ -125,7 +130,7 @@ final class EtcdPutClient implements AutoCloseable {
         pending.writeTo(out);
         pending.reset();
       }
-      if (nextFrameCompletesPut()) {
+      if (nextFrameCompletesCall()) {
         inFlight--;
       }
     }
@@ -143,28 +148,31 @@ final class EtcdPutClient implements AutoCloseable {
       boolean canSend = sent < count && window > WINDOW / 2;
       if (canSend) {
         schedule.awaitDue(sent);
-        queuePutRequest(keys.key(sent++));
+        queueRequest(EtcdRequest.put(keys.key(sent++)));
       }
       pending.writeTo(out);
       pending.reset();
-      if (!canSend && nextFrameCompletesPut()) {
+      if (!canSend && nextFrameCompletesCall()) {
         completed++;
       }
       while (in.available() > 0) {
-        if (nextFrameCompletesPut()) {
+        if (nextFrameCompletesCall()) {
           completed++;
         }
       }
     }
   }
 
-  private void queuePutRequest(String key) {
-    byte[] name = key.getBytes(StandardCharsets.US_ASCII);
-    int length = 2 + name.length + 2 + VALUE.length;
-    ByteBuffer message = ByteBuffer.allocate(5 + length).put((byte) 0).putInt(length);
-    message.put((byte) 0x0a).put((byte) name.length).put(name);
-    message.put((byte) 0x12).put((byte) VALUE.length).put(VALUE);
-    queueFrame(HEADERS, END_HEADERS, stream, headers);
+  private void queueRequest(EtcdRequest request) {
+    byte[] body = request.body();
+    ByteBuffer message = ByteBuffer.allocate(GRPC_PREFIX_BYTES + body.length);
+    message.put((byte) 0).putInt(body.length).put(body);
+    callsByStream.put(stream, new Call(request, new ByteArrayOutputStream()));
+    queueFrame(
+        HEADERS,
+        END_HEADERS,
+        stream,
+        headersByMethod.computeIfAbsent(request.method(), this::encodeHeaders));
     queueFrame(DATA, END_STREAM, stream, message.array());
     window -= message.capacity();
     stream += 2;
@@ -177,22 +185,18 @@ final class EtcdPutClient implements AutoCloseable {
     pending.writeBytes(payload);
   }
 
-  /** Reads one HTTP/2 frame. Returns true if the frame completes a put. */
-  private boolean nextFrameCompletesPut() throws IOException {
+  /** Reads one HTTP/2 frame. Returns true if the frame completes a call. */
+  private boolean nextFrameCompletesCall() throws IOException {
     int head = in.readInt();
     int flags = in.readUnsignedByte();
     int streamId = in.readInt();
     byte[] payload = new byte[head >>> 8];
     in.readFully(payload);
     switch (head & 0xff) {
-      case DATA -> streamsWithResponse.add(streamId);
+      case DATA -> requireCall(callsByStream.get(streamId)).response().writeBytes(payload);
       case HEADERS -> {
         if ((flags & END_STREAM) != 0) {
-          // A successful gRPC response has a DATA frame before its trailers. If this stream had no
-          // DATA frame, etcd has reported an error.
-          if (!streamsWithResponse.remove(streamId)) {
-            throw new IOException("etcd refused a put");
-          }
+          checkResponse(requireCall(callsByStream.remove(streamId)));
           return true;
         }
       }
@@ -202,12 +206,28 @@ final class EtcdPutClient implements AutoCloseable {
           queueFrame(head & 0xff, ACK, 0, (head & 0xff) == PING ? payload : new byte[0]);
         }
       }
-      case RESET, GO_AWAY -> throw new IOException("etcd gave up a connection or a put");
+      case RESET, GO_AWAY -> throw new IOException("etcd gave up a connection or a request");
       default -> {
-        // Ignore all other HTTP/2 frame types, because they do not affect put requests.
+        // Ignore all other HTTP/2 frame types, because they do not affect requests.
       }
     }
     return false;
+  }
+
+  private static Call requireCall(@Nullable Call call) throws IOException {
+    if (call == null) {
+      throw new IOException("etcd responded on a stream that has no request.");
+    }
+    return call;
+  }
+
+  private static void checkResponse(Call call) throws IOException {
+    // A successful gRPC response has a message before its trailers, and an error has none.
+    ByteBuffer response = ByteBuffer.wrap(call.response().toByteArray());
+    if (response.remaining() < GRPC_PREFIX_BYTES
+        || !call.request().isSuccess(response.position(GRPC_PREFIX_BYTES))) {
+      throw new IOException("etcd refused a request to " + call.request().method() + ".");
+    }
   }
 
   @Override
