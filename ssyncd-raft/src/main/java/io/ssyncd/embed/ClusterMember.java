@@ -73,6 +73,9 @@ public final class ClusterMember implements AutoCloseable {
   /** The resolution of timeouts, expiry and leadership notifications. */
   private static final long TICK_MS = 50;
 
+  /** Other members announce their formats only about twice a second. */
+  private static final int TICKS_PER_FORMAT_CHECK = 10;
+
   private static final Duration INCOMPLETE_REPLICA_WAIT = Duration.ofSeconds(2);
 
   /** Lets a closing member release the lease of a job that returned at the last moment. */
@@ -105,6 +108,9 @@ public final class ClusterMember implements AutoCloseable {
   private final List<ListenerQueue<Leadership>> leadershipListeners = new ArrayList<>();
 
   private Leadership announced = new Leadership(Optional.empty(), /* isLocal= */ false, 0);
+
+  /** Confined to the timer's thread. */
+  private long ticks;
 
   private ClusterMember(Builder builder, NodeConfig config, AtomixLog raft) {
     this.name = config.name();
@@ -173,7 +179,9 @@ public final class ClusterMember implements AutoCloseable {
       boolean finished = client.pipeline.closeReason().isPresent() && client.pipeline.isIdle();
       LogStatus status = raft.status();
       leases.tick(status.role() == Role.LEADER);
-      client.gate.update(client.service.announcedFormats());
+      if (ticks++ % TICKS_PER_FORMAT_CHECK == 0) {
+        client.gate.update(client.service.announcedFormats());
+      }
       if (status.quorum()) {
         jobs.tick();
       }

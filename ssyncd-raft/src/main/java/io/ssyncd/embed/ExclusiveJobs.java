@@ -1,5 +1,6 @@
 package io.ssyncd.embed;
 
+import io.ssyncd.embed.internal.LeaseTable;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.log.concurrent.Threads;
@@ -8,7 +9,9 @@ import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
 import io.ssyncd.session.Bytes;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -34,6 +37,15 @@ final class ExclusiveJobs implements StatusPart {
 
   private final LeaseClient leases;
   private final Set<Job> jobs = ConcurrentHashMap.newKeySet();
+
+  /** The jobs that compete after their pause. Each waiting job is here or in {@link #blocked}. */
+  private final Set<Job> ready = ConcurrentHashMap.newKeySet();
+
+  /** The jobs whose lease is held, by its name. They cost no CPU time until it may be free. */
+  private final Map<Bytes, Set<Job>> blocked = new ConcurrentHashMap<>();
+
+  private @Nullable LeaseTable watchedTable;
+  private long seenRevocations;
   private long refusals;
   private boolean closed;
 
@@ -54,13 +66,51 @@ final class ExclusiveJobs implements StatusPart {
     }
     Job job = new Job(name, ttlMs, code);
     jobs.add(job);
+    ready.add(job);
     return job;
   }
 
   /** Runs on the member's timer while there is a quorum. */
   void tick() {
+    LeaseTable table = leases.table();
+    long revocations = table.revocations();
+    if (!table.equals(watchedTable) || revocations != seenRevocations) {
+      watchedTable = table;
+      seenRevocations = revocations;
+      table.onRelease(this::wake);
+      blocked.keySet().forEach(this::wake);
+    }
     long now = System.nanoTime();
-    jobs.forEach(job -> job.competeIfDue(now));
+    for (Job job : ready) {
+      if (now - job.notBeforeNanos >= 0 && ready.remove(job) && !job.cancelled) {
+        if (job.answered && table.get(job.name) != null) {
+          block(job, table);
+        } else {
+          job.compete();
+        }
+      }
+    }
+  }
+
+  private void block(Job job, LeaseTable table) {
+    blocked.compute(
+        job.name,
+        (name, others) -> {
+          Set<Job> all = others == null ? new HashSet<>() : others;
+          all.add(job);
+          return all;
+        });
+    // A release or a cancellation may have come before the job was added.
+    if (table.get(job.name) == null || job.cancelled) {
+      wake(job.name);
+    }
+  }
+
+  private void wake(Bytes name) {
+    Set<Job> woken = blocked.remove(name);
+    if (woken != null) {
+      ready.addAll(woken);
+    }
   }
 
   /** Stops competing. {@link LeaseClient} interrupts the running jobs. */
@@ -82,13 +132,13 @@ final class ExclusiveJobs implements StatusPart {
             "exclusive jobs", jobs.size(), ClusterMember.MAX_JOBS, refusals));
   }
 
-  /** Setting {@link #waiting} passes the plain fields from the job's thread to the timer. */
+  /** Adding a job to {@link #ready} passes its plain fields to the timer's thread. */
   private final class Job implements Subscription {
     private final Bytes name;
     private final long ttlMs;
     private final Consumer<Lease> code;
     private final Backoff backoff = new Backoff(FIRST_BACKOFF, MAX_BACKOFF);
-    private volatile boolean waiting = true;
+
     private volatile boolean cancelled;
     private volatile @Nullable HeldLease current;
     private long notBeforeNanos = System.nanoTime();
@@ -103,11 +153,8 @@ final class ExclusiveJobs implements StatusPart {
       this.code = code;
     }
 
-    void competeIfDue(long now) {
-      if (waiting && now - notBeforeNanos >= 0 && (!answered || leases.appearsFree(name))) {
-        waiting = false;
-        var unused = leases.acquire(name, ttlMs).whenComplete(this::onAnswer);
-      }
+    void compete() {
+      var unused = leases.acquire(name, ttlMs).whenComplete(this::onAnswer);
     }
 
     private void onAnswer(Optional<Lease> lease, @Nullable Throwable error) {
@@ -179,13 +226,15 @@ final class ExclusiveJobs implements StatusPart {
 
     private void waitFor(Duration pause) {
       notBeforeNanos = System.nanoTime() + pause.toNanos();
-      waiting = true;
+      ready.add(this);
     }
 
     @Override
     public void close() {
       cancelled = true;
       jobs.remove(this);
+      // The timer drops a cancelled job when it finds it ready.
+      wake(name);
       HeldLease lease = current;
       if (lease != null) {
         leases.surrender(lease);

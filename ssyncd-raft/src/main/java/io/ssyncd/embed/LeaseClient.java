@@ -89,9 +89,9 @@ final class LeaseClient {
     this.signals = new CompletionQueue(client.callbackThreads);
   }
 
-  /** Returns whether the local replica shows no holder. */
-  boolean appearsFree(Bytes name) {
-    return client.service.state().leases().get(name) == null;
+  /** Returns the local replica of the leases. Installing a snapshot replaces it. */
+  LeaseTable table() {
+    return client.service.state().leases();
   }
 
   long nanosSinceRenewal() {
@@ -153,7 +153,7 @@ final class LeaseClient {
       var unused = send(release);
       throw notGranted("the cluster may have lost log entries meanwhile");
     }
-    LeaseTable.Grant grant = client.service.state().leases().get(command.name());
+    LeaseTable.Grant grant = table().get(command.name());
     if (grant != null
         && grant.holder() == pipeline.writer()
         && grant.request() == command.request()) {
@@ -255,7 +255,7 @@ final class LeaseClient {
     while (!plannedReleases.isEmpty() && now - plannedReleases.element().dueNanos() >= 0) {
       var unused = send(plannedReleases.remove().command());
     }
-    List<LeaseTable.Holder> holders = client.service.state().leases().holders();
+    List<LeaseTable.Holder> holders = table().holders();
     for (LeaseCommand.Expire expiry : timers.findOverdue(holders, System.nanoTime())) {
       if (leads && expiringHolders.add(expiry.holder())) {
         var unused = submit(expiry, applied -> expiringHolders.remove(expiry.holder()));
@@ -267,7 +267,7 @@ final class LeaseClient {
   private void refresh() {
     // Read this before the table. A lease that is still in the table was then renewed by the batch.
     long confirmedAtNanos = pipeline.lastConfirmedSendNanos();
-    LeaseTable table = client.service.state().leases();
+    LeaseTable table = table();
     long revocations = table.revocations();
     if (!table.equals(checkedTable) || revocations != checkedRevocations) {
       checkedTable = table;

@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -70,6 +71,7 @@ public final class LeaseTable {
 
   private volatile History history = History.NONE;
   private volatile long lastToken;
+  private volatile Consumer<Bytes> releaseListener = name -> {};
 
   public @Nullable Grant get(Bytes name) {
     return grants.get(name);
@@ -90,6 +92,14 @@ public final class LeaseTable {
   /** Returns a number that changes after leases have ended without their holder's request. */
   public long revocations() {
     return revocations.get();
+  }
+
+  /**
+   * Reports each released lease on the log's thread. All others end with a {@link #revocations
+   * revocation}.
+   */
+  public void onRelease(Consumer<Bytes> listener) {
+    releaseListener = listener;
   }
 
   /** Returns whether the log has ever contained a batch of format 2. */
@@ -135,6 +145,7 @@ public final class LeaseTable {
         return MapCommand.Result.CONDITION_FAILED;
       }
       remove(grant);
+      releaseListener.accept(grant.name());
       return MapCommand.Result.DONE;
     }
     return expire((LeaseCommand.Expire) command);
