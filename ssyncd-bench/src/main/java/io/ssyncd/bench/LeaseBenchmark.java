@@ -35,7 +35,7 @@ final class LeaseBenchmark {
   private static final int WARM_UP_CYCLES = 12_000;
 
   private static final int POLL_MS = 50;
-  private static final int SETTLE_SECONDS = 4;
+  private static final int SETTLE_SECONDS = 20;
   private static final int CPU_SECONDS = 10;
 
   /** The members share the leases evenly. With jobs, each also waits for every lease. */
@@ -220,11 +220,13 @@ final class LeaseBenchmark {
   private void measureCpu(MapCluster members, ObjectNode out)
       throws IOException, InterruptedException {
     BenchmarkResults results = new BenchmarkResults();
-    for (int round = 0; round < rounds; round++) {
-      for (Load load : LOADS) {
-        int leader = members.leader();
-        applyLoad(members, load);
-        TimeUnit.SECONDS.sleep(SETTLE_SECONDS);
+    // A young JVM spends more on compiling than on the leases.
+    runSeries(members, members.follower(), "cycle", WARM_UP_CYCLES / 2, TTL_MS);
+    for (Load load : LOADS) {
+      int leader = members.leader();
+      applyLoad(members, load);
+      TimeUnit.SECONDS.sleep(SETTLE_SECONDS);
+      for (int round = 0; round < rounds; round++) {
         List<ProcessCounters> counters = new ArrayList<>();
         for (int i = 0; i < MapCluster.SIZE; i++) {
           counters.add(ProcessCounters.read(members.pid((leader + i) % MapCluster.SIZE)));
@@ -235,8 +237,8 @@ final class LeaseBenchmark {
               load.name() + (i == 0 ? "Leader" : "Follower"),
               counters.get(i).usageUntilNow().cpuPercent());
         }
-        removeLoad(members);
       }
+      removeLoad(members);
     }
     results.writeToJson(out);
     out.put("lostLeases", lostLeases);
