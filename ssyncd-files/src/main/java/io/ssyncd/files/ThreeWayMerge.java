@@ -14,6 +14,12 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Merging a partly updated directory again gives the same result, so an interrupted installation
  * can be repeated.
+ *
+ * <p>If one side changes a file's content and the other its owner or mode, both changes apply. If
+ * both change the owner or mode, the side that also changed the content wins, or else the published
+ * side. A group or world permission that either side removed stays removed, and a path that both
+ * sides created gets only those that both allow. An edit wins against a deletion. A change between
+ * file and directory conflicts with an edit of that path.
  */
 public final class ThreeWayMerge {
   private static final int GROUP_AND_OTHERS = 0077;

@@ -8,6 +8,9 @@ import java.util.stream.Collectors;
  * written. New file set versions keep the path's previously published state, or omit the path if it
  * is new.
  *
+ * <p>A mount point or an unreadable directory cannot be saved as a conflict copy, so this host
+ * refuses a version that changes anything in it.
+ *
  * @param path relative to the file set's directory; it contains no control characters, so it is
  *     safe to print
  */

@@ -15,6 +15,11 @@ import org.slf4j.LoggerFactory;
  * Moves a dataset to a new leader: pulls the newest snapshot from the reachable members, records
  * the takeover in the Raft log, and makes the dataset writable. One instance covers all attempts of
  * one failover.
+ *
+ * <p>If the old leader's final snapshot cannot be pulled for 10 s, or an incremental transfer fails
+ * twice, this member hands leadership over. If it cannot, or the old leader's daemon has exited, it
+ * uses the newest snapshot that a reachable member has. During a takeover, {@code data.limit}
+ * applies to each dataset separately.
  */
 final class DatasetTakeover {
   private static final Logger log = LoggerFactory.getLogger(DatasetTakeover.class);

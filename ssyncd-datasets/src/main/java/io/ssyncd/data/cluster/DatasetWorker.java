@@ -39,6 +39,11 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Only that thread writes the state of the local copy, unless a comment names another writer.
  * Any thread may read it. There is no lock, so two reads may reflect different replication cycles.
+ *
+ * <p>Once a minute, a standby checks that it could make its replica writable. The leader looks for
+ * nested subvolumes and mounts once per snapshot interval, at {@code data snapshot}, and before a
+ * handover. If it first finds one just before a handover, it refuses even a forced handover; a
+ * second forced attempt succeeds.
  */
 final class DatasetWorker {
   private static final Logger log = LoggerFactory.getLogger(DatasetWorker.class);

@@ -47,6 +47,10 @@ import org.slf4j.LoggerFactory;
  *   <li>{@code www.lost-7}: a preserved copy, which is kept for the operator; its earlier snapshots
  *       are {@code www.lost-7@ssyncd-...}
  * </ul>
+ *
+ * <p>An interrupted transfer restarts from the beginning. A former leader needs a full transfer if
+ * its successor changed a file that has the flag {@code +a} or {@code +i} in the former leader's
+ * snapshots, or, with Debian 12's btrfs-progs, copied a file by reflink.
  */
 final class BtrfsDriver implements DatasetDriver {
   private static final Logger log = LoggerFactory.getLogger(BtrfsDriver.class);

@@ -21,6 +21,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Preserves btrfs data that may exist nowhere else, until an operator drops it. Each preserved copy
  * has an entry in the directory {@code copies}, such as {@code www.lost-7}.
+ *
+ * <p>Stray files at the dataset's path are moved into that directory. If the move fails, they stay
+ * next to the path, and the entry is a link to them.
  */
 final class BtrfsPreservedCopies {
   private static final Logger log = LoggerFactory.getLogger(BtrfsPreservedCopies.class);

@@ -22,6 +22,10 @@ import java.util.regex.Pattern;
  * waiting period (the quarantine). Files that were already open can still be written. If that
  * happens during the quarantine, the subvolume is kept for the operator as a preserved copy instead
  * of being deleted.
+ *
+ * <p>The subvolume is also preserved if it contains a nested subvolume, or if writers cannot be
+ * ruled out because the daemon lacks {@code CAP_SYS_PTRACE} or NFS exports an overlapping
+ * directory.
  */
 final class DelayedSubvolumeDeleter {
   /**

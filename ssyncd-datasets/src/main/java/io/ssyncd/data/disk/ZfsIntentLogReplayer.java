@@ -17,6 +17,8 @@ import org.slf4j.LoggerFactory;
  * its intent log, which OpenZFS replays only when it mounts the dataset. Until then a snapshot
  * lacks these writes, the dataset counts as unmodified, and a receive or rollback discards the log.
  * Thread-safe.
+ *
+ * <p>An encrypted dataset is replayed only on a former leader, before its final snapshot.
  */
 final class ZfsIntentLogReplayer {
   private static final Logger log = LoggerFactory.getLogger(ZfsIntentLogReplayer.class);

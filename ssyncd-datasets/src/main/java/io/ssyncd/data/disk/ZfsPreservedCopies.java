@@ -31,6 +31,9 @@ import org.slf4j.LoggerFactory;
  *       its property {@code ssyncd:files}.
  *   <li>Snapshots of the replicated dataset itself, renamed to {@code @www.lost-7}.
  * </ul>
+ *
+ * <p>Files that a parent dataset has under a child's mount point are not treated as stray. They are
+ * replicated with the parent, without a warning.
  */
 final class ZfsPreservedCopies {
   private static final String FILES_PROPERTY = "ssyncd:files";

@@ -29,6 +29,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Publishes the changes in the {@link HeldTable} unless the {@link DeletionBrake} holds them, and
  * lets an operator confirm or revert them. Thread-safe.
+ *
+ * <p>If an outdated marker appears under a running daemon, every deletion is held for an hour,
+ * because the restore of a backup may still be running.
  */
 final class HeldChanges {
   private static final Logger log = LoggerFactory.getLogger(HeldChanges.class);

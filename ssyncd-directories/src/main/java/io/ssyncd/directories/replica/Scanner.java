@@ -25,6 +25,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Watches directories, and passes the entries that differ from the index to the {@link Publisher}.
  * It keeps 16 bytes for each entry of the directory that it is reading. One instance runs one scan.
+ *
+ * <p>A write through a hard link that is new, or that lies outside the directory, may reach the
+ * file's other names only with the next full scan.
  */
 final class Scanner implements AutoCloseable {
   /** At a start, this many of the directories that changed most recently are scanned first. */

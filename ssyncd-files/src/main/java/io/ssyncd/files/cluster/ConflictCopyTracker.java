@@ -15,6 +15,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Reports this member's conflict copies for one file set, and deletes those whose content has since
  * been published in a successfully rolled-out version. Runs on the file set's thread.
+ *
+ * <p>Other members keep showing the warning of a member that is down, until they restart.
  */
 final class ConflictCopyTracker {
   private static final Logger log = LoggerFactory.getLogger(ConflictCopyTracker.class);

@@ -27,7 +27,13 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Publishes files of this member as a new version of a file set. Runs on the file set's thread. */
+/**
+ * Publishes files of this member as a new version of a file set. Runs on the file set's thread.
+ *
+ * <p>{@code files write} does not wait for files to settle, and publishes nothing while a file is
+ * open for writing. If that file is already withheld, the command publishes the rest and reports an
+ * error. With {@code --from}, it publishes all files or none.
+ */
 final class FileSetPublisher {
   private static final Logger log = LoggerFactory.getLogger(FileSetPublisher.class);
 

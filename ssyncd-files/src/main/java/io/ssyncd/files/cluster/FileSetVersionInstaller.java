@@ -31,6 +31,11 @@ import org.slf4j.LoggerFactory;
  * has {@link FileSetVersionActivator} move them into the live directory, and reloads the service.
  * It retries after a failure, and keeps a copy of the installed version for a rollback. Runs on the
  * file set's thread, unless a method says otherwise.
+ *
+ * <p>A reload also loads the member's unpublished edits, so they are checked first. While a file is
+ * open for writing, or the check fails on files that still change, the reload waits for up to 30 s.
+ * After that, or if the check fails on settled files, the edits are moved aside. They are also
+ * moved aside if the service fails to reload the previous version after a rollback.
  */
 final class FileSetVersionInstaller {
   private static final Logger log = LoggerFactory.getLogger(FileSetVersionInstaller.class);

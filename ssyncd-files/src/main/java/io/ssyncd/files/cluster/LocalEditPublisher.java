@@ -18,6 +18,10 @@ import org.jspecify.annotations.Nullable;
  * Handles this host's unpublished edits to a file set. They are published if the set has automatic
  * publishing, and reported as a warning otherwise. Runs on the file set's thread; only {@link
  * #describeUnpublishedEdits} and {@link #publishRefusalReason} may be called from other threads.
+ *
+ * <p>After a passing refusal, such as a full disk, an unknown owner or a timeout of the check,
+ * automatic publishing retries after 2 s, and doubles the delay up to 60 s. The history may list
+ * each attempt.
  */
 final class LocalEditPublisher {
   private final LocalFileSetDirectory tree;

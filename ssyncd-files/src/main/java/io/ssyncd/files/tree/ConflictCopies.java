@@ -31,6 +31,11 @@ import org.slf4j.LoggerFactory;
  * in {@code .ssyncd/aside/VERSION} in the file set's directory. No unpublished content is removed
  * without such a copy. A copy is reported to operators until its content is published or an
  * operator dismisses it. Not thread-safe.
+ *
+ * <p>If the same file is saved again, the new copy's name ends in {@code ~}, {@code ~2} and so on.
+ * A file that is open for writing is moved here, so its writer's later output goes to the copy. An
+ * undone deletion or change of owner or mode is reported without a copy, unless a restore on the
+ * same member undid the deletion.
  */
 final class ConflictCopies {
   /**

@@ -15,6 +15,8 @@ import java.util.function.BooleanSupplier;
  * garbage collection.
  *
  * <p>Thread-safe.
+ *
+ * <p>On a host without idle CPU, file replication can take up to 16 times as long.
  */
 public final class FileProcessingThrottle {
   private static final long MIN_WORK_NANOS = 200_000;

@@ -56,6 +56,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Used by the file set's thread, but other threads may call {@link #areAllDirectoriesWatched}
  * and {@link #overflowCount}.
+ *
+ * <p>inotify reports no edit through {@code mmap}, or through a hard link outside the directory.
+ * Only a scan finds those. If a new version replaces such a file first, it becomes a conflict copy.
  */
 final class FileSetWatcher implements Closeable {
   private static final Logger log = LoggerFactory.getLogger(FileSetWatcher.class);

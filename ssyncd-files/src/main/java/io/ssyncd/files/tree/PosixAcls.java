@@ -13,6 +13,9 @@ import java.nio.file.Path;
  * are the ACL's mask (see acl(5)). On another member, the same mode without the ACL could grant the
  * group more access. A file with an ACL is therefore not published, and keeps its ACL when a
  * version replaces it.
+ *
+ * <p>The replaced file grants a group or world permission only if both its ACL and the incoming
+ * mode allow it. Files from other members do not inherit a directory's default ACL.
  */
 public final class PosixAcls {
   public static final String ACCESS = "system.posix_acl_access";

@@ -13,6 +13,10 @@ import java.util.stream.Stream;
  * Decides whether a balancer should stop receiving clients. Only its proxies and probes count; the
  * quorum, lag, files and datasets do not. A fault that no reachable balancer is free of is
  * cluster-wide, and withdraws none of them.
+ *
+ * <p>A balancer whose HAProxy is down and that reaches no other balancer is withdrawn. In
+ * active-standby mode, a standby is not withdrawn for being one, and faults of Pound and kernel
+ * farms also count.
  */
 public final class Withdrawal {
   private Withdrawal() {}

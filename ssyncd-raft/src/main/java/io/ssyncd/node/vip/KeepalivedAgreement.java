@@ -18,6 +18,8 @@ import java.util.Optional;
  * leads or is the only holder. A disagreement can thus prevent a handover, but never takes the VIP
  * from the serving balancer.
  *
+ * <p>Interface names and link-local addresses may differ between members.
+ *
  * @param members includes unreachable members with their last reports, so that the leader's crash
  *     does not turn a majority into a tie
  */

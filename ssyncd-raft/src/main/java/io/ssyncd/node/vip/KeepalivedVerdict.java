@@ -23,6 +23,11 @@ import org.jspecify.annotations.Nullable;
  * member not ready with a lesser impact, so that it still takes over from a leader whose proxy has
  * died.
  *
+ * <p>An instance without any address is accepted, because a notify script may add the VIP. So is a
+ * VIP on {@code lo}, outside the host's subnets, or in a narrower subnet than the host's, unless
+ * that is a /32 or /128. A lesser finding does not make a leader hand over to a standby whose
+ * keepalived is unchecked, because that standby probably has the same configuration.
+ *
  * @param instances the names of the VRRP instances that move the VIPs
  * @param deviceGroups the interfaces to which keepalived adds the VIPs. A group fails with any of
  *     its interfaces, and the host can take no VIP if all groups fail.

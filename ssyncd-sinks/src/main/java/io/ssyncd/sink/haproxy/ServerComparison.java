@@ -23,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The leader's servers are the reference, so differing names and addresses never make the leader
  * unready. Only a backend that is down on the leader and up elsewhere can move leadership.
+ *
+ * <p>Nothing is reported for a server that is down everywhere, or that an operator has put into
+ * maintenance on the leader.
  */
 final class ServerComparison {
   /** Lets a reload or a DNS change reach all balancers before it is reported. */

@@ -19,6 +19,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>HAProxy does not show which backends use a table. A key that the table's own backend lacks is
  * attributed to the backend that has most of the table's keys.
+ *
+ * <p>ssyncd writes the ID under which the local HAProxy knows the same server. If this balancer
+ * lacks the server, or has no admin socket, the ID is 0, and the client is balanced again. Entries
+ * that HAProxy already holds then keep their ID, as with plain peers.
  */
 final class ServerLookup {
   static final ServerLookup EMPTY = new ServerLookup(List.of(), List.of(), Map.of());

@@ -33,6 +33,10 @@ import org.jspecify.annotations.Nullable;
  * written, latest expiry first, and then verified. An element is removed if it was deleted from the
  * replicated state after its last local packet, or if nftlb lacks its backend. Other elements that
  * exist only locally are kept.
+ *
+ * <p>A standby removes the elements of a backend that it has lost, but they stay in the replicated
+ * state. They are restored when the backend returns, unless their clients have another backend by
+ * then.
  */
 final class NftMapSync {
   /** Looking up one element costs about as much as listing this many elements. */

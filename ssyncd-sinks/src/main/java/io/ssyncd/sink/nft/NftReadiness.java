@@ -47,6 +47,13 @@ import org.slf4j.LoggerFactory;
  *   <li>Every map that has replicated records and matches a glob in {@code nft.maps}.
  *   <li>At least one of the maps that {@code nft.maps} selects.
  * </ul>
+ *
+ * <p>Each replicated map must be used by an active rule. An empty, unused map is tolerated while
+ * the rules use another replicated map, unless the leader or every other balancer uses it. A NAT
+ * rule or a usable nftlb backend is likewise expected only if the leader or all other balancers
+ * have one. Forwarding is checked for each IP version that clients use, or for IPv4 if there are
+ * none, and is not required if all backends are local. During a migration, a balancer stays ready
+ * without a map while it has the tables of {@code nft.from-recent}.
  */
 final class NftReadiness implements ReadinessPoller.Check {
   /** The balancers' health checks notice at different times that a farm is down everywhere. */

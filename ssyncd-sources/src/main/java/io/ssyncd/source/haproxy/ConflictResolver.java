@@ -26,6 +26,14 @@ import org.jspecify.annotations.Nullable;
  *       server that has lost. Such an assignment is undone at once, unless the current server is
  *       down. Waiting for the log would let the next requests copy it.
  * </ul>
+ *
+ * <p>HAProxy does not report evictions. In a table that is 90% full, a tag that returns to 0, or a
+ * move from a server that passes its health checks, therefore counts as an eviction and is undone.
+ * A move that HAProxy made while the daemon was down lasts only if the old server is still down.
+ *
+ * <p>If a balancer missed a purge, its idle, unreplicated entries are kept only if the leader has
+ * seen every deletion since 5 s before their last use. The leader forgets its deletions when it
+ * restarts, at a {@code clear}, and after 65,536 further ones.
  */
 final class ConflictResolver {
   /** After an assignment or a purge, requests that began before it may end for this long. */

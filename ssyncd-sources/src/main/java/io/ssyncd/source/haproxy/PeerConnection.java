@@ -16,6 +16,9 @@ import java.util.function.BooleanSupplier;
  * The I/O loop of one connection to HAProxy. The protocol does not identify the process, so every
  * connection counts as a new process. The link's thread and one {@link PeerWriter} share the
  * session under {@link #lock}.
+ *
+ * <p>HAProxy holds back its updates during a full read. In active-active mode, the periodic read
+ * therefore runs only every 2 s, plus 1 s for every 400 entries.
  */
 final class PeerConnection {
   private static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(500);

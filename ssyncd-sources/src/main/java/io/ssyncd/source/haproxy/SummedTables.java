@@ -16,6 +16,11 @@ import org.jspecify.annotations.Nullable;
  * The summed tables of one HAProxy process. Copies their entries into this balancer's shares,
  * refills them after a restart, and writes the other balancers' sums to {@code NAME.others}. Does
  * no I/O. The public methods are thread-safe, and the others need the connection's lock.
+ *
+ * <p>Requests in the first milliseconds of a new process can be lost. The rates of a balancer that
+ * has left reach 0 within two periods, and its counters when they expire. After {@code clear
+ * table}, this balancer's shares are withdrawn after two periodic reads. For a table that {@link
+ * KeyScan} covers, the others keep them until they expire.
  */
 public final class SummedTables {
   private static final long TRACKED_WARNING_MS = 60_000;

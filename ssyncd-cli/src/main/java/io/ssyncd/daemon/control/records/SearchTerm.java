@@ -16,6 +16,10 @@ import org.jspecify.annotations.Nullable;
  * An operator's search text: a session key, a client address, or the {@code hidden-...} alias of a
  * secret key. Non-printable bytes of a key can be written as {@code \xNN}, and a backslash as
  * {@code \\}.
+ *
+ * <p>For a user who may not read secret keys, a search skips them. {@code snapshot restore} and
+ * {@code import} are denied to such a user too, because their record counts would reveal whether a
+ * guessed key exists.
  */
 final class SearchTerm {
   private static final int MAX_CHARS = 1024;

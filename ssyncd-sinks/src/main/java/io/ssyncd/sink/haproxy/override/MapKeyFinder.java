@@ -16,6 +16,11 @@ import java.util.stream.Collectors;
 /**
  * Finds where the key ends in lines of a dump that have several blanks. A command can put blanks
  * into a key, and HAProxy prints them unquoted, so each possible key is looked up.
+ *
+ * <p>A line such as {@code a b c} beside the keys {@code a} and {@code a b} is ambiguous, and is
+ * not replicated. In a map that does not match by {@code str}, {@code beg} or {@code ip}, a lookup
+ * scans the map. If the number of such new lines times the map's size exceeds ten million, they are
+ * split at their first blank instead.
  */
 final class MapKeyFinder {
   private static final Pattern WITHOUT_BLANKS = Pattern.compile("(?m)^type=(ip|int),");

@@ -29,7 +29,13 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** The selected maps and ACLs of one HAProxy process, and the schedule for reading them. */
+/**
+ * The selected maps and ACLs of one HAProxy process, and the schedule for reading them.
+ *
+ * <p>A change is found within 0.5 s, or 0.25 s for every 100,000 selected entries if that is
+ * longer. A change that keeps the number of entries, such as {@code set map}, takes 2 s for every
+ * 100,000.
+ */
 final class MapStates implements RuntimeState {
   /** The limit of all selected maps together. */
   static final int MAX_ENTRIES = 1_500_000;

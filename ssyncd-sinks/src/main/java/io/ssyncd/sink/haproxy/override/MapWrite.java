@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  * Turns a map's current entries into the wanted ones. HAProxy can only append, so the longest
  * possible start of the wanted list stays in place, and the rest is appended. Additions precede
  * deletions, so a key that remains is never missing.
+ *
+ * <p>Committing a new version can lose a change that an operator makes in the last milliseconds
+ * before it.
  */
 final class MapWrite {
   /** Each change or deletion can scan the map. This many steps take HAProxy about 100 ms. */

@@ -21,6 +21,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides which overrides apply on this member, and what it must propose. It holds the local
  * changes until their outcome is in the replica. Has no clock or I/O. Not thread-safe.
+ *
+ * <p>A change that was made while the daemon was down counts from the daemon's start, or from
+ * HAProxy's if that also started meanwhile. If a running balancer had already loaded a different
+ * value when a change was made, the change applies there too.
  */
 final class OverrideLedger {
   private final Kind kind;

@@ -27,6 +27,10 @@ import org.slf4j.LoggerFactory;
  * Keeps one kind of overrides in step between the local HAProxy and the replica, in any Raft role.
  * Each {@link #poll} reads operators' changes, proposes them, and writes what applies. Confined to
  * the endpoint's thread.
+ *
+ * <p>A map entry stays on its balancer if it has a line break or more than 7,000 bytes, if the
+ * duplicates of its key have more than about 12,000 bytes, or if two new duplicates of a pattern
+ * have values that differ only after their first word.
  */
 final class OverrideSynchronizer implements AutoCloseable {
   /** Beyond this, periodic reads stop. Further changes then wait in HAProxy. */

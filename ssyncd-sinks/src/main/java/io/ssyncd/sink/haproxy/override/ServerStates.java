@@ -25,7 +25,15 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** The administrative states and weights of the servers in the selected backends. */
+/**
+ * The administrative states and weights of the servers in the selected backends.
+ *
+ * <p>Addresses are not replicated. A {@code disabled} server is therefore enabled only where it has
+ * the same address, and is left alone once {@code set server addr} has changed it. A server from
+ * {@code add server} stays in maintenance until it is enabled on that balancer. If several servers
+ * of a backend have the same DNS name and port, or the same SRV record, overrides belong to
+ * addresses.
+ */
 final class ServerStates implements RuntimeState {
   /** Suffices for about 200,000 servers. */
   private static final int MAX_OUTPUT_BYTES = 16 << 20;
