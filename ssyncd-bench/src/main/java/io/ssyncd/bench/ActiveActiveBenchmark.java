@@ -39,6 +39,9 @@ import java.util.stream.IntStream;
  *   <li>{@code flood}: the effect of one request from each of many addresses, on new clusters.
  *   <li>{@code sticky-flood}: the same with a new cookie in each request. It runs only if selected.
  * </ul>
+ *
+ * <p>The delay is sampled for one of eight new clients. In the phase {@code cpu}, nine of ten
+ * requests are tracked but reach no server. No entry expires during the flood.
  */
 final class ActiveActiveBenchmark {
   private static final List<String> PHASES =

@@ -54,6 +54,11 @@ import org.jspecify.annotations.Nullable;
  * instead.
  *
  * <p>Thread-safe.
+ *
+ * <p>The methods {@code save}, {@code restore}, {@code purge}, {@code diff}, {@code history} and
+ * {@code close} block the caller. All other methods return immediately, some of them with a future.
+ * Listeners and future callbacks run on the library's own threads, so move slow work to another
+ * thread, for example with {@code thenApplyAsync}.
  */
 public final class SyncNode implements AutoCloseable {
   private final NodeConfig config;

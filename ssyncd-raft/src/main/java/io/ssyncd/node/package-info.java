@@ -26,6 +26,53 @@
  * blocks. One further thread encodes and proposes batches, one queries the operating system, and
  * each sink has one while it is written. The Raft log's threads only fence writes and pass tasks to
  * the node's thread.
+ *
+ * <h2>Periodic work</h2>
+ *
+ * <p>Timeouts and retries wake a thread only when they are due. Log entries, role changes and VIP
+ * moves are handled as events, and a member sends its status to the others as soon as it changes.
+ * This periodic work remains, because it detects failures that produce no event. Each item gives
+ * its interval:
+ *
+ * <ul>
+ *   <li>The leader's heartbeat, and the checks of its lease and for overdue heartbeats: {@code
+ *       cluster.heartbeat}, and a fifth of {@code cluster.election-timeout}.
+ *   <li>The checks for a stalled election and a stalled main loop: 250 ms.
+ *   <li>The checks of Pound, the VIP, the free disk space and the other members: 400 to 500 ms.
+ *   <li>An {@code fdatasync} of the unchanged log, which writes no data but fails or blocks if the
+ *       disk does, and a check for a frozen file system: 2 s. A one-member cluster omits it.
+ *   <li>Saving the time at which the replica was last up to date: 1 min.
+ *   <li>One keep-alive entry in the Raft log from each member: 3 min.
+ * </ul>
+ *
+ * <p>In a healthy cluster, no timer reads all Pound sessions:
+ *
+ * <ul>
+ *   <li>Status, metrics, the status page and {@code top}: Each member counts records by service and
+ *       backend as it applies log entries.
+ *   <li>Digest comparison: Each change updates the digest.
+ *   <li>Expiry: Records are stored in blocks of about 2 KB, each with its earliest deadline. The
+ *       leader reads only the blocks that are due. It reads all blocks once after it is elected or
+ *       a TTL is shortened.
+ *   <li>Snapshots: The growth of the log triggers a snapshot. No timer does.
+ *   <li>Verifying a standby's Pound: Routine session dumps stop above 20,000 sessions.
+ * </ul>
+ *
+ * <p>The following work does grow with the number of records:
+ *
+ * <ul>
+ *   <li>The kernel sends no events when packets change an {@code xt_recent} table or an nftables
+ *       map, so ssyncd must poll the whole table. A standby also compares each kernel table with
+ *       the replicated state after changes and once a minute, within the CPU budget of the standby
+ *       sync.
+ *   <li>HAProxy does not report deletions, so each member reads all stick tables periodically. The
+ *       interval grows with the tables, which keeps the average cost constant.
+ *   <li>The status page reads the records of a plug-in that names backends, and those of a farm or
+ *       map with more than 4,096 backends or values. It spends at most about 1% of a core on
+ *       counting them by backend. Expiry also reads such a farm or map.
+ *   <li>While a member reports that its Pound would refuse sessions, or that a kernel table is too
+ *       small, it rereads the affected records to notice when the problem ends.
+ * </ul>
  */
 @NullMarked
 package io.ssyncd.node;

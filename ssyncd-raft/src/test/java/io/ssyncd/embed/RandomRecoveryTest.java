@@ -30,6 +30,18 @@ import org.junit.jupiter.api.io.TempDir;
  * Wipes, restores, re-addresses and restarts any members in any order. Every write has its own key,
  * so a member's keys may only grow until the operator moves its directory aside. {@code
  * -Dssyncd.seed} repeats the steps, but not their timing.
+ *
+ * <p>The test checks:
+ *
+ * <ol>
+ *   <li>Two members that follow one leader hold the same entries.
+ *   <li>No member loses an entry that it acknowledged or served, unless the test moved its
+ *       directory aside.
+ *   <li>After the test has followed the members' advice, all serve one history.
+ * </ol>
+ *
+ * <p>{@code -Dssyncd.rounds} and {@code -Dssyncd.members} set the size. {@code
+ * -Dssyncd.mishaps=RESTART,WIPE} selects the steps that release 1.1.0 also supports.
  */
 @Tag("long")
 class RandomRecoveryTest {

@@ -12,6 +12,15 @@
  *   <li>As an exception, it keeps vfork on Java 25 if {@code vm.overcommit_memory = 2}. With that
  *       setting, the kernel may refuse to reserve memory for a forked copy of the JVM.
  * </ul>
+ *
+ * <ul>
+ *   <li>Hooks run in order on their own thread, so a slow hook cannot block the daemon.
+ *   <li>If a hook times out, the daemon kills it and every process that it started. The daemon
+ *       recognises those processes by the environment variable {@code SSYNCD_RUN}, which they
+ *       inherit.
+ *   <li>The daemon rejects a hook program if file permissions let all users of the host modify or
+ *       replace it. It checks this at startup and before each run.
+ * </ul>
  */
 @NullMarked
 package io.ssyncd.daemon.hooks;

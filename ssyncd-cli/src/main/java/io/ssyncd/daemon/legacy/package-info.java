@@ -20,6 +20,13 @@
  *
  * <p>The legacy protocol has one byte each for a session's listener, service and backend ID, so
  * sessions with an ID above 255 are not sent to legacy backups.
+ *
+ * <p>A C++ ssyncd in the backup role (a legacy backup) can connect to the leader, but not to a
+ * follower. Followers do not listen on {@code legacy.listen}, because a legacy backup discards its
+ * records whenever a server accepts its connection.
+ *
+ * <p>If leadership moves during an import, the next leader requests all records from the legacy
+ * master again.
  */
 @NullMarked
 package io.ssyncd.daemon.legacy;

@@ -15,6 +15,10 @@
  *
  * <p>Before the leader offers a snapshot to a standby, it records the offer in the Raft log. This
  * keeps the snapshot from being pruned during a slow transfer.
+ *
+ * <p>Waiting for the old leader's final snapshot delays a failover by about 1 s if the old leader's
+ * host is dead, and by 5 s if it hangs. If the old leader is reachable but fails to deliver that
+ * snapshot, the new leader retries for 10 s.
  */
 @NullMarked
 package io.ssyncd.data.cluster;

@@ -34,6 +34,31 @@
  *   <li>{@link io.ssyncd.log.atomix.formation} describes how members with empty logs form or join a
  *       cluster.
  * </ul>
+ *
+ * <p>The leader changes Atomix's member list one step at a time until it matches ssyncd's list. A
+ * new leader resumes an unfinished change. A new member becomes a voter only when its log has
+ * nearly caught up.
+ *
+ * <p>A member that was removed while it was down never applies its removal. It records the peer
+ * that rejects it in the file {@code rejected-by}, and refuses local reads until that peer accepts
+ * it or it has a quorum again.
+ *
+ * <h2>Timers</h2>
+ *
+ * <p>When the leader's heartbeats stop, the other balancers request pre-votes in the order of their
+ * names. The first does so after one election timeout, and each further balancer a third of a
+ * timeout later. A witness is not part of this order. If no attempt succeeds, Atomix's random timer
+ * of one to two election timeouts starts the election.
+ *
+ * <p>A follower rejects a pre-vote if it had contact with the leader within the election timeout
+ * minus one heartbeat (400 ms by default). One member that misses heartbeats therefore cannot start
+ * an election while the others still receive them. A leader that has had no response from a quorum
+ * for 3 s steps down, because followers that still receive its heartbeats would reject every
+ * pre-vote.
+ *
+ * <p>Replicated maps do not use {@code cluster.commit-interval}, and can commit about a thousand
+ * times a second. While small commits follow each other within 5 ms, a follower that the quorum
+ * does not need receives them in batches, up to 10 ms late.
  */
 @NullMarked
 package io.ssyncd.log.atomix;

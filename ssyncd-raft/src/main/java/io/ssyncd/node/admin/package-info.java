@@ -33,6 +33,65 @@
  *       of the command. A matching session that exists only in one Pound can then still be
  *       replicated later.
  * </ul>
+ *
+ * <p>The {@code purge} command deletes records and also removes them from each member's log and
+ * snapshot files. A purge cannot overwrite records inside the log files, because the log is
+ * checksummed and followers read it. Instead, the purge deletes whole log files (segments). It
+ * first commits the deletions and fills the rest of the current 32 MB segment with padding. Every
+ * member then takes a snapshot and deletes its older segments and snapshots. A member that was down
+ * during the purge deletes these files when it returns. A purge does not wipe freed disk blocks or
+ * change backups made with {@code ssyncdctl snapshot save}.
+ *
+ * <p>Every running member empties its kernel tables or maps when it applies a {@code clear}
+ * command. If a member kept its kernel entries, a client's next packet would refresh one, and
+ * ssyncd would replicate that entry again. Replaying the log at startup never empties kernel
+ * tables. Instead, a standby without the VIP removes unreplicated entries that are older than the
+ * command. {@code clear} cannot remove sessions from Pound, because Pound's protocol has no delete
+ * operation.
+ *
+ * <p>The times are part of snapshots, backups and the state digest. {@code snapshot restore} adds
+ * the backup's times to the current ones. A {@code purge} stores a time only for the farms, tables
+ * and maps in which it deletes a replicated record. A time for all of them would erase the idle
+ * unreplicated entries of unrelated stick tables. A client's leftover in any other table is
+ * therefore not covered.
+ *
+ * <p>Members ignore a time that is more than a minute ahead of cluster time, because every new
+ * record would look like a leftover. The next command for the same table or record kind replaces
+ * such a time. {@code snapshot restore} moves a backup's future times to the present.
+ *
+ * <p>A time never expires, because a leftover in a table without expiry does not either. The
+ * cluster stores at most 4,096 times ({@code ssyncd_queue_depth{queue="purge times"}}). Beyond
+ * that, the oldest time applies to all tables of its record kind. Purged records thus stay purged,
+ * but an unreplicated client of another table that has been idle since then counts as purged too.
+ *
+ * <p>In the log, a time travels in the command's request ID, which every release accepts. Snapshots
+ * of 1.1.0 keep only the last 4,096 request IDs. An upgraded member writes the same snapshots until
+ * all members are upgraded. The next election, command or digest comparison then switches the
+ * cluster to the new format, and keeps the times of those IDs.
+ *
+ * <h2>Restoring in parts</h2>
+ *
+ * <p>A saved snapshot can hold millions of records, but a log entry holds at most 128 KiB. {@code
+ * snapshot restore} therefore commits a BEGIN entry, numbered parts and an END entry. Each member
+ * collects the parts and checks them against the counts and checksum in the END entry. If they
+ * match, the member replaces all its records in one step. An interrupted {@code snapshot restore}
+ * leaves the records unchanged.
+ *
+ * <p>A restore keeps the current value of every record that changed after the snapshot file was
+ * saved. All other records are replaced by the file's contents. The file's {@code clear} and {@code
+ * purge} times are added to the cluster's. The leader then writes the restored records to its
+ * proxies and kernel, as it does after an election.
+ *
+ * <h2>Writing without a quorum</h2>
+ *
+ * <p>{@code write --last-known} writes the member's own copy of the records to the proxy and the
+ * kernel. A member that restarts without a quorum applies only the entries that it knows to be
+ * committed, which can omit the newest sessions. For this write, it builds a temporary copy from
+ * its snapshot and its whole log, and discards that copy when the quorum returns.
+ *
+ * <p>Each member saves its log index in the file {@code current} whenever it is up to date with the
+ * leader. The command exits with 65 if the copy is older than that index, and with 75 if the member
+ * has no copy.
  */
 @NullMarked
 package io.ssyncd.node.admin;

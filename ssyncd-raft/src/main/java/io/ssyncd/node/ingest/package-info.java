@@ -28,6 +28,13 @@
  * <p>A batch takes 2.4 ms to commit and apply. Allowing a second batch in flight would be the most
  * effective optimisation, but the code that retries batches and detects missing ones assumes a
  * single batch. Encoding takes only 1.5% of the leader's time, and socket I/O 3%.
+ *
+ * <h2>Announcing commits</h2>
+ *
+ * <p>Followers of a busy leader learn of each commit from the next batch, so they apply it one
+ * interval after they have stored it. A leader that replicates HAProxy without {@code
+ * haproxy.materialise-interval} announces each commit at once instead, at the cost of one more
+ * request per follower.
  */
 @NullMarked
 package io.ssyncd.node.ingest;

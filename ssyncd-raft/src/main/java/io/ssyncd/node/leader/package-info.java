@@ -33,6 +33,22 @@
  *       previous kind, or when {@code promotion.deadline} passes. A slow write continues in the
  *       background for up to five minutes.
  * </ul>
+ *
+ * <p>This is the order of events in a promotion:
+ *
+ * <ul>
+ *   <li>The VIP may move to the new leader as soon as its Pound has stored the missing sessions.
+ *       The leader then verifies the write by reading all sessions back from Pound. The VIP moves
+ *       without waiting for this verification, which takes several seconds for 500,000 sessions.
+ *   <li>After {@code promotion.deadline} (10 s), the leader stops waiting for unfinished writes, so
+ *       that one dead proxy does not block the other farms. It starts to replicate changes from
+ *       each proxy, xt_recent table or nftables map whose write has finished. A leader with
+ *       unfinished writes reports its normal state, INGESTING, but writes 50 (degraded) instead of
+ *       100 to keepalived's track file.
+ *   <li>With {@code http.adopt = newer}, the new leader also replicates sessions that exist only in
+ *       its own Pound, or that are newer there than in the replicated state. Such sessions exist if
+ *       clients reached that balancer before it became leader.
+ * </ul>
  */
 @NullMarked
 package io.ssyncd.node.leader;

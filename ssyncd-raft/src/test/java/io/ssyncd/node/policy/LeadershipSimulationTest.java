@@ -18,6 +18,27 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Runs the leadership policy in a simulated cluster; see src/test/resources/scenarios/README.md.
+ *
+ * <p>The test runs the policy on three or five members and a virtual clock. Small models stand in
+ * for Raft's elections, keepalived in the three shipped setups, the network and the promotion.
+ * Random histories add crashes, pauses, partitions, lost messages, wiped members, proxy faults and
+ * operators' commands. Every history must keep these invariants:
+ *
+ * <ul>
+ *   <li>Leadership and the VIP settle on one member after the last fault. Where the VIP follows the
+ *       leader, that member has no dead proxy if any member has none.
+ *   <li>A handover never goes to a less ready member, unless it is forced.
+ *   <li>A planned handover moves the VIP once.
+ *   <li>Where the VIP follows the leader, a running daemon without records never takes it from a
+ *       reachable member that has records and can serve.
+ * </ul>
+ *
+ * <p>The everyday tests run 3,000 histories, and {@code -Dssyncd.rounds=100000 -Dssyncd.seed=N}
+ * runs others. A failure prints its seed and its history, in the commands of the scenario files in
+ * {@code ssyncd-raft/src/test/resources/scenarios}. The models omit the contents of the log,
+ * members of older releases, a keepalived that fails, clusters of one or two members, and setups
+ * that are not shipped, such as a VIP that is not watched. The tests in {@code io.ssyncd.node},
+ * {@code scripts/mishap-drill} and {@code scripts/upgrade-drill} have cases for these.
  */
 class LeadershipSimulationTest {
   private static final List<Rule> ALL_RULES = List.of(Rule.values());

@@ -64,6 +64,49 @@
  *       unknowingly overwrite newer sessions. {@code poundctl} cannot show which sessions are
  *       newer, because it lists no timestamps.
  * </ul>
+ *
+ * <p>Pound lists its sessions without a lock, so a dump omits up to about one existing session for
+ * each that a client creates meanwhile. After such a dump, ssyncd deletes an unexpired session only
+ * if the previous dump lacked it too. Nor does it overwrite an omitted session with an older one
+ * that names another backend. A new leader warns about missing sessions only if the traffic during
+ * the dump cannot explain their number.
+ *
+ * <h2>The control socket</h2>
+ *
+ * <p>A write uses the control socket from 100 sessions if it comes from a new leader, a restart of
+ * the leader's Pound or {@code ssyncdctl write}, and from 5,000 sessions in the background. Keys
+ * longer than 127 bytes and sessions in the last 5% of their TTL use the session socket. So does
+ * every write while the control socket is missing, untrusted, or has not responded for 3 s.
+ *
+ * <p>Pound's releases number their commands differently: "add session" in one is "disable backend"
+ * in another. ssyncd therefore first tries to delete a dummy session (a canary), with a backend
+ * number that does not exist. Pound rejects the neighbouring commands for such a backend. ssyncd
+ * then verifies "add session" with another canary, and repeats that check after every 1,000
+ * sessions.
+ *
+ * <p>Pound sets the last access of an added session to the current time. ssyncd compensates for
+ * this:
+ *
+ * <ul>
+ *   <li>It saves the real time in {@code pound/FARM.restored} in the data directory, and
+ *       substitutes it whenever Pound reports the session. Pound's time is therefore not
+ *       replicated, even after a restart of the daemon. The file contains session keys.
+ *   <li>It does not count Pound's events for these sessions as client traffic.
+ *   <li>Every 30 s it deletes the restored sessions whose real TTL has ended. If a deletion is two
+ *       minutes overdue, it warns with {@code pound-expiry-overdue}.
+ *   <li>A few seconds after {@code purge}, it deletes the restored session from Pound and its key
+ *       from the file. This needs a running Pound with a working control socket. A member that was
+ *       down during the purge keeps the key in this file until the session's TTL ends. Delete the
+ *       file yourself after you remove a farm.
+ * </ul>
+ *
+ * <h2>Disabled backends</h2>
+ *
+ * <p>A backend that an operator disabled with {@code poundctl -b} must stay disabled after a
+ * failover. Pound sends no event when a backend is disabled, so the leader polls {@code poundctl}
+ * every 2 s. The leader sends the other members a list of the backends whose state (enabled or
+ * disabled) differs from {@code pound.cfg}. Each member stores the list on disk and applies it when
+ * it writes to its Pound. A failover can lose the last 2 s of such changes.
  */
 @NullMarked
 package io.ssyncd.sink.pound;

@@ -44,6 +44,27 @@
  *       produce wrong code that still compiles.
  *   <li>nftables sets do not store hit times, so they cannot express {@code --hitcount}.
  * </ul>
+ *
+ * <h2>Restored rows</h2>
+ *
+ * <p>The daemon records each row that it writes on a stock kernel in {@code recent/TABLE.restored}.
+ * A row counts as restored until a packet or an operator changes it. A restored row is never
+ * replicated, does not count as a backend change, and is removed once the cluster lacks its entry.
+ * A daemon that exits leaves its rows in the kernel, because active clients still need them.
+ *
+ * <ul>
+ *   <li>The daemon dies during a write. The addresses were appended before the write, so the new
+ *       rows are recognised.
+ *   <li>The host reboots. The file holds the boot ID, so the daemon ignores and deletes it.
+ *   <li>The file is lost or cannot be written. Restores continue. After a restart, an unreplicated
+ *       row counts as added by hand. A replicated row counts as restored if no packet has hit it
+ *       (IP TTL 0).
+ *   <li>The file grows. It covers at most 1,000,000 rows at 25 bytes each, and is rewritten when
+ *       about half of it is outdated.
+ *   <li>A client is purged. Every member rewrites the file without the client. A member that was
+ *       down does so when it has caught up. After {@code stop recent}, the members do so at {@code
+ *       start recent}.
+ * </ul>
  */
 @NullMarked
 package io.ssyncd.sink.recent;

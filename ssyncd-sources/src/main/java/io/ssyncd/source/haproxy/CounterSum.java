@@ -4,7 +4,14 @@ import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
 import java.util.List;
 
-/** Adds the counters and rates that several balancers have for one key. */
+/**
+ * Adds the counters and rates that several balancers have for one key.
+ *
+ * <p>HAProxy reads a rate as {@code current + previous × (1 − age / period)}, and each share has
+ * its own age. The sum rotates all shares to the present, adds their counts, and averages the ages
+ * weighted by {@code previous}. That matches the true sum until one share starts a new period, and
+ * the sum is written again then.
+ */
 final class CounterSum {
   private static final long MAX_32_BITS = 0xFFFF_FFFFL;
 

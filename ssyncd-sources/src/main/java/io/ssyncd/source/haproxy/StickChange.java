@@ -16,6 +16,24 @@ import org.jspecify.annotations.Nullable;
  * <p>A proposal is the entry's record, followed by {@code usedMs - basisMs i64}, and by the base's
  * server and numbers if there is a base. A record with an empty value reports an expiry instead.
  *
+ * <p>The rules are a three-way merge of the base, the new entry and the held record. The result
+ * depends on the field:
+ *
+ * <ul>
+ *   <li>Unchanged since the base: The held value stays. A refresh therefore cannot lift a ban.
+ *   <li>Server: It changes only if the held server is the base's, or if there is none. The first
+ *       commit wins, whatever the clocks say.
+ *   <li>A changed tag, or a lowered counter: The new value replaces the held one.
+ *   <li>A raised counter or rate: The higher value wins.
+ *   <li>Any field of a change without a base: The held server and tags win where they are set.
+ * </ul>
+ *
+ * <p>A change has no base if HAProxy created the entry, or may have dropped and created it again,
+ * or if ssyncd found the entry in a full read. A repeated change has no further effect, so a member
+ * retries until it has the outcome. Only a retried tag can overwrite a value that another balancer
+ * set in between. A member applies the same rules to its own uncommitted changes before it writes
+ * to HAProxy, so a write never reverts them.
+ *
  * @param base the version that the change replaced, or null if HAProxy created the entry
  * @param basisMs the last use of the version from which the change derives. It tells whether the
  *     change precedes a purge.

@@ -78,6 +78,12 @@
  *   <li>If the daemon finds a session with a future timestamp in Pound at startup, it replicates
  *       the session with the current time.
  * </ul>
+ *
+ * <h2>Reading events</h2>
+ *
+ * <p>Above 250 events per second, the thread that reads Pound's socket also pauses for up to 4 ms
+ * between reads. Pound blocks if about 270 events are unread, so the pause shrinks as the rate
+ * grows. The thread never waits for a commit.
  */
 @NullMarked
 package io.ssyncd.source.pound;

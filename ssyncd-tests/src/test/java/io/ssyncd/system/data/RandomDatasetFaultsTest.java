@@ -47,6 +47,10 @@ import org.slf4j.LoggerFactory;
  *
  * <p>{@code -Dssyncd.rounds} sets the number of rounds. {@code -Dssyncd.seed} repeats the sequence
  * of faults, but not their timing.
+ *
+ * <p>Every write that had reached both replicas must still be in the live set, and so must all
+ * writes of a round with only planned handovers. The test needs root, runs with an election timeout
+ * of 1 s and {@code cluster.durability = os}, and simulates no power loss.
  */
 @Tag("share-12")
 @ExtendWith(ShowsLogsOnFailure.class)

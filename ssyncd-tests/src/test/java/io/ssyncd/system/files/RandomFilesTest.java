@@ -44,6 +44,20 @@ import org.slf4j.LoggerFactory;
  * <p>{@code -Dssyncd.rounds} and {@code -Dssyncd.seed} select the run. A seed repeats the edits and
  * the faults, but not the timing of the daemons. The set has default settings, except that {@code
  * settle} is 200 ms.
+ *
+ * <p>The test needs root, and runs with an election timeout of 1 s and {@code cluster.durability =
+ * os}. It checks:
+ *
+ * <ol>
+ *   <li>No user's last edit of a file is lost. The test accepts three outcomes for an edit: it is
+ *       replicated, {@code files-unpublished} reports it, or {@code files-displaced} reports its
+ *       conflict copy.
+ *   <li>An edit without a conflict reaches all members, unless the service failed to reload or the
+ *       {@code check} command rejected the files on the member where the edit was made.
+ *   <li>The service was never reloaded with files that the {@code check} command refuses.
+ *   <li>{@code status} exits with 0 on all members. After a conflict, a failed {@code check} or a
+ *       failed reload, the test first clears the warning with {@code files dismiss}.
+ * </ol>
  */
 @Tag("share-20")
 @ExtendWith(ShowsLogsOnFailure.class)

@@ -34,6 +34,11 @@ import org.slf4j.LoggerFactory;
  * steps of the wall clock. Each round applies every {@link Fault} once, in random order. The test
  * runs at least {@code -Dssyncd.rounds} rounds, and until the clients have made {@code
  * -Dssyncd.operations} calls. {@code -Dssyncd.seed} repeats the faults, but not their timing.
+ *
+ * <p>The test needs root and gcc. Holders keep writing after they have lost their lease. An
+ * operation is a call of {@code tryAcquire} or {@code commit}, and the full size is 200,000
+ * operations. A failed run keeps its histories and logs. The test simulates no power loss, lost
+ * directory or restore.
  */
 @Tag("share-23")
 class RandomLeaseFaultsTest {

@@ -6,6 +6,23 @@ import java.time.Duration;
  * Decides how much longer Raft's timeouts must be, given the measured disk flushes. With healthy
  * disks, no timeout changes. The time after which a follower replaces a silent leader never does.
  *
+ * <p>A commit needs two flushes on the leader and on a follower. An election needs three on the
+ * candidate, and then three on each voter. The flush time is that of the longest running flush, or
+ * of the second-longest in the last 15 s, so a single slow flush counts only while it runs. At most
+ * 2 s count per flush, and hung disks are ignored. Above 25 ms, these timeouts are extended:
+ *
+ * <ul>
+ *   <li>A Raft request, and a member's wait for a running election: Six times the longest flush
+ *       time of any reachable member.
+ *   <li>A candidate's election, a proposal and a leadership transfer: Twelve times that time.
+ *   <li>{@code promotion.deadline}, for the track file: The wait for the term's first entry, up to
+ *       twelve times that time.
+ *   <li>The leader's wait for a quorum's response: Six times the longest flush time of a reachable
+ *       follower.
+ *   <li>A follower's wait for a heartbeat before it starts an election: None, so a crash is
+ *       detected as soon as with healthy disks.
+ * </ul>
+ *
  * @param ownFlush this member's longest running flush, or its second-longest recent one if that is
  *     longer
  * @param peerFlush the longest such flush that another reachable member reports

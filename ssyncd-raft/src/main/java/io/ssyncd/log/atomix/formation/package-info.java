@@ -13,6 +13,35 @@
  *   <li>If a majority has lost its logs, the remaining logs continue under a new identity.
  *   <li>Every request between members carries the identity; see {@link IdentityGuard}.
  * </ul>
+ *
+ * <h2>The identity</h2>
+ *
+ * <p>The identity has 64 random bits and is stored in {@code log/cluster-id}. The handshake does
+ * not carry it, because older releases refuse any change to the handshake.
+ *
+ * <ul>
+ *   <li>Members with empty directories start. They agree on an identity by single-decree Paxos
+ *       before Raft starts, so a crash cannot split them. If one runs release 1.1.0 or older, they
+ *       start without an identity.
+ *   <li>A member without a log finds a cluster. It stores that cluster's identity. If it finds
+ *       several, it joins the one with a majority, or waits.
+ *   <li>A majority has lost its logs, and all members respond. The longest remaining log continues,
+ *       and may lack acknowledged writes. The members warn in their logs and change to a new
+ *       identity, so the old directories are rejected if they return.
+ *   <li>A cluster has no identity. The leader commits one when all members respond and support it.
+ *       Each directory has a random ID, and the identity lists those of the members at that time.
+ *       No other log without an identity is accepted.
+ *   <li>A majority starts with the same backup. Each founder turns the file into the same snapshot
+ *       and first log entries. The log continues after the backup's index, with a new identity. Old
+ *       members without a quorum are ignored.
+ *   <li>{@code -M} promotes a host in pair mode. The host replaces its identity. A log without one
+ *       gets it only when an upgraded second host has joined.
+ * </ul>
+ *
+ * <p>A voter that lost its data directory has forgotten which log entries it acknowledged. It
+ * therefore waits until a majority that still has its logs responds, or until all members do. Until
+ * it has caught up with the longest of those logs, it does not stand for election, and votes only
+ * for candidates that have.
  */
 @NullMarked
 package io.ssyncd.log.atomix.formation;

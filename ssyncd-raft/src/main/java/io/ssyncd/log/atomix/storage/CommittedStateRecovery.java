@@ -25,6 +25,22 @@ import org.jspecify.annotations.Nullable;
  * the member starts. Atomix would leave the state machine empty until a leader commits an entry.
  *
  * <p>Runs on the Raft thread, unless a method says otherwise.
+ *
+ * <p>A member writes its commit index to the file {@code committed} before it applies the entries,
+ * and so before it acknowledges a write to its caller. The file is never synced, so it is checked
+ * against the log. A power failure, or an older release that ran meanwhile, can cause these
+ * findings:
+ *
+ * <ul>
+ *   <li>The log ends before the index. The member applies the whole log, if the term of the last
+ *       entry proves that it came from a leader with the committed entries.
+ *   <li>The log is longer than the file records. The member applies its log up to the index.
+ *   <li>The file is missing or damaged, or the terms do not match. The member loads only its
+ *       snapshot.
+ *   <li>With {@code durability = os}, the host has rebooted. The member loads only its snapshot.
+ * </ul>
+ *
+ * <p>In these cases the replica is {@code INCOMPLETE} until it has caught up with a leader.
  */
 public final class CommittedStateRecovery implements DurabilityTrackingLogWriter.Observer {
   private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
