@@ -3,9 +3,6 @@ package io.ssyncd.system;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -13,16 +10,12 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /**
  * Validates the JSON output of a command against the fields documented in docs/reference/json.md.
  */
 public final class JsonSchema {
   private static final Path MANUAL = Path.of("..", "docs", "reference", "json.md");
-  private static final Pattern ROW = Pattern.compile("\\| (`.+`) \\| ([^|]+) \\|.*");
-  private static final Pattern NAME = Pattern.compile("`([^`]+)`");
 
   /** Maps each documented field path to its type, in the order of the manual. */
   private final Map<String, String> fields = new LinkedHashMap<>();
@@ -39,29 +32,15 @@ public final class JsonSchema {
    */
   public static JsonSchema of(String command) {
     JsonSchema schema = new JsonSchema(command);
-    boolean in = false;
-    for (String line : manual()) {
-      if (line.startsWith("## ")) {
-        in = List.of(line.substring(3).split(", ")).contains(command);
-      }
-      Matcher row = ROW.matcher(line);
-      if (in && row.matches()) {
-        Matcher names = NAME.matcher(row.group(1));
-        while (names.find()) {
-          schema.fields.put(names.group(1), row.group(2).strip());
-        }
-      }
-    }
+    JsonReference.read(MANUAL)
+        .forEach(
+            (heading, fields) -> {
+              if (List.of(heading.split(", ")).contains(command)) {
+                schema.fields.putAll(fields);
+              }
+            });
     assertThat(schema.fields).as("the manual has a section " + command).isNotEmpty();
     return schema;
-  }
-
-  private static List<String> manual() {
-    try {
-      return Files.readAllLines(MANUAL);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
   }
 
   /** Asserts that the document has every required field and no undocumented field. */

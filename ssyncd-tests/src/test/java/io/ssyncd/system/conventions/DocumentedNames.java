@@ -1,5 +1,6 @@
 package io.ssyncd.system.conventions;
 
+import io.ssyncd.system.JsonReference;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,13 +33,10 @@ public final class DocumentedNames {
     for (String line : Files.readAllLines(reference.resolve("metrics.md"))) {
       addNamesOfFirstColumn(line, "metric ", names);
     }
-    String document = "";
-    for (String line : Files.readAllLines(reference.resolve("json.md"))) {
-      if (line.startsWith("## ")) {
-        document = line.substring("## ".length());
-      }
-      addNamesOfFirstColumn(line, "json " + document + ": ", names);
-    }
+    JsonReference.read(reference.resolve("json.md"))
+        .forEach(
+            (document, fields) ->
+                fields.keySet().forEach(path -> names.add("json " + document + ": " + path)));
     return names;
   }
 
