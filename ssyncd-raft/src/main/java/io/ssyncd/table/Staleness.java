@@ -41,6 +41,13 @@ import java.time.Duration;
  * <p>Each member remembers the last 65,536 deleted keys, in memory only. After a restart, it knows
  * only the deletions that are still in its log. {@code StalenessTest} lists the verdict for each
  * history.
+ *
+ * <p>No proxy reports when it created a record, so {@link #PROVISIONAL} goes by the last use. If
+ * the daemon starts within {@link #START_WINDOW} of the proxy and the restore ends within twice
+ * that time, it covers every record that was last used before the restore. Otherwise it covers only
+ * records that have been idle since the window. A restarted daemon knows of an earlier restore only
+ * for HAProxy with an admin socket. For other kinds, a client that moves within the window while
+ * the daemon is down returns to its replicated backend.
  */
 public enum Staleness {
   /** The cluster has the record. The record's kind decides which version wins. */

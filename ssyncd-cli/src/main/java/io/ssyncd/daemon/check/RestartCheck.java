@@ -8,7 +8,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Finds changes that are valid in a configuration file, but would fail on this host at startup. */
+/**
+ * Finds changes that are valid in a configuration file, but would fail on this host at startup.
+ *
+ * <p>It does not detect that another program uses a new port, or that the Raft log is damaged.
+ */
 public final class RestartCheck {
   private RestartCheck() {}
 

@@ -7,7 +7,12 @@ import java.net.SocketException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Chooses the source address of a member that has a listen address of its own. */
+/**
+ * Chooses the source address of a member that has a listen address of its own.
+ *
+ * <p>It prefers the member's address in the member list if that is local, and then the listen
+ * address. If neither fits the destination, the kernel chooses.
+ */
 public final class SourceAddress {
   private SourceAddress() {}
 

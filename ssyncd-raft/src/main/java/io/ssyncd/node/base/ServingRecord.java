@@ -21,6 +21,9 @@ import org.slf4j.LoggerFactory;
  * <p>A "trial" lasts while another member verifies a handover to this one. It suspends the mark of
  * an earlier failure, which would otherwise make this member give leadership away at once. The
  * verifying member must renew the trial, so the mark returns if that member dies.
+ *
+ * <p>The time advances every 5 s while the balancer leads, holds the VIP and has no outage or
+ * failing probe. A crash can lose the last minute.
  */
 public final class ServingRecord {
   private static final Duration TRIAL_LEASE = Duration.ofSeconds(5);

@@ -29,6 +29,17 @@ import org.jspecify.annotations.Nullable;
  * The verified handover to one standby, and the rollback to the member that was serving (the
  * origin). It feeds {@link HandoverVerification} with what it observes. It runs on the thread of
  * its {@link HandoverRun}. Times are in milliseconds.
+ *
+ * <p>The probes run up to three times beforehand, and one that passes once counts until the command
+ * ends. If none counts, only the VIP is checked and no mark is removed. Clients may go unserved for
+ * 1.5 s plus the probes' earlier response time, or for 5 s if the origin lacked the VIP or had an
+ * outage. A rollback waits up to 5 s for the origin's dataset replicas. An origin that then fails
+ * the verification is marked too. An origin that was already marked loses its mark only if every
+ * configured probe was verified.
+ *
+ * <p>A successor that runs 1.1.0 or older gets 1 s more, and is never marked. If it does not watch
+ * the VIP, it counts as the holder once it is promoted and no other member holds the VIP. If such a
+ * member leads, the requesting member verifies in its place.
  */
 final class HandoverAttempt {
   private static final long PROBE_INTERVAL = 100;

@@ -35,6 +35,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>An active-active proxy always serves, so it is restored even without the VIP. Standby sync
  * takes over once the member has caught up.
+ *
+ * <p>Until a member that has restored its proxies has caught up, it can hold the records in its
+ * heap twice.
  */
 public final class LocalReplicaRestorer {
   /** The backoff stays short, because clients may already be using this host. */

@@ -9,7 +9,13 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** Decides whether an operator's leadership transfer may start. Its methods are pure functions. */
+/**
+ * Decides whether an operator's leadership transfer may start. Its methods are pure functions.
+ *
+ * <p>A transfer does not wait for a successor that is catching up if that member already receives
+ * traffic, or can serve while the leader cannot. An unready successor is accepted if it already
+ * receives traffic and the VIP does not follow the leader.
+ */
 public final class PlannedHandoverCheck {
   private PlannedHandoverCheck() {}
 

@@ -45,6 +45,9 @@ import org.slf4j.LoggerFactory;
  * Sends one probe to one address. It follows no redirect, and no text of the response reaches the
  * result. Like a browser, it returns the cookies that it received, so that repeated probes share
  * one session. Thread-safe.
+ *
+ * <p>It reads at most 64 KiB. After a failure it starts a new session, so that no cookie ties it to
+ * a broken backend.
  */
 final class ProbeClient {
   private static final Logger log = LoggerFactory.getLogger(ProbeClient.class);

@@ -11,6 +11,10 @@ import java.util.Optional;
  *
  * <p>A member that is not ready stays so until it passes again. Otherwise its fault would look like
  * one that all members share as soon as the member that passed crashes.
+ *
+ * <p>A round passes if any other member gets through. A failure that began on all balancers needs
+ * twice as many rounds, because each proxy finds the backends again at another time. A standby also
+ * fails if it lacks a listening socket for the VIP and port that the serving balancer has.
  */
 final class ProbeVerdict {
   /** Four rounds outlast the 5 s for which a new HAProxy process holds its clients. */

@@ -13,7 +13,12 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 
-/** The stick tables that did not keep all entries of their last full write. Thread-safe. */
+/**
+ * The stick tables that did not keep all entries of their last full write. Thread-safe.
+ *
+ * <p>A {@code size 1 nopurge} table cannot be kept current. Without the admin socket, a {@code
+ * nopurge} table that is too small keeps its oldest entries.
+ */
 final class FullTables {
   private static final Duration RETRY_INTERVAL = Duration.ofMinutes(1);
 

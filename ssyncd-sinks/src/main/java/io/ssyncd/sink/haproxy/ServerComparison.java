@@ -26,6 +26,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Nothing is reported for a server that is down everywhere, or that an operator has put into
  * maintenance on the leader.
+ *
+ * <p>Addresses are compared in a table's own backend, in backends whose servers the entries name,
+ * and in backends that have the same machines under the same names. Other backends are compared
+ * only by health, and not at all if a balancer lacks them.
  */
 final class ServerComparison {
   /** Lets a reload or a DNS change reach all balancers before it is reported. */

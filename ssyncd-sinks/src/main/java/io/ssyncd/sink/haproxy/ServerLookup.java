@@ -23,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  * <p>ssyncd writes the ID under which the local HAProxy knows the same server. If this balancer
  * lacks the server, or has no admin socket, the ID is 0, and the client is balanced again. Entries
  * that HAProxy already holds then keep their ID, as with plain peers.
+ *
+ * <p>If several other backends have the same server names under different IDs, the ID 0 is written
+ * for those servers.
  */
 final class ServerLookup {
   static final ServerLookup EMPTY = new ServerLookup(List.of(), List.of(), Map.of());

@@ -15,7 +15,13 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Applies {@link io.ssyncd.table.Staleness#PROVISIONAL} to nftables maps. Thread-safe. */
+/**
+ * Applies {@link io.ssyncd.table.Staleness#PROVISIONAL} to nftables maps. Thread-safe.
+ *
+ * <p>The start is the host's boot, or the creation of the map while the daemon runs. {@code
+ * nft.backends} or nftlb's rules show that a backend is down. A set keeps the elements of both
+ * sides.
+ */
 final class ProvisionalNftElements {
   private final KernelTableStarts starts;
 

@@ -21,7 +21,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Applies {@link io.ssyncd.table.Staleness#PROVISIONAL} to one farm's Pound. Thread-safe. */
+/**
+ * Applies {@link io.ssyncd.table.Staleness#PROVISIONAL} to one farm's Pound. Thread-safe.
+ *
+ * <p>The start is that of the worker process. Only poundctl shows that a backend is down; without
+ * it, Pound balances the client again at its next request.
+ */
 final class ProvisionalPoundSessions {
   private static final Logger log = LoggerFactory.getLogger(ProvisionalPoundSessions.class);
 

@@ -27,6 +27,10 @@ import org.jspecify.annotations.Nullable;
  * Applies {@link io.ssyncd.table.Staleness#PROVISIONAL} to xt_recent tables. A farm has one table
  * per backend, so a provisional row conflicts with the client's entry in another table of the farm.
  * Within one table, only the number of hits can conflict. Thread-safe.
+ *
+ * <p>The start is the host's boot, or the re-creation of all the farm's tables that have replicated
+ * entries while the daemon runs. A backend whose table is missing is down. With the kernel module
+ * or {@code hits = replay}, an address keeps the higher number of hits.
  */
 final class ProvisionalRecentRows {
   private final KernelTables tables;

@@ -22,6 +22,10 @@ import org.slf4j.LoggerFactory;
  * replaces the periodic read of large tables, because HAProxy reports no new entry while it sends a
  * full read. If the list does not match the mirrors, a full read decides instead. Runs on a thread
  * of its own.
+ *
+ * <p>It applies from 5,000 entries. Full reads then run only at a promotion, a reload, a handover
+ * and {@code ssyncdctl write}. A new leader with more than 20,000 entries checks its tables only
+ * after it has taken the VIP.
  */
 final class KeyScan implements Runnable {
   /** Below this size, a full read delays new entries by about 50 ms at most. */

@@ -26,6 +26,12 @@ import org.jspecify.annotations.Nullable;
  * The selected stick tables of one HAProxy process. Applies HAProxy's reports to the mirrors,
  * passes them to the {@link ChangePublisher}, and detects when HAProxy has diverged from the
  * replicated state. The public methods are thread-safe, and the others need the connection's lock.
+ *
+ * <p>HAProxy's transfer at a reload can skip an entry that a client uses meanwhile. If a table was
+ * in use during the last second, missing entries that have a server and that the old process never
+ * used are therefore restored, even if an operator has just cleared them. So are all missing
+ * entries of a table that is 90% full. An automatic handover waits half a second for cleared
+ * entries to be found, and an operator's handover six seconds.
  */
 public final class LocalTables {
   /** Limits the wait for the first write, which never comes if the configuration disables it. */

@@ -10,6 +10,11 @@ import org.jspecify.annotations.Nullable;
 /**
  * Applies {@link io.ssyncd.table.Staleness#PROVISIONAL} to the local HAProxy. A reload transfers
  * the tables, so the new process inherits the start of the old one. Thread-safe.
+ *
+ * <p>A replicated {@code gpt} tag wins unless it is 0, and each counter and rate keeps the higher
+ * value. Only the admin socket shows that a server is down. The host's boot counts as the start if
+ * the daemon starts more than 5 s after HAProxy without that socket, or after a reload. In a
+ * container, that is the boot of the container's host.
  */
 public final class ProvisionalEntries {
   /**

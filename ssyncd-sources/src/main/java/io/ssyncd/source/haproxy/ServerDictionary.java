@@ -19,6 +19,10 @@ import org.jspecify.annotations.Nullable;
  * of the next slots in the ring may therefore stand for another name than the one received for it.
  * Such a reference is checked against the entry's {@code server_id}. The next name that is spelled
  * out shows which slots were skipped.
+ *
+ * <p>With more than 128 servers, an entry can briefly carry its server's previous name or address
+ * if the buffer was full at the first use after a change. It is corrected when HAProxy next sends
+ * the name.
  */
 final class ServerDictionary {
   static final int SLOTS = 128;

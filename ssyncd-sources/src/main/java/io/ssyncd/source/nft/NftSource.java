@@ -31,6 +31,11 @@ import org.jspecify.annotations.Nullable;
  * and the map was not re-created. If a map disappears or is re-created, nothing is deleted.
  * Instead, the source requests that the elements be written back, at most once per {@link
  * WriteBack#PAUSE}. Elements without an expiry are configuration and are ignored.
+ *
+ * <p>A new leader ignores stale elements during its first 11 polls of a map. An element is stale if
+ * the cluster updated or deleted it after its last use on this host. In an unprivileged container,
+ * {@code net.core.rmem_max} can shrink the buffer for conntrack events; the next poll finds a
+ * client whose event was lost.
  */
 public final class NftSource implements SessionSource {
   /**

@@ -16,6 +16,10 @@ import org.jspecify.annotations.Nullable;
  * Corrects the last access of the sessions that ssyncd added through Pound's control socket. Pound
  * stamps them with the current time. Each report is corrected as it is read, so no other code sees
  * that time. An entry lasts until the session is used, overwritten or deleted. Thread-safe.
+ *
+ * <p>Pound does not report a request in the same second as the restore, so only a later request
+ * extends the session's TTL. If the daemon is killed during a restore, up to 1,000 sessions can get
+ * a new TTL.
  */
 final class RestoredTimestamps {
   /** Limits how long a search for expired entries blocks the socket reader thread. */

@@ -21,6 +21,9 @@ import org.slf4j.LoggerFactory;
  * <p>The owner-only file holds the boot ID, then entries: {@code v6 u8 | address u128 | fingerprint
  * i64}. The last entry for an address wins. Removals are not appended, because an outdated or
  * damaged entry matches no row. Nothing is synced, because a power loss also empties the kernel.
+ *
+ * <p>A row that has a replicated entry and that no packet has hit always counts as restored, even
+ * if an operator added it.
  */
 final class RestoredRows {
   static final String SUFFIX = ".restored";
