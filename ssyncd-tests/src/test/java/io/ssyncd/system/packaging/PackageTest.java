@@ -1,5 +1,6 @@
 package io.ssyncd.system.packaging;
 
+import static java.util.Comparator.comparing;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -9,7 +10,10 @@ import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -69,8 +73,70 @@ class PackageTest {
 
   @Test
   void tutorialFailoverKeepsTheClientOnItsBackend() throws Exception {
+    Runbook tutorial = Runbook.read(TutorialHosts.PAGE);
     try (TutorialHosts hosts = new TutorialHosts(dir.resolve("tutorial"), bare)) {
-      Runbook.read(TutorialHosts.PAGE).commands().forEach(hosts::run);
+      Map<String, String> backends = new HashMap<>();
+      for (String step : tutorial.steps()) {
+        if (step.equals("Fail over")) {
+          // The tutorial's only client could keep its backend by chance.
+          for (int i = 0; i < 10; i++) {
+            backends.put("client" + i, request(hosts, "client" + i));
+          }
+          TutorialHosts.awaitOutput(
+              hosts.host("lb2"), "ssyncdctl show haproxy --reveal", backends.keySet());
+        }
+        tutorial.commands(step).forEach(hosts::run);
+      }
+
+      String first = hosts.responses().get(0);
+      assertThat(hosts.responses()).containsExactly(first, first);
+      assertThat(hosts.vipHolders()).singleElement().isIn("lb2", "lb3");
+      backends.put("alice", first);
+      assertClientsKeepTheirBackends(hosts, backends);
+      assertEnabledWithBackup(hosts, "haproxy", "/etc/haproxy/haproxy.cfg~");
+
+      // The tutorial ends with this exercise.
+      hosts.run(new Runbook.Line("all", "systemctl stop haproxy"));
+      hosts.run(new Runbook.Line("all", "systemctl start haproxy"));
+      hosts.awaitHealthy();
+      assertClientsKeepTheirBackends(hosts, backends);
+    }
+  }
+
+  private static String request(TutorialHosts hosts, String client) {
+    String curl = "curl -b SID=" + client + " http://10.0.0.100/";
+    return hosts.host("ca").run(curl).assertSuccess().stdout().strip();
+  }
+
+  /** Sends all clients of one backend in a row, so that round robin would move some of them. */
+  private static void assertClientsKeepTheirBackends(
+      TutorialHosts hosts, Map<String, String> backends) {
+    assertThat(Set.copyOf(backends.values())).containsExactlyInAnyOrder("web1", "web2");
+    for (String client : backends.keySet().stream().sorted(comparing(backends::get)).toList()) {
+      assertThat(request(hosts, client)).as(client).isEqualTo(backends.get(client));
+    }
+  }
+
+  private static void assertEnabledWithBackup(TutorialHosts hosts, String unit, String backup) {
+    for (String name : TutorialHosts.BALANCERS) {
+      DebianHost balancer = hosts.host(name);
+      String isEnabled = "systemctl is-enabled " + unit + " keepalived ssyncd";
+      assertThat(balancer.run(isEnabled).assertSuccess().stdout()).isEqualTo("enabled\n".repeat(3));
+      assertThat(balancer.path(backup)).exists();
+    }
+  }
+
+  /** The nftables guide starts with the tutorial's first steps, and replaces one package. */
+  @Test
+  void nftablesGuideFailoverKeepsTheClientOnItsBackend() throws Exception {
+    Runbook tutorial = Runbook.read(TutorialHosts.PAGE);
+    try (TutorialHosts hosts = new TutorialHosts(dir.resolve("nftables"), bare)) {
+      tutorial.steps().stream()
+          .takeWhile(step -> !step.equals("Configure the balancers"))
+          .flatMap(step -> tutorial.commands(step).stream())
+          .map(line -> new Runbook.Line(line.host(), line.command().replace("haproxy", "nftables")))
+          .forEach(hosts::run);
+      Runbook.read("guides/nftables.md").commands("Set up").forEach(hosts::run);
 
       // A balancer without the replicated map would send its first client to web1.
       assertThat(hosts.responses()).containsExactly("web1", "web2", "web2");
@@ -82,16 +148,7 @@ class PackageTest {
                   .assertSuccess()
                   .stdout())
           .isEqualTo("web1\n");
-      for (String name : TutorialHosts.BALANCERS) {
-        DebianHost balancer = hosts.host(name);
-        assertThat(
-                balancer
-                    .run("systemctl is-enabled nftables keepalived ssyncd")
-                    .assertSuccess()
-                    .stdout())
-            .isEqualTo("enabled\n".repeat(3));
-        assertThat(balancer.path("/etc/nftables.conf~")).exists();
-      }
+      assertEnabledWithBackup(hosts, "nftables", "/etc/nftables.conf~");
     }
   }
 

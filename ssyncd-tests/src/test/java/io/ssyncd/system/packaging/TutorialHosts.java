@@ -30,6 +30,7 @@ final class TutorialHosts implements AutoCloseable {
 
   private static final Logger log = LoggerFactory.getLogger(TutorialHosts.class);
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
+  private static final String RESTART = "systemctl restart ";
   private static final List<String> NAMES = List.of("lb1", "lb2", "lb3", "ca", "web1", "web2");
   private static final List<Integer> HOST_NUMBERS = List.of(1, 2, 3, 4, 11, 12);
 
@@ -41,7 +42,9 @@ final class TutorialHosts implements AutoCloseable {
       """
       set -e
       apt-get install --no-install-recommends default-jre-headless
-      apt-get install --download-only conntrack keepalived nftables curl busybox nano
+      apt-get install --download-only conntrack haproxy keepalived nftables curl busybox nano
+      # The simulated systemctl needs every EnvironmentFile of a unit, even an optional one.
+      install -D -m 644 /dev/null /etc/sysconfig/haproxy
       mkdir -p /usr/share/ssyncd/lib
       cd /usr/share/ssyncd/lib
       echo exit >archive.sh
@@ -80,7 +83,9 @@ final class TutorialHosts implements AutoCloseable {
           StandardCopyOption.COPY_ATTRIBUTES);
     }
     Path built = DebianPackage.fromCurrentBuild("ssyncd").file();
-    Files.copy(built, host("ca").path("/root/" + built.getFileName()));
+    for (String name : List.of("lb1", "lb2", "lb3", "ca")) {
+      Files.copy(built, host(name).path("/root/" + built.getFileName()));
+    }
   }
 
   /** Returns the hosts that a prompt of the tutorial stands for. */
@@ -109,6 +114,18 @@ final class TutorialHosts implements AutoCloseable {
         .toList();
   }
 
+  /** Waits until the cluster is healthy, which includes that every balancer's tables are filled. */
+  void awaitHealthy() {
+    BALANCERS.forEach(name -> retryUntilSuccess(host(name), "ssyncdctl health"));
+  }
+
+  /** Waits until the output of a command contains all the given texts. */
+  static void awaitOutput(DebianHost host, String command, Iterable<String> texts) {
+    await(command)
+        .atMost(TIMEOUT)
+        .untilAsserted(() -> assertThat(host.run(command).stdout()).contains(texts));
+  }
+
   /** Runs a line of the tutorial on each of its hosts. */
   void run(Runbook.Line line) {
     for (String name : hostsForPrompt(line.host())) {
@@ -127,9 +144,14 @@ final class TutorialHosts implements AutoCloseable {
       log.info("{}", retryUntilSuccess(host, command));
       await("lb1 holds the VIP").atMost(TIMEOUT).until(this::vipHolders, List.of("lb1")::equals);
     } else if (command.equals("ssyncdctl show nft")) {
-      await("both clients are replicated")
-          .atMost(TIMEOUT)
-          .untilAsserted(() -> assertThat(host.run(command).stdout()).contains("0x200", "0x201"));
+      awaitOutput(host, command, List.of("0x200", "0x201"));
+    } else if (command.equals("ssyncdctl show haproxy --reveal")) {
+      awaitOutput(host, command, List.of("alice", "server=" + responses.get(0)));
+    } else if (command.startsWith(RESTART)) {
+      // The simulated systemctl restarts only one unit at a time.
+      for (String unit : command.substring(RESTART.length()).split(" ", -1)) {
+        host.run(RESTART + unit).assertSuccess();
+      }
     } else if (command.startsWith("systemctl kill ")) {
       host.run(command).assertSuccess();
       await("another balancer holds the VIP")
@@ -151,11 +173,11 @@ final class TutorialHosts implements AutoCloseable {
         .stdout();
   }
 
-  /** Does the work of {@code scp -p FILE... HOST:}. */
+  /** Does the work of {@code scp -p FILE... HOST:DIRECTORY}. */
   private void copy(DebianHost from, String scp) {
     int lastWord = scp.lastIndexOf(' ');
-    DebianHost to = host(scp.substring(lastWord + 1).replaceFirst(":$", ""));
-    String cp = scp.substring(1, lastWord) + " " + to.path("/root");
+    String[] target = scp.substring(lastWord + 1).split(":", 2);
+    String cp = scp.substring(1, lastWord) + " " + host(target[0]).path(target[1]);
     ExternalCommand.run(List.of("sh", "-c", "cd " + from.path("/root") + " && " + cp))
         .assertSuccess();
   }
