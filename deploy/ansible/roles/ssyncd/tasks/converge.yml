@@ -1,0 +1,77 @@
+---
+- name: Create the CA
+  ansible.builtin.command:
+    argv: "{{ ssyncd_authority + ['create', ssyncd_ca_dir, ssyncd_conf.cluster.name] }}"
+    creates: "{{ ssyncd_ca_dir }}/ca.crt"
+  delegate_to: localhost
+  become: false
+  run_once: true # noqa: run-once
+  when: ssyncd_uses_tls
+
+- name: Note whether there is a cluster to protect
+  ansible.builtin.set_fact:
+    ssyncd_starts: "{{ not ssyncd_status and (ssyncd_is_member or not ssyncd_cluster) }}"
+    ssyncd_has_no_quorum: "{{ ssyncd_status | length > 0 and not ssyncd_status.quorum }}"
+
+- name: Renew a certificate that may be the reason for a missing quorum
+  ansible.builtin.include_tasks: certificate.yml
+  when: ssyncd_has_no_quorum and ssyncd_needs_certificate
+
+- name: Set up and start the members that are not running
+  ansible.builtin.include_tasks: start.yml
+  when: ssyncd_starts
+
+- name: Wait for the members that had no quorum
+  ansible.builtin.include_tasks: await-quorum.yml
+  when: ssyncd_hosts | map('extract', hostvars, 'ssyncd_starts') is any or not ssyncd_cluster
+
+- name: Trust the CA
+  ansible.builtin.import_tasks: trust.yml
+  when: ssyncd_is_member
+
+- name: Find the files that differ
+  ansible.builtin.import_tasks: compare-files.yml
+  vars:
+    files: "{{ ssyncd_member_files if ssyncd_is_member else [] }}"
+
+- name: Plan this member's part of the rollout
+  ansible.builtin.set_fact:
+    ssyncd_plan:
+      host: "{{ inventory_hostname }}"
+      package: "{{ ssyncd_is_member and (ssyncd_needs_package or ssyncd_found.unfinished_package) }}"
+      join: "{{ not ssyncd_is_member }}"
+      files: "{{ ssyncd_is_member and (ssyncd_comparison is changed or ssyncd_needs_certificate or ssyncd_found.unfinished_files) }}"
+      interrupted: "{{ ssyncd_found.unfinished_package or ssyncd_found.unfinished_files }}"
+
+- name: Roll the changes out
+  ansible.builtin.include_tasks: rollout.yml
+  when: >-
+    plans | selectattr('package') + plans | selectattr('join') + plans | selectattr('files')
+    or ssyncd_remove | intersect(ssyncd_cluster_names)
+    or ssyncd_hosts | map('extract', hostvars, ['ssyncd_found', 'unfinished_rollout']) is any
+  vars:
+    plans: "{{ ssyncd_hosts | map('extract', hostvars, 'ssyncd_plan') }}"
+
+- name: Let keepalived follow ssyncd on a live site
+  ansible.builtin.include_tasks: take-over.yml
+  when: ssyncd_takes_over
+
+- name: Keep the services enabled and running
+  ansible.builtin.systemd:
+    name: "{{ item }}"
+    state: started
+    enabled: true
+  loop: "{{ ['ssyncd'] + (['keepalived'] if ssyncd_runs_keepalived else []) }}"
+
+- name: Ask for the final status
+  ansible.builtin.command: ssyncdctl status
+  environment: "{{ ssyncd_ctl_environment }}"
+  run_once: true # noqa: run-once
+  register: ssyncd_summary
+  failed_when: ssyncd_summary.rc > 1
+  changed_when: false
+
+- name: Show the final status
+  ansible.builtin.debug:
+    msg: "{{ ssyncd_summary.stdout_lines }}"
+  run_once: true # noqa: run-once

@@ -1,0 +1,81 @@
+---
+# Changes nothing.
+- name: Check the inventory
+  ansible.builtin.assert:
+    that:
+      - ssyncd_package is file
+      - ssyncd_haproxy in ['active-standby', 'active-active', 'none']
+      - ssyncd_foreign_keepalived in ['stop', 'replace', 'keep']
+      - ssyncd_certificate_days | int > ssyncd_renew_before_days | int
+      - ssyncd_name is match('[A-Za-z0-9._-]{1,63}$') and ssyncd_cluster_name is match('[A-Za-z0-9._-]{1,63}$')
+      - ssyncd_remove is not string
+    fail_msg: The inventory fails this assertion. The role's defaults/main.yml describes the variables.
+    quiet: true
+
+- name: Gather the network facts
+  ansible.builtin.setup:
+    gather_subset: ["!all", "!min", network]
+
+- name: Check that the play includes every member
+  ansible.builtin.assert:
+    that: ansible_play_hosts | sort == ssyncd_hosts
+    fail_msg: The play must reach exactly the hosts of the group {{ ssyncd_group }}, because it checks all members at each step. Do not use --limit or serial.
+    quiet: true
+
+- name: Check the interface and the address
+  ansible.builtin.assert:
+    that:
+      - not ssyncd_runs_keepalived or ssyncd_interface in ansible_facts.interfaces
+      - ssyncd_address | length > 0 and ssyncd_address not in ssyncd_vip_addresses
+    fail_msg: Set ssyncd_interface to one of {{ ansible_facts.interfaces | join(', ') }}, and if necessary ssyncd_address to this host's own address.
+    quiet: true
+
+- name: Describe this member
+  ansible.builtin.set_fact:
+    ssyncd_self:
+      host: "{{ inventory_hostname }}"
+      name: "{{ ssyncd_name }}"
+      address: "{{ '[' ~ ssyncd_address ~ ']' if ':' in ssyncd_address else ssyncd_address }}:{{ ssyncd_port }}"
+      witness: "{{ ssyncd_witness | bool }}"
+      holds_vip: "{{ (ansible_facts.all_ipv4_addresses + ansible_facts.all_ipv6_addresses) | intersect(ssyncd_vip_addresses) | length > 0 }}"
+
+- name: Derive the daemon's settings
+  ansible.builtin.set_fact:
+    ssyncd_conf: "{{ lookup('template', 'settings.yml.j2') | from_yaml | combine(ssyncd_settings, recursive=true) }}"
+
+- name: Read the package's version
+  ansible.builtin.command:
+    argv: [dpkg-deb, --field, "{{ ssyncd_package }}", Version]
+  delegate_to: localhost
+  become: false
+  run_once: true # noqa: run-once
+  register: ssyncd_wanted_version
+  changed_when: false
+  check_mode: false
+
+- name: Read the host's state
+  ansible.builtin.script:
+    cmd: >-
+      inspect {{ [ssyncd_tls.ca, ssyncd_tls.certificate, ssyncd_tls.key, ssyncd_renew_before_days | string, ssyncd_rollout_dir,
+      ssyncd_conf['data-dir'] | default('/var/lib/ssyncd')] | map('quote') | join(' ') }} {{ ssyncd_packages | join(' ') }}
+  register: ssyncd_inspection
+  changed_when: false
+  check_mode: false
+
+- name: Remember the host's state
+  ansible.builtin.set_fact:
+    ssyncd_found: "{{ ssyncd_inspection.stdout | from_yaml }}"
+
+- name: Derive what this host needs
+  ansible.builtin.set_fact:
+    ssyncd_in_container: "{{ ssyncd_found.container }}"
+    ssyncd_needs_package: "{{ ssyncd_found.version != ssyncd_wanted_version.stdout or ssyncd_found.missing_packages | length > 0 }}"
+    ssyncd_needs_certificate: "{{ ssyncd_uses_tls and not ssyncd_found.certificate_lasts }}"
+    ssyncd_serves_untracked: "{{ ssyncd_self.holds_vip and ssyncd_found.keepalived == 'foreign' }}"
+
+- name: Detect a live site whose keepalived does not follow ssyncd yet
+  ansible.builtin.set_fact:
+    ssyncd_takes_over: "{{ ssyncd_writes_keepalived and ssyncd_hosts | map('extract', hostvars, 'ssyncd_serves_untracked') is any }}"
+
+- name: Read the cluster's status
+  ansible.builtin.import_tasks: status.yml

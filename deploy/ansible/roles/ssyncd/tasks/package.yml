@@ -1,0 +1,28 @@
+---
+# The package stops a running daemon, and starts the new one. A leader hands over first.
+- name: Copy the package
+  ansible.builtin.copy:
+    src: "{{ ssyncd_package }}"
+    dest: /var/cache/ssyncd.deb
+    mode: "0644"
+  diff: false
+
+- name: Install the programs that this member needs
+  ansible.builtin.apt:
+    name: "{{ ssyncd_packages }}"
+    cache_valid_time: 3600
+    install_recommends: false
+  when: ssyncd_found.missing_packages or not ssyncd_found.version
+
+- name: Install the package
+  ansible.builtin.apt:
+    deb: /var/cache/ssyncd.deb
+
+- name: Delete the copy
+  ansible.builtin.file:
+    path: /var/cache/ssyncd.deb
+    state: absent
+
+- name: Note that the package is current
+  ansible.builtin.set_fact:
+    ssyncd_needs_package: false

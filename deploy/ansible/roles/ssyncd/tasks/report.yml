@@ -1,0 +1,35 @@
+---
+# The check mode. A real run reports these changes as it makes them.
+- name: Report the changes that are not files
+  ansible.builtin.debug:
+    msg: "{{ item.text }}"
+  changed_when: true
+  loop: "{{ changes | selectattr('due') }}"
+  loop_control:
+    label: "{{ item.text }}"
+  vars:
+    leaving: "{{ ssyncd_remove | intersect(ssyncd_cluster_names) }}"
+    changes:
+      - text: Create a CA in {{ ssyncd_ca_dir }}.
+        due: "{{ ssyncd_uses_tls and not ssyncd_ca_text and inventory_hostname == ssyncd_hosts[0] }}"
+      - text: Install {{ (['ssyncd ' ~ ssyncd_wanted_version.stdout] + ssyncd_found.missing_packages) | join(', ') }}.
+        due: "{{ ssyncd_needs_package }}"
+      - text: Issue a certificate.
+        due: "{{ ssyncd_needs_certificate }}"
+      - text: Start the daemon.
+        due: "{{ not ssyncd_status }}"
+      - text: Add this host to the cluster.
+        due: "{{ ssyncd_cluster | length > 0 and not ssyncd_is_member }}"
+      - text: Remove {{ leaving | join(', ') }} from the cluster.
+        due: "{{ leaving | length > 0 and inventory_hostname == ssyncd_hosts[0] }}"
+      - text: Finish the interrupted rollout.
+        due: "{{ ssyncd_found.unfinished_package or ssyncd_found.unfinished_files }}"
+
+- name: Report a change of the trusted CAs
+  ansible.builtin.import_tasks: trust.yml
+  when: ssyncd_ca_text | length > 0
+
+- name: Report the changes to files
+  ansible.builtin.import_tasks: compare-files.yml
+  vars:
+    files: "{{ ssyncd_all_files }}"

@@ -1,0 +1,67 @@
+---
+# `plans` holds each host's ssyncd_plan. Packages come first, because an older daemon rejects the keys of a newer one.
+- name: Note this member's faults
+  ansible.builtin.set_fact:
+    ssyncd_own_faults: "{{ lookup('template', 'faults.j2', template_vars={'report': ssyncd_status, 'ignored': []}).splitlines() }}"
+
+# A run that continues a stopped rollout must not accept the fault that stopped it.
+- name: Note the faults that preceded the rollout
+  ansible.builtin.set_fact:
+    ssyncd_known_faults: >-
+      {{ (interrupted[0].known_faults | b64decode).splitlines() if interrupted
+         else ssyncd_hosts | map('extract', hostvars, 'ssyncd_own_faults') | flatten | unique }}
+  vars:
+    interrupted: "{{ ssyncd_hosts | map('extract', hostvars, 'ssyncd_found') | selectattr('unfinished_rollout') }}"
+
+- name: Create the record of the rollout
+  ansible.builtin.file:
+    path: "{{ ssyncd_rollout_dir }}"
+    state: directory
+    mode: "0700"
+
+- name: Record the known faults
+  ansible.builtin.copy:
+    content: "{{ ssyncd_known_faults | join('\n') }}\n"
+    dest: "{{ ssyncd_rollout_dir }}/known-faults"
+    mode: "0600"
+  diff: false
+
+- name: Remove the unreachable members, which would block the other steps
+  ansible.builtin.include_tasks: remove.yml
+  loop: "{{ ssyncd_cluster.members | rejectattr('reachable') | map(attribute='name') | intersect(ssyncd_remove) }}"
+  loop_control:
+    loop_var: leaving
+
+- name: Upgrade the packages
+  ansible.builtin.include_tasks: take-turns.yml
+  vars:
+    step: package
+  when: plans | selectattr('package')
+
+- name: Add the new members
+  ansible.builtin.include_tasks: take-turns.yml
+  vars:
+    step: join
+  when: plans | selectattr('join')
+
+- name: Remove the other members
+  ansible.builtin.include_tasks: remove.yml
+  loop: "{{ ssyncd_cluster_names | intersect(ssyncd_remove) }}"
+  loop_control:
+    loop_var: leaving
+
+- name: Roll out the settings and certificates
+  ansible.builtin.include_tasks: take-turns.yml
+  vars:
+    step: files
+  when: plans | selectattr('files')
+
+- name: Check that the members no longer differ
+  ansible.builtin.include_tasks: gate.yml
+  vars:
+    expected: []
+
+- name: Delete the record of the rollout
+  ansible.builtin.file:
+    path: "{{ ssyncd_rollout_dir }}"
+    state: absent

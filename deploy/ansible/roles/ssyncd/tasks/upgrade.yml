@@ -1,0 +1,8 @@
+---
+- name: Install the package
+  ansible.builtin.import_tasks: package.yml
+
+- name: Start the new daemon if the package has not
+  ansible.builtin.systemd:
+    name: ssyncd
+    state: started

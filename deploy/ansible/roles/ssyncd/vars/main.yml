@@ -1,0 +1,83 @@
+---
+# Values that the tasks derive. They follow the facts ssyncd_self, ssyncd_conf and ssyncd_status, which the tasks set.
+ssyncd_header: "# Ansible's ssyncd role writes this file, and overwrites any edits."
+ssyncd_deploy_dir: "{{ role_path }}/../../.."
+# Holds the record of an unfinished rollout, so that the next run continues it.
+ssyncd_rollout_dir: /var/lib/ssyncd-ansible
+
+ssyncd_hosts: "{{ groups[ssyncd_group] | sort }}"
+ssyncd_members: "{{ ssyncd_hosts | map('extract', hostvars, 'ssyncd_self') }}"
+ssyncd_balancers: "{{ ssyncd_members | rejectattr('witness') | map(attribute='name') }}"
+ssyncd_vips: "{{ [ssyncd_vip] | flatten | select }}"
+ssyncd_vip_addresses: "{{ ssyncd_vips | map('regex_replace', '/.*', '') }}"
+ssyncd_active_active: "{{ ssyncd_haproxy == 'active-active' }}"
+ssyncd_writes_keepalived: "{{ ssyncd_vips | length > 0 and ssyncd_foreign_keepalived != 'keep' }}"
+ssyncd_runs_keepalived: "{{ ssyncd_writes_keepalived and not ssyncd_witness | bool }}"
+ssyncd_tls: "{{ ssyncd_conf.cluster.tls }}"
+ssyncd_uses_tls: "{{ ssyncd_tls.enabled | default(true) | bool }}"
+
+ssyncd_packages: >-
+  {{ ['openssl']
+     + (['keepalived'] if ssyncd_runs_keepalived else [])
+     + (['curl'] if ssyncd_runs_keepalived and (ssyncd_pound_farms or ssyncd_active_active) else []) }}
+
+# The status of a member that has a quorum, or an empty mapping.
+ssyncd_cluster: >-
+  {{ (ssyncd_hosts | map('extract', hostvars, 'ssyncd_status') | selectattr('quorum', 'defined') | selectattr('quorum') + [{}]) | first }}
+ssyncd_cluster_names: "{{ ssyncd_cluster.members | default([]) | map(attribute='name') }}"
+ssyncd_is_member: "{{ ssyncd_self.name in ssyncd_cluster_names }}"
+ssyncd_leader_host: "{{ ssyncd_members | selectattr('name', '==', ssyncd_cluster.leader) | map(attribute='host') | first | default('') }}"
+ssyncd_contact_host: "{{ ssyncd_members | selectattr('name', '==', ssyncd_cluster.node) | map(attribute='host') | first }}"
+
+# The members differ in these respects while a rollout has reached only some of them.
+ssyncd_rollout_differences:
+  - members-differ
+  - haproxy-mode-differs
+  - haproxy-sums-incomplete
+  - keepalived-differs
+  - files-differ
+  - directory-differs
+  - directory-unknown-member
+  - data-differ
+# These last until the site's own keepalived.conf is replaced.
+ssyncd_take_over_faults: [notify-fifo, vip-refused, vip-elsewhere]
+# The operator must publish the first version of a new file set or dataset.
+ssyncd_first_use_faults: [files-not-started, data-not-started]
+
+ssyncd_validate_drop_in: >-
+  sh -c 'd=$(mktemp -d) && trap "rm -r $d" EXIT &&
+  cat "/lib/systemd/system/$0" "$1" >"$d/$0" && systemd-analyze verify --man=no --recursive-errors=no "$d/$0"'
+
+# The managed files, in the order of their installation. `effect` names what must follow a change.
+ssyncd_daemon_files:
+  - dest: /etc/systemd/system/ssyncd.service.d/ansible.conf
+    template: ssyncd-drop-in.conf.j2
+    validate: "{{ ssyncd_validate_drop_in }} ssyncd.service %s"
+    effect: restart
+  - dest: /etc/ssyncd/ssyncd.conf
+    template: ssyncd.conf.j2
+    validate: /usr/sbin/ssyncd --check --config %s
+    effect: reload
+ssyncd_keepalived_files:
+  - dest: /etc/systemd/system/keepalived.service.d/ssyncd.conf
+    template: "{{ ssyncd_deploy_dir }}/systemd/keepalived.conf"
+    validate: "{{ ssyncd_validate_drop_in }} keepalived.service %s"
+    effect: keepalived
+  - dest: /etc/keepalived/ssyncd-alive
+    template: ssyncd-alive.j2
+    mode: "0755"
+    validate: sh -n %s
+    effect: keepalived
+  - dest: /etc/keepalived/keepalived.conf
+    template: "keepalived-{{ 'active' if ssyncd_active_active else 'standby' }}.conf.j2"
+    validate: /usr/sbin/keepalived --config-test --use-file %s
+    effect: keepalived
+ssyncd_all_files: "{{ ssyncd_daemon_files + (ssyncd_keepalived_files if ssyncd_runs_keepalived else []) }}"
+# On a live site, keepalived must not follow ssyncd before the sessions are replicated.
+ssyncd_member_files: "{{ ssyncd_daemon_files if ssyncd_takes_over else ssyncd_all_files }}"
+
+ssyncd_ctl_environment:
+  SSYNCD_SOCKET: "{{ ssyncd_conf.control.socket | default('/run/ssyncd/ssyncd.sock') }}"
+ssyncd_authority: [bash, "{{ role_path }}/files/authority"]
+ssyncd_ca_text: "{{ lookup('file', ssyncd_ca_dir ~ '/ca.crt') if (ssyncd_ca_dir ~ '/ca.crt') is file else '' }}"
+ssyncd_pem_pattern: -----BEGINCERTIFICATE-----([^-]*)-----
