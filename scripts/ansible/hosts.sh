@@ -1,0 +1,149 @@
+# Sourced by scripts/ansible-drill: Debian hosts with systemd and SSH in containers, and clients of their VIP.
+# All addresses are in network namespaces of this run. The control machine's namespace also has the backends.
+# shellcheck shell=bash
+
+: "${target:?}" "${work:?}"
+net=ansible-drill-$$
+declare -A containers=()
+backends=
+traffic=
+
+# Makes a minimal Debian with HAProxy, once. Everything that the role installs comes from a repository in /srv/debs.
+make_debian() {
+  local new=$target/debian.new
+  [ ! -d "$target/debian" ] || return 0
+  rm -rf "$new"
+  mmdebstrap --variant=minbase --include=systemd-sysv,dbus,iproute2,procps,openssh-server,python3,haproxy \
+    --customize-hook="chroot \"\$1\" sh -ec 'mkdir -p /srv/debs/partial && apt-get -y -d -o Dir::Cache::Archives=/srv/debs \
+      install default-jre-headless keepalived curl openssl conntrack python3-apt'" \
+    --customize-hook="cd \"\$1/srv/debs\" && apt-ftparchive packages . >Packages" bookworm "$new" || return
+  rm -f "$new"/etc/apt/sources.list.d/*
+  echo 'deb [trusted=yes] file:/srv/debs ./' >"$new/etc/apt/sources.list"
+  mv "$new" "$target/debian"
+}
+
+on_control() {
+  ip netns exec "$net" "$@"
+}
+
+start_network() {
+  local n
+  ip netns add "$net"
+  ip -n "$net" link add lan type bridge
+  ip -n "$net" address add 10.0.0.254/24 dev lan
+  ip -n "$net" link set lan up
+  ip -n "$net" link set lo up
+  for n in 1 2 3; do
+    ip -n "$net" address add "10.1.0.1$n/32" dev lo
+    cat <<END
+frontend web$n
+    mode http
+    timeout client 5s
+    bind 10.1.0.1$n:8080
+    http-request return status 200 content-type text/plain lf-string "%[req.cook(SID)] web$n\\n"
+END
+  done >"$work/backends.cfg"
+  ip netns exec "$net" haproxy -f "$work/backends.cfg" &
+  backends=$!
+  ssh-keygen -q -t ed25519 -N '' -f "$work/id"
+  cat >"$work/ssh.conf" <<END
+IdentityFile $work/id
+UserKnownHostsFile /dev/null
+StrictHostKeyChecking no
+LogLevel ERROR
+END
+}
+
+# on HOST COMMAND: runs a shell command on lbN, whose address is 10.0.0.N.
+on() {
+  on_control ssh -F "$work/ssh.conf" "root@10.0.0.${1#lb}" "$2"
+}
+
+# start_hosts HOST...: boots fresh hosts. HAProxy starts with $work/haproxy.cfg.
+start_hosts() {
+  local host root cgroup
+  for host; do
+    root=$work/$host
+    cp -a "$target/debian" "$root"
+    echo "$host" >"$root/etc/hostname"
+    install -D -m 600 "$work/id.pub" "$root/root/.ssh/authorized_keys"
+    cp "$work/haproxy.cfg" "$work/ssyncd-wait.lua" "$root/etc/haproxy"
+    ip netns add "$net-$host"
+    ip -n "$net" link add "$host" type veth peer name eth0 netns "$net-$host"
+    ip -n "$net" link set "$host" master lan up
+    ip -n "$net-$host" address add "10.0.0.${host#lb}/24" dev eth0
+    ip -n "$net-$host" link set eth0 up
+    ip -n "$net-$host" route add default via 10.0.0.254
+    # Each systemd needs a control group of its own.
+    cgroup=$(findmnt -n -o TARGET -t cgroup2 | head -n 1)/$net-$host
+    mkdir "$cgroup"
+    (
+      echo "$BASHPID" >"$cgroup/cgroup.procs"
+      # On a host with both versions of cgroups, the container must see only version 2.
+      exec unshare --mount sh -c '[ -e /sys/fs/cgroup/cgroup.procs ] || mount -t cgroup2 none /sys/fs/cgroup && exec "$@"' - \
+        systemd-nspawn --quiet --boot --directory="$root" --register=no --keep-unit --machine="$net-$host" \
+        --network-namespace-path="/run/netns/$net-$host" --capability=CAP_NET_ADMIN --link-journal=no \
+        --resolv-conf=off --console=read-only
+    ) </dev/null >"$work/$host.console" 2>&1 &
+    containers[$host]=$!
+  done
+  for host; do
+    until_true 120 on "$host" 'systemctl is-active haproxy' || return
+  done
+}
+
+# Powers all hosts off, and keeps their journals in $target.
+stop_hosts() {
+  local host cgroup
+  stop_traffic
+  for host in "${!containers[@]}"; do
+    on "$host" 'journalctl -o short-precise' >"$target/$host.journal" 2>&1
+    cgroup=$(findmnt -n -o TARGET -t cgroup2 | head -n 1)/$net-$host
+    echo 1 >"$cgroup/cgroup.kill"
+    wait "${containers[$host]}" 2>/dev/null
+    until_true 30 find "$cgroup" -depth -type d -exec rmdir {} +
+    ip -n "$net" link delete "$host"
+    ip netns delete "$net-$host"
+    rm -rf "${work:?}/$host"
+    unset "containers[$host]"
+  done
+}
+
+stop_network() {
+  stop_hosts
+  [ -z "$backends" ] || kill "$backends"
+  ip netns delete "$net"
+}
+
+# Sends one request for each of 60 clients, in a random order, and appends "CLIENT SERVER" for each response.
+visit() {
+  seq 60 | shuf | sed 's|.*|next\nurl=http://10.0.0.100/\ncookie=SID=client&\nmax-time=1\nnoproxy=*|' | tail -n +2 |
+    on_control curl --silent --config - >>"$work/responses"
+}
+
+start_traffic() {
+  : >"$work/responses"
+  touch "$work/traffic"
+  while [ -e "$work/traffic" ]; do
+    visit
+    sleep 0.5
+  done &
+  traffic=$!
+}
+
+stop_traffic() {
+  rm -f "$work/traffic"
+  [ -z "$traffic" ] || wait "$traffic"
+  traffic=
+}
+
+# Stops the traffic, and checks that every client kept its server and is still served.
+check_clients() {
+  local before
+  stop_traffic
+  before=$(wc -l <"$work/responses")
+  visit
+  is "all clients are served" $(($(wc -l <"$work/responses") - before)) 60
+  holds "the clients were served repeatedly ($before responses)" test "$before" -gt 600
+  is "no client has moved" "$(sort -u "$work/responses" | cut -d' ' -f1 | uniq -d | wc -l)" 0
+}
