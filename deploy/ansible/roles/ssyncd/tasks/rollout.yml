@@ -2,7 +2,7 @@
 # `plans` holds each host's ssyncd_plan. Packages come first, because an older daemon rejects the keys of a newer one.
 - name: Note this member's faults
   ansible.builtin.set_fact:
-    ssyncd_own_faults: "{{ lookup('template', 'faults.j2', template_vars={'report': ssyncd_status, 'ignored': []}).splitlines() }}"
+    ssyncd_own_faults: "{{ lookup('template', 'faults.j2', template_vars={'report': ssyncd_status, 'ignored': []}).splitlines() | select }}"
 
 # A run that continues a stopped rollout must not accept the fault that stopped it.
 - name: Note the faults that preceded the rollout
