@@ -140,7 +140,7 @@ final class LeaseCluster implements AutoCloseable {
     awaitValue(description, () -> Optional.of(condition.call()).filter(holds -> holds));
   }
 
-  /** Fails at once if a JVM has exited by itself. */
+  /** Waits for a value, and fails immediately if a member's JVM has exited unexpectedly. */
   <T> T awaitValue(String description, Callable<Optional<T>> source) {
     try {
       return Awaitility.await(description)
