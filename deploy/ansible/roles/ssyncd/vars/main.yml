@@ -70,7 +70,10 @@ ssyncd_keepalived_files:
     effect: keepalived
   - dest: /etc/keepalived/keepalived.conf
     template: "keepalived-{{ 'active' if ssyncd_active_active else 'standby' }}.conf.j2"
-    validate: /usr/sbin/keepalived --config-test --use-file %s
+    # The configuration test of keepalived 2.2.7 ends with SIGTERM if a script's user is not root.
+    validate: >-
+      sh -c 'f=$(mktemp) && trap "rm $f" EXIT && sed "s/user nobody/user root/" "$0" >"$f" &&
+      /usr/sbin/keepalived --config-test --use-file "$f"' %s
     effect: keepalived
 ssyncd_all_files: "{{ ssyncd_daemon_files + (ssyncd_keepalived_files if ssyncd_runs_keepalived else []) }}"
 # On a live site, keepalived must not follow ssyncd before the sessions are replicated.
