@@ -298,7 +298,7 @@ public final class SyncNode implements AutoCloseable {
 
   /**
    * Deletes records from the replicated state and from the stick tables and kernel tables of every
-   * running member. Pound keeps its sessions, because it has no delete operation.
+   * running member. Pound keeps its sessions, because its session socket cannot delete them.
    *
    * @param kind the record kind to clear
    * @param scope the farm, table or map to clear; null for all of the kind
@@ -313,8 +313,9 @@ public final class SyncNode implements AutoCloseable {
   /**
    * Erases records permanently. Deletes them from the replicated state and from the stick tables
    * and kernel tables of running members, then compacts every member's Raft log so that no file
-   * contains them. Pound's sessions and snapshot files saved by operators are not affected. Blocks
-   * for several seconds.
+   * contains them. Pound keeps a session unless it was restored through the control socket and has
+   * not been used since. Snapshot files saved by operators are not affected. Blocks for several
+   * seconds.
    *
    * @param recordFilter selects among the current records
    * @param dryRun whether to only count the matching records

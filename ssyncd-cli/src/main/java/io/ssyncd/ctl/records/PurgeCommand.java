@@ -28,11 +28,13 @@ import picocli.CommandLine.Option;
     sortOptions = false,
     description = {
       "Erases selected records from the memory and disks of all members.",
-      "The records are also removed from kernel tables and maps. Every member then compacts its"
-          + " Raft log and snapshots until no file contains them, which takes a few seconds.",
-      "Pound cannot delete a session. A purged session stays in Pound until it expires, and is"
-          + " replicated again if its client sends another request. Backups made with ssyncdctl"
-          + " snapshot save keep the purged records.",
+      "The records are also removed from stick tables, kernel tables and maps. Every member then"
+          + " compacts its Raft log and snapshots until no file contains them, which takes a few"
+          + " seconds.",
+      "A session is deleted from Pound only if ssyncd restored it through Pound's control socket"
+          + " and no client has used it since. Any other purged session stays in Pound until it"
+          + " expires, and is replicated again if its client sends another request. Backups made"
+          + " with ssyncdctl snapshot save keep the purged records.",
       "Overrides are purged only if --kind names haproxy-server or haproxy-map."
     },
     footer = {
@@ -59,8 +61,9 @@ public final class PurgeCommand extends BaseCommand {
       names = "--key",
       paramLabel = "KEY",
       description =
-          "Erase HTTP sessions with this key, or with the hidden-... name that ssyncdctl show"
-              + " prints in place of a secret key. Write non-printable bytes as \\xNN.")
+          "Erase sessions and stick-table entries with this key, or with the hidden-... name that"
+              + " ssyncdctl show prints in place of a secret key. Write non-printable bytes as"
+              + " \\xNN.")
   private @Nullable String key;
 
   @Option(

@@ -131,7 +131,8 @@ final class SettingDescriptions {
         "cluster.min-free",
         "Sets the minimum free space on the file system of data-dir. If less space is free, the"
             + " member gives up leadership and stops replicating until space is freed. If less than"
-            + " twice this amount is free, ssyncdctl status shows a warning.");
+            + " twice this amount is free, ssyncdctl status shows a warning, and the member fetches"
+            + " no contents of file sets.");
     describeKey(
         "cluster.listen",
         "Sets the local HOST:PORT, such as 0.0.0.0:7777, on which this member accepts connections"
@@ -197,9 +198,14 @@ final class SettingDescriptions {
             + " local session changes only while it holds one of these VIPs.");
     describeKey(
         "promotion.track-file",
-        "Sets the path of keepalived's track file. ssyncd writes a number to this file that says"
-            + " how ready this member is to take over the VIP: 100 for ready, 50 for degraded and 0"
-            + " for not ready. keepalived adds that number to its VRRP priority.");
+        "Sets the path of keepalived's track file. ssyncd writes a number to this file, and"
+            + " keepalived adds it to its VRRP priority. The number is 100 for a leader that has"
+            + " restored all sessions, 50 for a member that should hold the VIP but is degraded or"
+            + " handing over, 25 for a member that may take only a free VIP, and 0 for a standby."
+            + " It is -25 if another balancer is better prepared, and -50 if another can serve"
+            + " clients that this one cannot, or has the sessions that this one lacks. The number"
+            + " -254 puts keepalived into the FAULT state: in maintenance mode, on a standby with"
+            + " promotion.gate = strict, and after a failed handover.");
     describeKey(
         "promotion.deadline",
         "Sets how long a new leader may take to write all replicated sessions to the proxy and the"
@@ -208,10 +214,10 @@ final class SettingDescriptions {
     describeKey(
         "promotion.gate",
         "Selects the number that ssyncd writes to keepalived's track file while this member is not"
-            + " ready to take over the VIP. With the value priority, ssyncd writes 0, so the member"
-            + " can still get the VIP if no other member has a higher VRRP priority. With the value"
-            + " strict, ssyncd writes -254, which puts keepalived into the FAULT state and keeps"
-            + " the VIP away.");
+            + " ready to take over the VIP. With the value priority, ssyncd writes 0, -25 or -50,"
+            + " so the member can still get the VIP if no other member has a higher VRRP priority."
+            + " With the value strict, ssyncd writes -254, which puts keepalived into the FAULT"
+            + " state and keeps the VIP away.");
     describeKey(
         "promotion.notify-fifo",
         "Names the FIFO to which keepalived writes the state changes of its VRRP instances. ssyncd"
@@ -293,19 +299,23 @@ final class SettingDescriptions {
         "files.sets.NAME.only",
         "Limits replication to the files and directories that match these patterns. The patterns"
             + " apply to names directly inside the file set's path; * and ? are wildcards. If this"
-            + " is set, ssyncd neither replicates nor changes anything else in the directory.");
+            + " is set, ssyncd neither replicates nor changes anything else in the directory. Write"
+            + " ? to match a space. A pattern that matches nothing raises no warning. The list must"
+            + " be the same on all members.");
     describeKey(
         "files.sets.NAME.exclude",
         "Lists patterns for file names or relative paths that are not replicated; * and ? are"
-            + " wildcards. Editors' temporary files are always excluded.");
+            + " wildcards. A directory is excluded with all its contents. Editors' temporary files"
+            + " are always excluded. The list must be the same on all members.");
     describeKey(
         "files.sets.NAME.settle",
         "Sets how long the file set's directory must stay unchanged before ssyncd publishes local"
             + " edits to the other members.");
     describeKey(
         "files.sets.NAME.keep",
-        "Sets the number of published versions of the file set to keep for comparison and"
-            + " rollback.");
+        "Sets the number of published versions of the file set to keep for comparison and rollback."
+            + " ssyncd also keeps this many directories of conflict copies after ssyncdctl files"
+            + " dismiss.");
   }
 
   private static void describeDatasetKeys() {
@@ -342,7 +352,8 @@ final class SettingDescriptions {
     describeKey(
         "data.limit",
         "Sets the bandwidth limit for the dataset snapshots that this member downloads, summed over"
-            + " all datasets.");
+            + " all datasets. While a new leader takes over, the limit applies to each dataset"
+            + " separately.");
     describeKey(
         "data.streams",
         "Sets the number of datasets that this member downloads from other members in parallel.");
@@ -370,9 +381,10 @@ final class SettingDescriptions {
   private static void describeDirectoryKeys() {
     describeKey(
         "directories.sets.NAME.path",
-        "Names the shared directory, which must exist. It must not be a system directory,"
-            + " contain ssyncd's own files, or overlap with another replicated directory. ssyncd"
-            + " keeps its own files in the subdirectory .ssyncd.");
+        "Names the shared directory, which must exist. It must not be a system directory, contain"
+            + " ssyncd's own files, or overlap with another replicated directory. ssyncd keeps its"
+            + " own files in the subdirectory .ssyncd. The path may differ between members, and its"
+            + " own owner and mode are not replicated.");
     describeKey(
         "directories.sets.NAME.members",
         "Lists the members that hold the directory. A witness holds it only if it is listed"
@@ -383,8 +395,9 @@ final class SettingDescriptions {
             + " backup host.");
     describeKey(
         "directories.sets.NAME.exclude",
-        "Lists patterns for file names or relative paths that are not replicated; * and ?"
-            + " are wildcards. No name is excluded by default.");
+        "Lists patterns for file names or relative paths that are not replicated; * and ? are"
+            + " wildcards. A pattern with a slash, such as /tmp or a/b, matches from the top of the"
+            + " directory. No name is excluded by default.");
     describeKey(
         "directories.sets.NAME.settle",
         "Sets how long a closed file must stay unchanged before ssyncd publishes it.");
@@ -453,8 +466,10 @@ final class SettingDescriptions {
       case INGESTING ->
           "when this member, as the new leader, starts to replicate the session changes from its"
               + " own proxy and kernel";
-      case DRAINING -> "when this member stops being the Raft leader";
-      case QUORUM_LOST -> "when this member loses contact with the quorum";
+      case DRAINING ->
+          "when this member stops being the Raft leader, including when its daemon is stopped";
+      case QUORUM_LOST ->
+          "when this member has had no quorum for four election timeouts, and for at least 2 s";
       case QUORUM_BACK -> "when this member first reaches a quorum, and whenever it regains one";
       case ANY ->
           "whenever this member changes its role or enters the next step of becoming leader, or"

@@ -46,8 +46,8 @@
  * command. If a member kept its kernel entries, a client's next packet would refresh one, and
  * ssyncd would replicate that entry again. Replaying the log at startup never empties kernel
  * tables. Instead, a standby without the VIP removes unreplicated entries that are older than the
- * command. {@code clear} cannot remove sessions from Pound, because Pound's protocol has no delete
- * operation.
+ * command. {@code clear} cannot remove sessions from Pound, because Pound's session socket has no
+ * delete operation.
  *
  * <p>The times are part of snapshots, backups and the state digest. {@code snapshot restore} adds
  * the backup's times to the current ones. A {@code purge} stores a time only for the farms, tables
