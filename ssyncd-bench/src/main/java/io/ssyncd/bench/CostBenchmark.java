@@ -54,9 +54,7 @@ final class CostBenchmark {
 
   private static final List<String> PHASES = List.of("slow", "idle", "busy", "loss");
 
-  private final Optional<UnpackedDistribution> baseline =
-      Optional.ofNullable(System.getProperty("ssyncd.bench.from"))
-          .map(home -> UnpackedDistribution.fromDirectory(Path.of(home)));
+  private final Optional<UnpackedDistribution> baseline = SystemBench.configuredBaseline();
   private final int[] sizes =
       Arrays.stream(SystemBench.configuredWorkloadSizes("25000,500000"))
           .sorted()

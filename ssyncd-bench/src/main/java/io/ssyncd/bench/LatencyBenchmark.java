@@ -3,9 +3,12 @@ package io.ssyncd.bench;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.TestClusterMember;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.function.Function;
 
 /**
@@ -23,6 +26,9 @@ import java.util.function.Function;
  *   <li>{@code killedMemberAgreesS}: the time from restarting a killed follower until its log index
  *       and state checksum match those of the other members.
  * </ul>
+ *
+ * <p>If the property {@code ssyncd.bench.from} names an earlier release, the two releases take
+ * turns. The results of the earlier one start with {@code baseline.}.
  */
 final class LatencyBenchmark {
   private static final int WARM_UP_RATE = 1_000;
@@ -40,34 +46,41 @@ final class LatencyBenchmark {
   }
 
   void run(int roundCount, ObjectNode out) throws IOException {
+    Map<String, UnpackedDistribution> releases = new LinkedHashMap<>();
+    releases.put("", UnpackedDistribution.currentBuild());
+    SystemBench.configuredBaseline().ifPresent(baseline -> releases.put("baseline.", baseline));
     for (int i = 1; i <= roundCount; i++) {
       System.err.println("bench: latency, round " + i + " of " + roundCount);
       Path round = Files.createDirectory(directory.resolve("latency" + i));
       ThroughputBenchmark.measureFdatasyncAndLoopbackLatency(round, rounds);
-      try (DaemonCluster cluster = clusterFactory.apply(round.resolve("ssyncd"))) {
-        measureRound(cluster.startPounds());
+      for (Map.Entry<String, UnpackedDistribution> release : releases.entrySet()) {
+        Path clusterDirectory = round.resolve(release.getKey() + "ssyncd");
+        try (DaemonCluster cluster = clusterFactory.apply(clusterDirectory)) {
+          cluster.members().forEach(member -> member.setInstalledDistribution(release.getValue()));
+          measureRound(cluster.startPounds(), release.getKey());
+        }
       }
       SystemBench.deleteRecursively(round);
     }
     rounds.writeToJson(out);
   }
 
-  private void measureRound(DaemonCluster cluster) throws IOException {
+  private void measureRound(DaemonCluster cluster, String prefix) throws IOException {
     long start = System.nanoTime();
     TestClusterMember leader = cluster.start().awaitLeader();
-    rounds.add("startS", secondsSince(start));
+    rounds.add(prefix + "startS", secondsSince(start));
     ReplicationLatencyProbe latency = new ReplicationLatencyProbe(cluster, leader);
     latency.measure("warm", WARM_UP_RATE, WARM_UP_SECONDS);
     ReplicationLatencyProbe.Latencies slow = latency.measure("slow", SLOW_RATE, SLOW_SECONDS);
-    rounds.add("p50MsAt20", slow.untilSeenOnAllMembers().percentileMs(50));
-    rounds.add("toMajorityP50MsAt20", slow.untilSeenOnQuorum().percentileMs(50));
-    rounds.add("generatorDelayP50Ms", slow.untilInLeaderPound().percentileMs(50));
+    rounds.add(prefix + "p50MsAt20", slow.untilSeenOnAllMembers().percentileMs(50));
+    rounds.add(prefix + "toMajorityP50MsAt20", slow.untilSeenOnQuorum().percentileMs(50));
+    rounds.add(prefix + "generatorDelayP50Ms", slow.untilInLeaderPound().percentileMs(50));
     TestClusterMember killed = cluster.followers().get(0);
     killed.kill();
     start = System.nanoTime();
     killed.start();
     cluster.awaitReplicatedStateConvergence();
-    rounds.add("killedMemberAgreesS", secondsSince(start));
+    rounds.add(prefix + "killedMemberAgreesS", secondsSince(start));
   }
 
   static double secondsSince(long sinceNanos) {

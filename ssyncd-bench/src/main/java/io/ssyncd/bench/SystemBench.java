@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -171,6 +172,12 @@ public final class SystemBench {
 
   private ObjectNode addResultSection(String name) {
     return out.putObject(name);
+  }
+
+  /** Returns the earlier release that the property {@code ssyncd.bench.from} names, if any. */
+  static Optional<UnpackedDistribution> configuredBaseline() {
+    return Optional.ofNullable(System.getProperty("ssyncd.bench.from"))
+        .map(home -> UnpackedDistribution.fromDirectory(Path.of(home)));
   }
 
   private static int configuredRoundCount(int defaultValue) {
