@@ -36,8 +36,8 @@ public final class FileSetContentValidator {
   public static final int MAX_PATH_BYTES = 1_024;
 
   private static final long MIB = 1024 * 1024;
-  private static final String USE_A_DATASET =
-      "Exclude files that need no replication, or use a dataset (docs/guides/datasets.md)";
+  private static final String SIZE_ADVICE =
+      "Exclude files that need no replication, or use a shared directory or a dataset";
 
   private static final int MAX_NAME_BYTES = 255;
   private static final int PERMISSIONS = 0777;
@@ -99,7 +99,7 @@ public final class FileSetContentValidator {
         "the file set exceeds its limit of "
             + limit
             + ". "
-            + USE_A_DATASET
+            + SIZE_ADVICE
             + ". Counting stopped at "
             + path);
   }
@@ -171,7 +171,7 @@ public final class FileSetContentValidator {
               + " exceeds the limit of "
               + MAX_FILE_BYTES / MIB
               + " MiB for a file. "
-              + USE_A_DATASET);
+              + SIZE_ADVICE);
     }
   }
 

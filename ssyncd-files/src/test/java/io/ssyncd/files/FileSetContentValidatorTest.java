@@ -132,17 +132,18 @@ class FileSetContentValidatorTest {
             () ->
                 FileSetContentValidator.validateEntries(
                     List.of(files(FileSetContentValidator.MAX_FILES + 1, 1))))
-        .hasMessageContainingAll("10,000 files", "docs/guides/datasets.md", "stopped at 010000");
+        .hasMessageContainingAll(
+            "10,000 files", "a shared directory or a dataset", "stopped at 010000");
     assertThatThrownBy(
             () ->
                 FileSetContentValidator.validateEntries(
                     List.of(files(7, FileSetContentValidator.MAX_FILE_BYTES))))
-        .hasMessageContainingAll("100 MiB", "docs/guides/datasets.md", "stopped at 000006");
+        .hasMessageContainingAll("100 MiB", "a shared directory or a dataset", "stopped at 000006");
     assertThatThrownBy(
             () ->
                 FileSetContentValidator.checkSize(
                     "video", FileSetContentValidator.MAX_FILE_BYTES + 1))
-        .hasMessageContainingAll("video", "16 MiB", "docs/guides/datasets.md");
+        .hasMessageContainingAll("video", "16 MiB", "a shared directory or a dataset");
   }
 
   private static TreeEntry[] files(int count, long size) {
