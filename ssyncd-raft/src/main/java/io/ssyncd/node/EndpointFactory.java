@@ -54,6 +54,13 @@ public interface EndpointFactory {
   Endpoint open(Feed feed);
 
   /**
+   * Does the slow, one-time work that {@link #open} needs, such as loading a native library. A slow
+   * {@code open} would stall the member's main loop and could cost it the leadership. Called on the
+   * thread that starts or reconfigures the member, also if the kind is not replicated at present.
+   */
+  default void prepareToOpen() {}
+
+  /**
    * Returns warnings ("objections") about the settings for this kind of record. They are reported
    * when the configuration file is read. The method may access files.
    */

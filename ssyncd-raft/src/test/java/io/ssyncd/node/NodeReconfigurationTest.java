@@ -7,7 +7,10 @@ import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 
 /** Tests configuration changes that are applied to a running member. */
@@ -40,6 +43,38 @@ class NodeReconfigurationTest extends PromotionFixture {
                 cluster.node("a").status().feeds().stream()
                     .noneMatch(status -> status.feed().equals(F1)));
     assertThat(cluster.hosts.get("a").count(F2)).as("the other one is left alone").isEqualTo(1);
+  }
+
+  @Test
+  void reloadPreparesFactoriesOnTheCallingThreadBeforeOpeningEndpoints() throws Exception {
+    startWithSessionsOnLeaderA(1);
+    SyncNode node = cluster.node("a");
+    EndpointFactory real =
+        node.kinds().stream().filter(kind -> kind.kind() == F1.kind()).findFirst().orElseThrow();
+    List<String> calls = new CopyOnWriteArrayList<>();
+    EndpointFactory recording =
+        new EndpointFactory() {
+          @Override
+          public Kind kind() {
+            return real.kind();
+          }
+
+          @Override
+          public void prepareToOpen() {
+            calls.add("prepare on " + Thread.currentThread().getName());
+          }
+
+          @Override
+          public Endpoint open(Feed feed) {
+            calls.add("open");
+            return real.open(feed);
+          }
+        };
+
+    node.exchange(cluster.config("a"), List.of(recording), F1::equals);
+
+    await().atMost(AWAIT_TIMEOUT).until(() -> calls.contains("open"));
+    assertThat(calls).containsExactly("prepare on " + Thread.currentThread().getName(), "open");
   }
 
   @Test

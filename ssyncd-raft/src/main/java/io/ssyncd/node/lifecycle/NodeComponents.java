@@ -176,6 +176,7 @@ public final class NodeComponents {
       VipWatch.HostNetworkState host,
       DataDirectory directory,
       NodeExtensions observers) {
+    endpoints.forEach(EndpointFactory::prepareToOpen);
     this.config = config;
     this.configuredMembership = config.log();
     this.tuning = tuning;
@@ -440,6 +441,7 @@ public final class NodeComponents {
    */
   public void reconfigure(
       NodeConfig next, List<EndpointFactory> endpointFactories, Predicate<Feed> shouldReopen) {
+    endpointFactories.forEach(EndpointFactory::prepareToOpen);
     configuredMembership = next.log();
     limits.reconfigure(next.limits());
     readiness.reconfigure(next);

@@ -55,6 +55,14 @@ public final class NftEndpoints implements EndpointFactory {
     return new NftEndpoint(config);
   }
 
+  /** Loads the native library for netlink, which takes seconds on an overloaded host. */
+  @Override
+  public void prepareToOpen() {
+    if (!config.maps().toString().isEmpty()) {
+      Optional<String> unused = HostMaps.withoutNetlink();
+    }
+  }
+
   /** Returns the settings that select the maps and control their polling. */
   public NftConfig config() {
     return config;
