@@ -1,6 +1,8 @@
 ---
 # The Debian package, on the control machine.
 ssyncd_package: ""
+# Permits an older package. First read "Downgrade" in docs/operations/upgrade.md.
+ssyncd_allow_downgrade: false
 
 # The inventory group with all members of the cluster.
 ssyncd_group: ssyncd
@@ -19,8 +21,8 @@ ssyncd_address: "{{ (ansible_facts[ssyncd_interface | replace('-', '_')].ipv4 | 
 ssyncd_port: 7777
 ssyncd_witness: false
 
-# One of active-standby, active-active and none. The default is none without a VIP, or with another kind of farm.
-ssyncd_haproxy: "{{ 'none' if not ssyncd_vip or ssyncd_pound_farms or ssyncd_nft_maps else 'active-standby' }}"
+# One of active-standby, active-active, none and auto. auto means active-standby if there is a VIP and no other kind of farm.
+ssyncd_haproxy: auto
 
 # Pound's farms, such as {shop: /etc/pound/shop.cfg}, and a local URL with which keepalived detects a hung Pound.
 ssyncd_pound_farms: {}
@@ -32,13 +34,13 @@ ssyncd_nft_maps: []
 # These three take the keys of ssyncd.conf: files.sets, directories.sets and promotion.probes.
 ssyncd_file_sets: {}
 ssyncd_directories: {}
-ssyncd_probes: "{{ {'site': {'type': 'http', 'port': 80, 'path': '/'}} if ssyncd_vip or ssyncd_haproxy != 'none' else {} }}"
+ssyncd_probes: "{{ {'site': {'type': 'http', 'port': 80, 'path': '/'}} if ssyncd_vip or ssyncd_haproxy not in ['auto', 'none'] else {} }}"
 
 # Any other keys of ssyncd.conf, as nested mappings, such as {haproxy: {summed-tables: [rates]}}. They take precedence.
 ssyncd_settings: {}
 
 # What to do with a keepalived.conf that this role did not write: stop, replace or keep.
-# With keep, the role never touches keepalived, and leadership follows the VIP.
+# With keep, the role never touches keepalived and sets no track file, so leadership follows the VIP.
 ssyncd_foreign_keepalived: stop
 
 # The directory with ca.crt and ca.key, on the control machine. The role creates them for a new cluster.

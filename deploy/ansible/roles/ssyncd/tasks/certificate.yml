@@ -13,7 +13,7 @@
 
 - name: Issue the certificate
   ansible.builtin.command:
-    argv: "{{ ssyncd_authority + ['issue', ssyncd_ca_dir, ssyncd_conf.cluster.name, ssyncd_self.name, ssyncd_certificate_days | string] }}"
+    argv: "{{ ssyncd_authority + ['issue', ssyncd_ca_path, ssyncd_conf.cluster.name, ssyncd_self.name, ssyncd_certificate_days | string] }}"
     stdin: "{{ ssyncd_request.stdout }}"
   delegate_to: localhost
   become: false

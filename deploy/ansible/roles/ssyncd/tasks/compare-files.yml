@@ -9,5 +9,5 @@
   loop_control:
     label: "{{ item.dest }}"
   check_mode: true
-  diff: "{{ ansible_check_mode and ansible_diff_mode }}"
+  diff: "{{ ansible_check_mode and ansible_diff_mode and not item.hide_diff | default(false) }}"
   register: ssyncd_comparison

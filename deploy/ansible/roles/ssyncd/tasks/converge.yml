@@ -1,8 +1,8 @@
 ---
 - name: Create the CA
   ansible.builtin.command:
-    argv: "{{ ssyncd_authority + ['create', ssyncd_ca_dir, ssyncd_conf.cluster.name] }}"
-    creates: "{{ ssyncd_ca_dir }}/ca.crt"
+    argv: "{{ ssyncd_authority + ['create', ssyncd_ca_path, ssyncd_conf.cluster.name] }}"
+    creates: "{{ ssyncd_ca_path }}/ca.crt"
   delegate_to: localhost
   become: false
   run_once: true # noqa: run-once
@@ -11,7 +11,17 @@
 - name: Note whether there is a cluster to protect
   ansible.builtin.set_fact:
     ssyncd_starts: "{{ not ssyncd_status and (ssyncd_is_member or not ssyncd_cluster) }}"
+    ssyncd_had_no_cluster: "{{ not ssyncd_cluster }}"
     ssyncd_has_no_quorum: "{{ ssyncd_status | length > 0 and not ssyncd_status.quorum }}"
+
+- name: Note whether stopped members return to a running cluster
+  ansible.builtin.set_fact:
+    ssyncd_restores_members: "{{ ssyncd_cluster | length > 0 and ssyncd_hosts | map('extract', hostvars, 'ssyncd_starts') is any }}"
+
+- name: Note the faults that precede all changes
+  ansible.builtin.import_tasks: note-faults.yml
+  vars:
+    ignored: []
 
 - name: Renew a certificate that may be the reason for a missing quorum
   ansible.builtin.include_tasks: certificate.yml
@@ -24,6 +34,12 @@
 - name: Wait for the members that had no quorum
   ansible.builtin.include_tasks: await-quorum.yml
   when: ssyncd_hosts | map('extract', hostvars, 'ssyncd_starts') is any or not ssyncd_cluster
+
+- name: Note the faults of a cluster that has only now gained a quorum
+  ansible.builtin.import_tasks: note-faults.yml
+  vars:
+    ignored: []
+  when: ssyncd_had_no_cluster
 
 - name: Trust the CA
   ansible.builtin.import_tasks: trust.yml
@@ -48,7 +64,7 @@
   when: >-
     plans | selectattr('package') + plans | selectattr('join') + plans | selectattr('files')
     or ssyncd_remove | intersect(ssyncd_cluster_names)
-    or ssyncd_hosts | map('extract', hostvars, ['ssyncd_found', 'unfinished_rollout']) is any
+    or ssyncd_restores_members or ssyncd_all_found | selectattr('unfinished_rollout')
   vars:
     plans: "{{ ssyncd_hosts | map('extract', hostvars, 'ssyncd_plan') }}"
 
@@ -73,5 +89,7 @@
 
 - name: Show the final status
   ansible.builtin.debug:
-    msg: "{{ ssyncd_summary.stdout_lines }}"
+    msg: >-
+      {{ ssyncd_summary.stdout_lines
+         + (['Stop and disable ssyncd and keepalived on the removed hosts: ' ~ ssyncd_removed | join(', ')] if ssyncd_removed is defined else []) }}
   run_once: true # noqa: run-once

@@ -5,7 +5,7 @@
   when: ssyncd_is_member or inventory_hostname == changing | default('')
   vars:
     report: "{{ ssyncd_poll.stdout | from_json }}"
-    ignored: "{{ expected + ssyncd_first_use_faults + ssyncd_accepted_faults + (ssyncd_take_over_faults if ssyncd_takes_over else []) }}"
+    ignored: "{{ expected + ssyncd_tolerated_faults }}"
     # A renewed certificate must end its own warning.
     known: "{{ ssyncd_known_faults | difference([ssyncd_self.name ~ ': certificate-expires'] if ssyncd_renewed is defined else []) }}"
     problems: >-

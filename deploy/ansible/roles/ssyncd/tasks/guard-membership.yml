@@ -19,6 +19,15 @@
     current: "{{ ssyncd_cluster.members | selectattr('name', '==', ssyncd_self.name) | first }}"
   when: ssyncd_is_member
 
+- name: Check that a new member is empty
+  ansible.builtin.assert:
+    that: not ssyncd_found.has_data
+    fail_msg: >-
+      This host is not a member, but has a Raft log. Stop its daemon, and move {{ ssyncd_conf['data-dir'] | default('/var/lib/ssyncd') }}
+      aside so that it can join.
+    quiet: true
+  when: ssyncd_cluster and not ssyncd_is_member and ssyncd_self.name not in ssyncd_remove
+
 - name: Check that no member is removed by accident
   ansible.builtin.assert:
     that: unlisted | length == 0 and ssyncd_self.name not in ssyncd_remove

@@ -6,13 +6,28 @@
     fail_msg: Several hosts have the member name {{ ssyncd_self.name }}. Set ssyncd_name for each.
     quiet: true
 
+- name: Check that the package's unit applies
+  ansible.builtin.assert:
+    that: not ssyncd_found.own_unit
+    fail_msg: /etc/systemd/system/ssyncd.service overrides the package's unit. First follow "From /opt/ssyncd" in docs/guides/install.md.
+    quiet: true
+
+# Otherwise all members could count as stopped, and would restart at once.
+- name: Check that a running daemon responds
+  ansible.builtin.assert:
+    that: ssyncd_status | length > 0 or not ssyncd_found.active
+    fail_msg: >-
+      The daemon runs, but does not respond on {{ ssyncd_ctl_environment.SSYNCD_SOCKET }}. Copy control.socket of its ssyncd.conf
+      to ssyncd_settings, or stop the daemon if it hangs.
+    quiet: true
+
 - name: Check that the control machine has the CA that the host trusts
   ansible.builtin.assert:
     that:
       - trusted | difference(available) | length == 0
-      - trusted | length == 0 or (ssyncd_ca_dir ~ '/ca.key') is file
+      - trusted | length == 0 or (ssyncd_ca_path ~ '/ca.key') is file
     fail_msg: >-
-      This host trusts a CA that {{ ssyncd_ca_dir }} on the control machine lacks. A new CA would cut the members off from
+      This host trusts a CA that {{ ssyncd_ca_path }} on the control machine lacks. A new CA would cut the members off from
       each other. Copy the cluster's ca.crt and ca.key to that directory, or set ssyncd_ca_dir.
     quiet: true
   vars:
@@ -37,6 +52,40 @@
       but drops any other VRRP instances, or to keep, which lets leadership follow the VIP.
     quiet: true
   when: ssyncd_runs_keepalived
+
+- name: Check that keepalived keeps its track file
+  ansible.builtin.assert:
+    that: "'track-file' in ssyncd_conf.promotion"
+    fail_msg: >-
+      keepalived.conf reads ssyncd's track file, which the new settings omit, so no balancer would take the VIP. Copy track-file,
+      gate and notify-fifo from the section promotion of ssyncd.conf to ssyncd_settings, or first remove the file from keepalived.conf.
+    quiet: true
+  when: ssyncd_found.reads_track_file and not ssyncd_self.witness
+
+- name: Check that keepalived can start before ssyncd
+  ansible.builtin.assert:
+    that: not ssyncd_found.keepalived_starts_later
+    fail_msg: Remove After=ssyncd.service from keepalived's unit, because it forms a cycle with the order that this role sets.
+    quiet: true
+  when: ssyncd_runs_keepalived
+
+- name: Check that HAProxy's replication does not end by accident
+  ansible.builtin.assert:
+    that: ssyncd_status.sources | default([]) | selectattr('kind', '==', 'haproxy') | length == 0
+    fail_msg: This member replicates HAProxy's tables. Set ssyncd_haproxy to its mode to continue that, or to none to end it.
+    quiet: true
+  when: ssyncd_haproxy == 'auto' and 'haproxy' not in ssyncd_conf
+
+- name: Check that empty hosts cannot form a second cluster
+  ansible.builtin.assert:
+    that: with_data | length == 0 or with_data | length * 2 >= ssyncd_hosts | length
+    fail_msg: >-
+      There is no quorum, and most hosts have no Raft log, so they could form a new, empty cluster. Follow "After a disaster" in
+      docs/operations/backup.md. If the cluster never ran, stop the daemons and delete their data directories.
+    quiet: true
+  vars:
+    with_data: "{{ ssyncd_all_found | selectattr('has_data') }}"
+  when: not ssyncd_cluster
 
 - name: Check the inventory against the running cluster
   ansible.builtin.import_tasks: guard-membership.yml

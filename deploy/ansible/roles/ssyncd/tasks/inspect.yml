@@ -3,12 +3,14 @@
 - name: Check the inventory
   ansible.builtin.assert:
     that:
-      - ssyncd_package is file
-      - ssyncd_haproxy in ['active-standby', 'active-active', 'none']
+      - ssyncd_package_path is file
+      - ssyncd_haproxy in ['auto', 'active-standby', 'active-active', 'none']
       - ssyncd_foreign_keepalived in ['stop', 'replace', 'keep']
       - ssyncd_certificate_days | int > ssyncd_renew_before_days | int
       - ssyncd_name is match('[A-Za-z0-9._-]{1,63}$') and ssyncd_cluster_name is match('[A-Za-z0-9._-]{1,63}$')
       - ssyncd_remove is not string
+      # YAML reads an unquoted 0660 as 432, which the daemon would take for a mode that admits all users.
+      - ssyncd_settings.control.mode | default('') is string
     fail_msg: The inventory fails this assertion. The role's defaults/main.yml describes the variables.
     quiet: true
 
@@ -37,7 +39,6 @@
       name: "{{ ssyncd_name }}"
       address: "{{ '[' ~ ssyncd_address ~ ']' if ':' in ssyncd_address else ssyncd_address }}:{{ ssyncd_port }}"
       witness: "{{ ssyncd_witness | bool }}"
-      holds_vip: "{{ (ansible_facts.all_ipv4_addresses + ansible_facts.all_ipv6_addresses) | intersect(ssyncd_vip_addresses) | length > 0 }}"
 
 - name: Derive the daemon's settings
   ansible.builtin.set_fact:
@@ -45,7 +46,7 @@
 
 - name: Read the package's version
   ansible.builtin.command:
-    argv: [dpkg-deb, --field, "{{ ssyncd_package }}", Version]
+    argv: [dpkg-deb, --field, "{{ ssyncd_package_path }}", Version]
   delegate_to: localhost
   become: false
   run_once: true # noqa: run-once
@@ -54,10 +55,11 @@
   check_mode: false
 
 - name: Read the host's state
-  ansible.builtin.script:
-    cmd: >-
-      inspect {{ [ssyncd_tls.ca, ssyncd_tls.certificate, ssyncd_tls.key, ssyncd_renew_before_days | string, ssyncd_rollout_dir,
-      ssyncd_conf['data-dir'] | default('/var/lib/ssyncd')] | map('quote') | join(' ') }} {{ ssyncd_packages | join(' ') }}
+  ansible.builtin.command:
+    argv: >-
+      {{ ['sh', '-s', ssyncd_tls.ca, ssyncd_tls.certificate, ssyncd_tls.key, ssyncd_renew_before_days | string, ssyncd_rollout_dir,
+          ssyncd_take_over_marker, ssyncd_conf['data-dir'] | default('/var/lib/ssyncd'), ssyncd_vrrp_pattern] + ssyncd_packages }}
+    stdin: "{{ lookup('file', 'inspect') }}"
   register: ssyncd_inspection
   changed_when: false
   check_mode: false
@@ -66,16 +68,26 @@
   ansible.builtin.set_fact:
     ssyncd_found: "{{ ssyncd_inspection.stdout | from_yaml }}"
 
+- name: Find the VIP holder
+  ansible.builtin.import_tasks: find-vip.yml
+
 - name: Derive what this host needs
   ansible.builtin.set_fact:
     ssyncd_in_container: "{{ ssyncd_found.container }}"
     ssyncd_needs_package: "{{ ssyncd_found.version != ssyncd_wanted_version.stdout or ssyncd_found.missing_packages | length > 0 }}"
     ssyncd_needs_certificate: "{{ ssyncd_uses_tls and not ssyncd_found.certificate_lasts }}"
-    ssyncd_serves_untracked: "{{ ssyncd_self.holds_vip and ssyncd_found.keepalived == 'foreign' }}"
 
-- name: Detect a live site whose keepalived does not follow ssyncd yet
+- name: Detect a VIP that a rolling reload of keepalived could move
   ansible.builtin.set_fact:
-    ssyncd_takes_over: "{{ ssyncd_writes_keepalived and ssyncd_hosts | map('extract', hostvars, 'ssyncd_serves_untracked') is any }}"
+    ssyncd_needs_take_over: >-
+      {{ ssyncd_runs_keepalived and (ssyncd_found.unfinished_take_over or ssyncd_holds_vip and
+         (ssyncd_found.keepalived == 'foreign' and not ssyncd_found.reads_track_file
+          or ssyncd_found.vrrp.split()
+             != lookup('template', ssyncd_keepalived_template) | regex_findall(ssyncd_vrrp_pattern, multiline=true) | map('split') | flatten)) }}
+
+- name: Decide whether keepalived changes last, on the VIP holder first
+  ansible.builtin.set_fact:
+    ssyncd_takes_over: "{{ ssyncd_hosts | map('extract', hostvars, 'ssyncd_needs_take_over') is any }}"
 
 - name: Read the cluster's status
   ansible.builtin.import_tasks: status.yml

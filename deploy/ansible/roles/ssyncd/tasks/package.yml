@@ -2,7 +2,7 @@
 # The package stops a running daemon, and starts the new one. A leader hands over first.
 - name: Copy the package
   ansible.builtin.copy:
-    src: "{{ ssyncd_package }}"
+    src: "{{ ssyncd_package_path }}"
     dest: /var/cache/ssyncd.deb
     mode: "0644"
   diff: false
@@ -17,6 +17,7 @@
 - name: Install the package
   ansible.builtin.apt:
     deb: /var/cache/ssyncd.deb
+    allow_downgrade: "{{ ssyncd_allow_downgrade }}"
 
 - name: Delete the copy
   ansible.builtin.file:

@@ -1,17 +1,18 @@
 ---
-- name: Remove the member {{ leaving }}
+# Removes the members in the list `leaving`.
+- name: Remove a member
   ansible.builtin.command:
-    argv: [ssyncdctl, member, remove, "{{ leaving }}"]
+    argv: [ssyncdctl, member, remove, "{{ item }}"]
+  loop: "{{ leaving }}"
   environment: "{{ ssyncd_ctl_environment }}"
   changed_when: true
   when: inventory_hostname == ssyncd_contact_host
 
-- name: Explain what remains to be done on {{ leaving }}
-  ansible.builtin.debug:
-    msg: "{{ leaving }} is no longer a member. Stop and disable ssyncd and keepalived there."
-  run_once: true # noqa: run-once
+- name: Remember the removed members
+  ansible.builtin.set_fact:
+    ssyncd_removed: "{{ ssyncd_removed | default([]) + leaving }}"
 
-- name: Check the cluster without {{ leaving }}
+- name: Check the remaining members
   ansible.builtin.include_tasks: gate.yml
   vars:
-    expected: "{{ ssyncd_rollout_differences + (['member-unreachable'] if ssyncd_cluster_names | intersect(ssyncd_remove) | length > 1 else []) }}"
+    expected: "{{ ssyncd_rollout_differences }}"

@@ -10,7 +10,7 @@
   vars:
     leaving: "{{ ssyncd_remove | intersect(ssyncd_cluster_names) }}"
     changes:
-      - text: Create a CA in {{ ssyncd_ca_dir }}.
+      - text: Create a CA in {{ ssyncd_ca_path }}.
         due: "{{ ssyncd_uses_tls and not ssyncd_ca_text and inventory_hostname == ssyncd_hosts[0] }}"
       - text: Install {{ (['ssyncd ' ~ ssyncd_wanted_version.stdout] + ssyncd_found.missing_packages) | join(', ') }}.
         due: "{{ ssyncd_needs_package }}"

@@ -1,17 +1,11 @@
 ---
 # `plans` holds each host's ssyncd_plan. Packages come first, because an older daemon rejects the keys of a newer one.
-- name: Note this member's faults
-  ansible.builtin.set_fact:
-    ssyncd_own_faults: "{{ lookup('template', 'faults.j2', template_vars={'report': ssyncd_status, 'ignored': []}).splitlines() | select }}"
-
 # A run that continues a stopped rollout must not accept the fault that stopped it.
 - name: Note the faults that preceded the rollout
   ansible.builtin.set_fact:
-    ssyncd_known_faults: >-
-      {{ (interrupted[0].known_faults | b64decode).splitlines() if interrupted
-         else ssyncd_hosts | map('extract', hostvars, 'ssyncd_own_faults') | flatten | unique }}
+    ssyncd_known_faults: "{{ (interrupted[0].known_faults | b64decode).splitlines() if interrupted else ssyncd_present_faults }}"
   vars:
-    interrupted: "{{ ssyncd_hosts | map('extract', hostvars, 'ssyncd_found') | selectattr('unfinished_rollout') }}"
+    interrupted: "{{ ssyncd_all_found | selectattr('unfinished_rollout') }}"
 
 - name: Create the record of the rollout
   ansible.builtin.file:
@@ -28,9 +22,16 @@
 
 - name: Remove the unreachable members, which would block the other steps
   ansible.builtin.include_tasks: remove.yml
-  loop: "{{ ssyncd_cluster.members | rejectattr('reachable') | map(attribute='name') | intersect(ssyncd_remove) }}"
-  loop_control:
-    loop_var: leaving
+  vars:
+    leaving: "{{ ssyncd_cluster.members | rejectattr('reachable') | map(attribute='name') | intersect(ssyncd_remove) }}"
+  when: leaving | length > 0
+
+# After a stopped rollout, this check would prevent the repair.
+- name: Check the members that were started
+  ansible.builtin.include_tasks: gate.yml
+  vars:
+    expected: "{{ ssyncd_rollout_differences }}"
+  when: ssyncd_restores_members and not plans | selectattr('interrupted')
 
 - name: Upgrade the packages
   ansible.builtin.include_tasks: take-turns.yml
@@ -46,7 +47,7 @@
 
 - name: Remove the other members
   ansible.builtin.include_tasks: remove.yml
-  loop: "{{ ssyncd_cluster_names | intersect(ssyncd_remove) }}"
+  loop: "{{ ssyncd_cluster_names | intersect(ssyncd_remove) | batch(1) }}"
   loop_control:
     loop_var: leaving
 

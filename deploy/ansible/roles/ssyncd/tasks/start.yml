@@ -1,5 +1,5 @@
 ---
-# Sets up a host whose daemon is not running. Such hosts cannot lose anything, so they need not take turns.
+# Sets up a host whose daemon is not running. Such hosts do not count towards the quorum, so they need not take turns.
 - name: Install the package
   ansible.builtin.include_tasks: package.yml
   when: ssyncd_needs_package
@@ -14,7 +14,9 @@
 - name: Write the configuration
   ansible.builtin.import_tasks: write-files.yml
   vars:
-    files: "{{ ssyncd_member_files }}"
+    # A stopped member keeps its files until the running members are upgraded too.
+    upgrade_pending: "{{ ssyncd_hosts | map('extract', hostvars) | selectattr('ssyncd_status') | selectattr('ssyncd_needs_package') | length > 0 }}"
+    files: "{{ [] if ssyncd_found.has_data and ssyncd_found.version and upgrade_pending else ssyncd_member_files }}"
 
 - name: Add the member to the cluster
   ansible.builtin.command:

@@ -1,5 +1,8 @@
 ---
-# Follows "Install on a live farm" in docs/guides/install.md. Until now, keepalived has run with the site's own file.
+# Follows "Install on a live farm" in docs/guides/install.md. Until now, keepalived has run with its old file.
+- name: Find the VIP holder, which the rollout may have changed
+  ansible.builtin.import_tasks: find-vip.yml
+
 - name: Wait until the VIP holder has replicated its sessions
   ansible.builtin.command: ssyncdctl status -o json
   environment: "{{ ssyncd_ctl_environment }}"
@@ -14,7 +17,7 @@
     report: "{{ ssyncd_poll.stdout | from_json }}"
     replicated: >-
       {{ report.inSync | default(false)
-         and (ssyncd_active_active or not ssyncd_self.holds_vip or report.state == 'INGESTING')
+         and (ssyncd_active_active or not ssyncd_holds_vip or report.state == 'INGESTING')
          and (ssyncd_self.witness or report.sources | selectattr('started') | map(attribute='connected') is all) }}
 
 - name: Stop before the VIP could move
@@ -26,6 +29,21 @@
   vars: *progress
   when: not replicated
 
+- name: Remember the status
+  ansible.builtin.set_fact:
+    ssyncd_status: "{{ ssyncd_poll.stdout | from_json }}"
+
+- name: Note the faults that the new keepalived.conf need not end
+  ansible.builtin.import_tasks: note-faults.yml
+  vars:
+    ignored: "{{ ssyncd_take_over_faults }}"
+
+- name: Record the unfinished take-over
+  ansible.builtin.file:
+    path: "{{ ssyncd_take_over_marker }}"
+    state: touch
+    mode: "0600"
+
 - name: Write keepalived's configuration
   ansible.builtin.import_tasks: write-files.yml
   vars:
@@ -36,18 +54,33 @@
   ansible.builtin.systemd:
     name: keepalived
     state: stopped
-  when: ssyncd_runs_keepalived and not ssyncd_self.holds_vip
+  when: ssyncd_runs_keepalived and not ssyncd_holds_vip
 
 - name: Reload keepalived on the VIP holder
   ansible.builtin.systemd:
     name: keepalived
     state: reloaded
     daemon_reload: true
-  when: ssyncd_runs_keepalived and ssyncd_self.holds_vip
+  when: ssyncd_runs_keepalived and ssyncd_holds_vip
 
 - name: Start keepalived on the standbys
   ansible.builtin.systemd:
     name: keepalived
     state: started
     daemon_reload: true
-  when: ssyncd_runs_keepalived and not ssyncd_self.holds_vip
+  when: ssyncd_runs_keepalived and not ssyncd_holds_vip
+
+- name: Record the finished take-over
+  ansible.builtin.file:
+    path: "{{ ssyncd_take_over_marker }}"
+    state: absent
+
+- name: Stop tolerating the old keepalived.conf
+  ansible.builtin.set_fact:
+    ssyncd_takes_over: false
+    ssyncd_known_faults: "{{ ssyncd_present_faults }}"
+
+- name: Check the cluster with the new keepalived.conf
+  ansible.builtin.include_tasks: gate.yml
+  vars:
+    expected: []

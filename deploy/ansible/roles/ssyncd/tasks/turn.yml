@@ -2,7 +2,9 @@
 - name: Check that the cluster keeps its quorum without {{ changing }}
   ansible.builtin.assert:
     that: missing | length == 0
-    fail_msg: The rollout stops, because these members are unreachable, {{ missing | join(', ') }}. Repair them, or list them in ssyncd_remove.
+    fail_msg: >-
+      The rollout stops, because these members are unreachable: {{ missing | join(', ') }}. Repair them, or move them from the
+      inventory to ssyncd_remove.
     quiet: true
   vars:
     missing: "{{ ssyncd_cluster.members | rejectattr('reachable') | map(attribute='name') | difference([ssyncd_self.name]) }}"

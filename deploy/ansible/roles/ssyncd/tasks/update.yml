@@ -23,9 +23,14 @@
   changed_when: true
   when: "'reload' in ssyncd_effects and 'restart' not in ssyncd_effects"
 
-- name: Restart the daemon
-  ansible.builtin.systemd:
-    name: ssyncd
-    state: restarted
-    daemon_reload: true
+- name: Apply the changes that need a restart
   when: "'restart' in ssyncd_effects or (ssyncd_reload is changed and (ssyncd_reload.stdout | from_json).restart)"
+  block:
+    - name: Protect the leader
+      ansible.builtin.import_tasks: guard-successor.yml
+
+    - name: Restart the daemon
+      ansible.builtin.systemd:
+        name: ssyncd
+        state: restarted
+        daemon_reload: true

@@ -1,4 +1,7 @@
 ---
+- name: Protect the leader
+  ansible.builtin.import_tasks: guard-successor.yml
+
 - name: Install the package
   ansible.builtin.import_tasks: package.yml
 

@@ -17,6 +17,7 @@
   loop: "{{ files }}"
   loop_control:
     label: "{{ item.dest }}"
+  diff: "{{ ansible_diff_mode and not item.hide_diff | default(false) }}"
   register: ssyncd_written
 
 - name: Note what must follow

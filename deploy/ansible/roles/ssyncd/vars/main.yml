@@ -4,13 +4,21 @@ ssyncd_header: "# Ansible's ssyncd role writes this file, and overwrites any edi
 ssyncd_deploy_dir: "{{ role_path }}/../../.."
 # Holds the record of an unfinished rollout, so that the next run continues it.
 ssyncd_rollout_dir: /var/lib/ssyncd-ansible
+ssyncd_take_over_marker: /var/lib/ssyncd-ansible.take-over
+# Tasks on the control machine run in the playbook's directory, but a relative path refers to the user's.
+ssyncd_package_path: "{{ ssyncd_package | expanduser | realpath }}"
+ssyncd_ca_path: "{{ ssyncd_ca_dir | expanduser | realpath }}"
 
 ssyncd_hosts: "{{ groups[ssyncd_group] | sort }}"
 ssyncd_members: "{{ ssyncd_hosts | map('extract', hostvars, 'ssyncd_self') }}"
 ssyncd_balancers: "{{ ssyncd_members | rejectattr('witness') | map(attribute='name') }}"
+ssyncd_all_found: "{{ ssyncd_hosts | map('extract', hostvars, 'ssyncd_found') }}"
 ssyncd_vips: "{{ [ssyncd_vip] | flatten | select }}"
 ssyncd_vip_addresses: "{{ ssyncd_vips | map('regex_replace', '/.*', '') }}"
-ssyncd_active_active: "{{ ssyncd_haproxy == 'active-active' }}"
+ssyncd_haproxy_mode: >-
+  {{ ssyncd_haproxy if ssyncd_haproxy != 'auto'
+     else 'none' if not ssyncd_vips or ssyncd_pound_farms or ssyncd_nft_maps else 'active-standby' }}
+ssyncd_active_active: "{{ ssyncd_haproxy_mode == 'active-active' }}"
 ssyncd_writes_keepalived: "{{ ssyncd_vips | length > 0 and ssyncd_foreign_keepalived != 'keep' }}"
 ssyncd_runs_keepalived: "{{ ssyncd_writes_keepalived and not ssyncd_witness | bool }}"
 ssyncd_tls: "{{ ssyncd_conf.cluster.tls }}"
@@ -43,6 +51,11 @@ ssyncd_rollout_differences:
 ssyncd_take_over_faults: [notify-fifo, vip-refused, vip-elsewhere]
 # The operator must publish the first version of a new file set or dataset.
 ssyncd_first_use_faults: [files-not-started, data-not-started]
+ssyncd_tolerated_faults: "{{ ssyncd_first_use_faults + ssyncd_accepted_faults + (ssyncd_take_over_faults if ssyncd_takes_over else []) }}"
+
+ssyncd_keepalived_template: keepalived-{{ 'active' if ssyncd_active_active else 'standby' }}.conf.j2
+# Matches the settings on which all keepaliveds must agree: the VRRP version, router IDs, intervals and addresses.
+ssyncd_vrrp_pattern: vrrp_version +[0-9]+|virtual_router_id +[0-9]+|advert_int +[0-9.]+|^ *[0-9a-fA-F]*[.:][0-9a-fA-F.:]+
 
 ssyncd_validate_drop_in: >-
   sh -c 'd=$(mktemp -d) && trap "rm -r $d" EXIT &&
@@ -69,7 +82,9 @@ ssyncd_keepalived_files:
     validate: sh -n %s
     effect: keepalived
   - dest: /etc/keepalived/keepalived.conf
-    template: "keepalived-{{ 'active' if ssyncd_active_active else 'standby' }}.conf.j2"
+    template: "{{ ssyncd_keepalived_template }}"
+    # The site's own file may contain a VRRP password.
+    hide_diff: "{{ ssyncd_found.keepalived == 'foreign' }}"
     # The configuration test of keepalived 2.2.7 ends with SIGTERM if a script's user is not root.
     validate: >-
       sh -c 'f=$(mktemp) && trap "rm $f" EXIT && sed "s/user nobody/user root/" "$0" >"$f" &&
@@ -82,5 +97,5 @@ ssyncd_member_files: "{{ ssyncd_daemon_files if ssyncd_takes_over else ssyncd_al
 ssyncd_ctl_environment:
   SSYNCD_SOCKET: "{{ ssyncd_conf.control.socket | default('/run/ssyncd/ssyncd.sock') }}"
 ssyncd_authority: [bash, "{{ role_path }}/files/authority"]
-ssyncd_ca_text: "{{ lookup('file', ssyncd_ca_dir ~ '/ca.crt') if (ssyncd_ca_dir ~ '/ca.crt') is file else '' }}"
+ssyncd_ca_text: "{{ lookup('file', ssyncd_ca_path ~ '/ca.crt') if (ssyncd_ca_path ~ '/ca.crt') is file else '' }}"
 ssyncd_pem_pattern: -----BEGINCERTIFICATE-----([^-]*)-----
