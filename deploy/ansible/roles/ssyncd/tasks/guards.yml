@@ -74,7 +74,7 @@
     that: ssyncd_status.sources | default([]) | selectattr('kind', '==', 'haproxy') | length == 0
     fail_msg: This member replicates HAProxy's tables. Set ssyncd_haproxy to its mode to continue that, or to none to end it.
     quiet: true
-  when: ssyncd_haproxy == 'auto' and 'haproxy' not in ssyncd_conf
+  when: ssyncd_haproxy == 'auto' and not ssyncd_conf.haproxy.enabled | default(false)
 
 - name: Check that empty hosts cannot form a second cluster
   ansible.builtin.assert:
