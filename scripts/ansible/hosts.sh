@@ -13,7 +13,7 @@ make_debian() {
   local new=$target/debian.new
   [ ! -d "$target/debian" ] || return 0
   rm -rf "$new"
-  mmdebstrap --variant=minbase --include=systemd-sysv,dbus,iproute2,procps,openssh-server,python3,haproxy \
+  mmdebstrap --variant=minbase --include=systemd-sysv,dbus,iproute2,procps,openssh-server,python3,haproxy,nftables \
     --customize-hook="chroot \"\$1\" sh -ec 'mkdir -p /srv/debs/partial && apt-get -y -d -o Dir::Cache::Archives=/srv/debs \
       install default-jre-headless keepalived curl openssl conntrack python3-apt'" \
     --customize-hook="cd \"\$1/srv/debs\" && apt-ftparchive packages . >Packages" bookworm "$new" || return
@@ -123,6 +123,10 @@ visit() {
 
 start_traffic() {
   : >"$work/responses"
+  resume_traffic
+}
+
+resume_traffic() {
   touch "$work/traffic"
   while [ -e "$work/traffic" ]; do
     visit
