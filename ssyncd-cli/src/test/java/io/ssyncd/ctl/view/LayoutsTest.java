@@ -229,6 +229,14 @@ class LayoutsTest {
   }
 
   @Test
+  void healthyHeadlineMentionsNoSessionsIfOnlyFilesAreReplicated() {
+    ObjectNode status = readyStatus();
+    status.putArray("sources");
+    status.putArray("directories").addObject().put("name", "uploads");
+    assertThat(headline(status, ExitCode.OK)).startsWith("HEALTHY: Replication works.");
+  }
+
+  @Test
   void healthyHeadlineSaysWhatIsNotChecked() {
     assertThat(headline(readyStatus(), ExitCode.OK))
         .isEqualTo(
