@@ -2,11 +2,12 @@ package io.ssyncd.log.atomix.base;
 
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.Iterator;
+import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
@@ -20,12 +21,13 @@ public final class FlushMonitor {
   public static final Duration WINDOW = Duration.ofSeconds(15);
 
   private static final long SLOW_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+  private static final long HUNG_NANOS = SlowDiskTimers.HUNG_FLUSH.toNanos();
   private static final int MIN_SLOW_FLUSHES = 3;
   private static final long BUCKET_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private final LongSupplier nanoTime;
   private final Deque<Bucket> buckets = new ArrayDeque<>();
-  private final Set<RunningFlush> running = new HashSet<>();
+  private final List<RunningFlush> running = new ArrayList<>();
   private final Map<String, PeerReport> peers = new HashMap<>();
 
   /** Work that spends its time waiting for the disk. */
@@ -48,7 +50,16 @@ public final class FlushMonitor {
     }
   }
 
-  private record RunningFlush(Thread thread, long startNanos, int flushes) {
+  /** Compared by identity, which is cheaper than a record's generated methods. */
+  private static final class RunningFlush {
+    final long startNanos;
+    final int flushes;
+
+    RunningFlush(long startNanos, int flushes) {
+      this.startNanos = startNanos;
+      this.flushes = flushes;
+    }
+
     long nanosPerFlush(long now) {
       return (now - startNanos) / flushes;
     }
@@ -62,7 +73,7 @@ public final class FlushMonitor {
 
   /** Runs an operation that flushes the given number of times, and records it as one sample. */
   public <E extends Exception> void measure(int flushes, DiskOperation<E> operation) throws E {
-    RunningFlush flush = new RunningFlush(Thread.currentThread(), nanoTime.getAsLong(), flushes);
+    RunningFlush flush = new RunningFlush(nanoTime.getAsLong(), flushes);
     synchronized (this) {
       running.add(flush);
     }
@@ -97,9 +108,6 @@ public final class FlushMonitor {
     while (!buckets.isEmpty() && now - buckets.getFirst().startNanos > WINDOW.toNanos()) {
       buckets.removeFirst();
     }
-    peers
-        .values()
-        .removeIf(peer -> now - peer.receivedNanos() > OneWayReachabilityTracker.RECENT_NANOS);
     return now;
   }
 
@@ -128,7 +136,7 @@ public final class FlushMonitor {
   }
 
   public synchronized boolean isHung() {
-    return longestRunningNanos(nanoTime.getAsLong()) > SlowDiskTimers.HUNG_FLUSH.toNanos();
+    return longestRunningNanos(nanoTime.getAsLong()) > HUNG_NANOS;
   }
 
   /**
@@ -150,13 +158,19 @@ public final class FlushMonitor {
   }
 
   public synchronized SlowDiskTimers timers() {
-    long running = longestRunningNanos(forgetOldMeasurements());
-    Duration own = Duration.ofNanos(Math.max(running, secondLongestFinishedNanos()));
+    long now = forgetOldMeasurements();
+    long running = longestRunningNanos(now);
+    long own = running > HUNG_NANOS ? 0 : Math.max(running, secondLongestFinishedNanos());
     long peer = 0;
-    for (PeerReport report : peers.values()) {
-      peer = Math.max(peer, report.flushNanos());
+    for (Iterator<PeerReport> reports = peers.values().iterator(); reports.hasNext(); ) {
+      PeerReport report = reports.next();
+      if (now - report.receivedNanos() > OneWayReachabilityTracker.RECENT_NANOS) {
+        reports.remove();
+      } else {
+        peer = Math.max(peer, report.flushNanos());
+      }
     }
-    return new SlowDiskTimers(isHung() ? Duration.ZERO : own, Duration.ofNanos(peer));
+    return new SlowDiskTimers(Duration.ofNanos(own), Duration.ofNanos(peer));
   }
 
   /** One slow flush that has ended predicts no other, so it must not delay an election. */

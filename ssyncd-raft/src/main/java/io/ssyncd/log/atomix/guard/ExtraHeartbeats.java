@@ -109,10 +109,7 @@ public final class ExtraHeartbeats {
   private void sendOverdueHeartbeats() {
     LeaderState leader = state;
     long now = nanoTime.getAsLong();
-    if (leader == null
-        || flushes.isHung()
-        || now - leader.atNanos()
-            > heartbeat.multipliedBy(2).plus(flushes.timers().ownAllowance()).toNanos()) {
+    if (leader == null || flushes.isHung() || isRaftThreadStalled(now - leader.atNanos())) {
       return;
     }
     timer.runWithin(checkInterval);
@@ -129,6 +126,14 @@ public final class ExtraHeartbeats {
                 .thenAccept(response -> onResponse(follower, leader.request(), response));
       }
     }
+  }
+
+  /**
+   * Returns whether the Raft thread has been silent for longer than this member's disk explains.
+   */
+  private boolean isRaftThreadStalled(long silenceNanos) {
+    long overdue = silenceNanos - 2 * heartbeat.toNanos();
+    return overdue > 0 && overdue > flushes.timers().ownAllowance().toNanos();
   }
 
   /**

@@ -121,10 +121,11 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
         .commitIndexNotifier()
         .recordSentCommitIndex(member, request.commitIndex());
     requireElectionEligibility().heartbeats().recordAppendSent(member);
+    // Send first. The sync thread would otherwise compete for the CPU while the followers are idle.
+    CompletableFuture<AppendResponse> sent = super.append(member, request);
     CompletableFuture<Void> syncCompleted = syncer.whenSynced();
     CompletableFuture<AppendResponse> responseFuture =
-        super.append(member, request)
-            .whenComplete(
+        sent.whenComplete(
                 (raftResponse, error) -> {
                   // A response with a newer term deposes this leader, so it must not count as
                   // contact with a follower.
