@@ -20,7 +20,8 @@ import java.util.function.Function;
  *
  * <ul>
  *   <li>{@code startS}: the time from starting the daemons until a leader replicates sessions.
- *   <li>{@code p50MsAt20}: the median latency during 4 s at 20 sessions per second.
+ *   <li>{@code p50MsAt20}: the median latency during 10 s at 20 sessions per second, after a
+ *       warm-up of 20 s at 1,000 per second.
  *   <li>{@code toMajorityP50MsAt20}: the median time until two members have reported a session.
  *   <li>{@code generatorDelayP50Ms}: how far behind schedule the sessions were created.
  *   <li>{@code killedMemberAgreesS}: the time from restarting a killed follower until its log index
@@ -32,9 +33,9 @@ import java.util.function.Function;
  */
 final class LatencyBenchmark {
   private static final int WARM_UP_RATE = 1_000;
-  private static final int WARM_UP_SECONDS = 5;
+  private static final int WARM_UP_SECONDS = 20;
   private static final int SLOW_RATE = 20;
-  private static final int SLOW_SECONDS = 4;
+  private static final int SLOW_SECONDS = 10;
 
   private final Function<Path, DaemonCluster> clusterFactory;
   private final Path directory;
@@ -71,6 +72,12 @@ final class LatencyBenchmark {
     rounds.add(prefix + "startS", secondsSince(start));
     ReplicationLatencyProbe latency = new ReplicationLatencyProbe(cluster, leader);
     latency.measure("warm", WARM_UP_RATE, WARM_UP_SECONDS);
+    // The standbys' backlog would otherwise compete with the measured sessions for the CPU.
+    for (TestClusterMember standby : cluster.followers()) {
+      cluster.awaitThat(
+          "the sessions of the warm-up in the Pound of " + standby.name(),
+          () -> standby.pound(SystemBench.FARM).sessionCount() >= WARM_UP_RATE * WARM_UP_SECONDS);
+    }
     ReplicationLatencyProbe.Latencies slow = latency.measure("slow", SLOW_RATE, SLOW_SECONDS);
     rounds.add(prefix + "p50MsAt20", slow.untilSeenOnAllMembers().percentileMs(50));
     rounds.add(prefix + "toMajorityP50MsAt20", slow.untilSeenOnQuorum().percentileMs(50));
