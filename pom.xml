@@ -43,7 +43,8 @@
     <ssyncd.shares>share-1 | share-2 | share-3 | share-4 | share-5 | share-6 | share-7 | share-8 | share-9 | share-10 | share-11 | share-12 | share-13 | share-14 | share-15 | share-16 | share-17 | share-18 | share-19 | share-20 | share-21 | share-22 | share-23 | share-24</ssyncd.shares>
     <ssyncd.groups>!(long | soak | ${ssyncd.shares})</ssyncd.groups>
     <ssyncd.test.heap>768m</ssyncd.test.heap>
-    <!-- Test classes run in so many JVMs at once: most wait most of the time. -->
+    <!-- The number of JVMs that run a module's test classes. Each one must warm up, so only the modules
+         whose tests mostly wait raise it above the number of cores. -->
     <ssyncd.test.forks>2</ssyncd.test.forks>
     <!-- JVMs of a minute: the second compiler tier and a collector with threads cost half of their time. -->
     <ssyncd.test.short>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</ssyncd.test.short>

@@ -13,6 +13,7 @@
 
   <properties>
     <ssyncd.module>ssyncd.sinks</ssyncd.module>
+    <ssyncd.test.forks>4</ssyncd.test.forks>
   </properties>
 
   <dependencies>

@@ -13,6 +13,7 @@
 
   <properties>
     <ssyncd.module>ssyncd.sources</ssyncd.module>
+    <ssyncd.test.forks>4</ssyncd.test.forks>
   </properties>
 
   <dependencies>

@@ -60,20 +60,25 @@ class ManualTest {
         .flatMap(line -> TABLE_COMMAND.matcher(line.split(" \\| ", 2)[0]).results())
         .forEach(found -> commands.add("ssyncdctl " + found.group(1)));
     assertThat(commands).hasSizeGreaterThan(60);
+    // Building a parser takes far longer than parsing, so all commands share these two.
+    CommandLine ctl = Main.commandLine();
+    CommandLine daemon = io.ssyncd.daemon.Main.commandLine();
     assertThat(commands)
         .allSatisfy(
-            command -> assertThatCode(() -> parse(command)).as(command).doesNotThrowAnyException());
+            command ->
+                assertThatCode(() -> parse(command.startsWith("ssyncdctl") ? ctl : daemon, command))
+                    .as(command)
+                    .doesNotThrowAnyException());
   }
 
-  private static void parse(String command) {
+  private static void parse(CommandLine line, String command) {
     List<String> words = new ArrayList<>();
     for (String word : command.replaceFirst(" +(#|&&|\\|).*", "").split(" ")) {
       if (!word.equals("...")) {
         words.add(PLACEHOLDER_VALUES.getOrDefault(word, word));
       }
     }
-    CommandLine line =
-        words.get(0).equals("ssyncdctl") ? Main.commandLine() : io.ssyncd.daemon.Main.commandLine();
+
     try {
       line.parseArgs(words.subList(1, words.size()).toArray(String[]::new));
     } catch (CommandLine.MissingParameterException e) {

@@ -10,6 +10,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -18,6 +19,7 @@ class HangingDiskTest {
   @TempDir Path directory;
 
   @Test
+  @Tag("long")
   void hangingDiskDoesNotBlockVipMonitoring() throws Exception {
     InetAddress vip = InetAddress.getByName("10.99.0.1");
     TestCluster cluster = new TestCluster(directory, "a", "b", "c");

@@ -27,6 +27,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.UUID;
 import java.util.zip.CRC32C;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class SnapshotTest {
@@ -146,6 +147,7 @@ class SnapshotTest {
   }
 
   @Test
+  @Tag("long")
   void rejectsSnapshotWithAnyCorruptByteAndKeepsPreviousState() {
     byte[] snapshot = fixture.snapshot();
     for (int at = 0; at < snapshot.length; at++) {

@@ -6,6 +6,7 @@ import io.ssyncd.daemon.settings.SettingsFile;
 import io.ssyncd.log.tls.Authority;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -16,6 +17,7 @@ class DatasetServiceFactoryTest {
 
   @ParameterizedTest
   @CsvSource({"lb1, 78", "w1, 0"})
+  @Tag("long")
   void missingDatasetFailsConfigCheckOnBalancerButNotOnWitness(String node, int exit)
       throws Exception {
     Authority.create(dir, "ssyncd").issue(node, 825, dir);

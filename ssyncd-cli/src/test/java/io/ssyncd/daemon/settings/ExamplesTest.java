@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -168,6 +169,7 @@ class ExamplesTest {
   }
 
   @Test
+  @Tag("long")
   void packagedConfigurationStaysValidWhenAllSettingsAreUncommented() throws Exception {
     Path dir = Files.createDirectory(etc.resolve("packaged"));
     Authority.create(dir, "ssyncd").issue("lb1", 825, dir);

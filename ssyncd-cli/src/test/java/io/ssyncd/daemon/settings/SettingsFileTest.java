@@ -29,6 +29,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -374,6 +375,7 @@ class SettingsFileTest {
   }
 
   @Test
+  @Tag("long")
   void readsAndValidatesTlsCertificate() throws Exception {
     Authority authority = Authority.create(dir.resolve("tls"), "ssyncd");
     authority.issue("lb1", 10, dir.resolve("tls"));

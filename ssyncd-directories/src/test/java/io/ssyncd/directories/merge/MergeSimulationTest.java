@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -35,6 +36,7 @@ class MergeSimulationTest {
 
   @Test
   @Timeout(value = 1, unit = TimeUnit.DAYS)
+  @Tag("long")
   void membersConvergeAndLoseNothing() {
     Map<String, Long> counts = new TreeMap<>();
     for (int round = 0; round < ROUNDS; round++) {

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -58,6 +59,7 @@ class LocallyPublishedVersionTrackerTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  @Tag("long")
   void keepsFileEditMadeBetweenCrashAndRestart(boolean anotherVersionFollows) throws Exception {
     proposeOnBAndCrash("second", RolloutState.PROVEN);
     cluster.host("b").edit("index", "first");

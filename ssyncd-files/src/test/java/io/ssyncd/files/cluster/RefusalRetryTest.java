@@ -9,6 +9,7 @@ import io.ssyncd.files.FileSetVersion;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -56,6 +57,7 @@ class RefusalRetryTest {
   }
 
   @Test
+  @Tag("long")
   void retriesWithGrowingDelayUntilTheOwnerExists() throws Exception {
     try (FilesCluster cluster = new FilesCluster(dir, true, "a", "b", "c").start()) {
       publishFirstVersion(cluster);

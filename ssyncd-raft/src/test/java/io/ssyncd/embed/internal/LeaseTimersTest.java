@@ -11,6 +11,7 @@ import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Simulates a holder and changing leaders whose clocks have different origins and rates. */
@@ -33,6 +34,7 @@ class LeaseTimersTest {
   private record Proposal(MapBatch batch, long sentMs, long commitMs) {}
 
   @Test
+  @Tag("long")
   void holderGivesUpBeforeTheExpiryAndElectionsDoNotPostponeIt() {
     long seed = Long.getLong("ssyncd.seed", new Random().nextLong());
     System.out.println("seed " + seed);

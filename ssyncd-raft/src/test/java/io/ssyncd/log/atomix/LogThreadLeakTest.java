@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogCluster;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
@@ -18,6 +19,7 @@ class LogThreadLeakTest {
   @TempDir Path directory;
 
   @Test
+  @Tag("long")
   void stoppedOrKilledMembersLeaveNoThreadsRunning() throws Exception {
     try (LogCluster cluster =
         new LogCluster(

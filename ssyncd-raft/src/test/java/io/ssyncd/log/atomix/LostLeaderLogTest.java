@@ -9,6 +9,7 @@ import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.atomix.storage.LeaderChangeLogger;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Isolated;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.parallel.Isolated;
  * Runs in isolation because loggers are global.
  */
 @Isolated
+@Tag("long")
 class LostLeaderLogTest {
   @TempDir Path directory;
 

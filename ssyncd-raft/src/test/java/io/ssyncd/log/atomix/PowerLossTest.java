@@ -192,6 +192,7 @@ public class PowerLossTest {
 
   /** Verifies the test harness itself: the simulated power loss must discard unsynced entries. */
   @Test
+  @Tag("long")
   void powerLossDropsEntriesThatWereNotSynced() throws Exception {
     try (LogCluster cluster = cluster(false).startAll()) {
       List<String> acknowledged = proposeAndCutPower(cluster, 0, 10);

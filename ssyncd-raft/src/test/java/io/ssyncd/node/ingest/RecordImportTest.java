@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -93,6 +94,7 @@ class RecordImportTest {
   }
 
   @Test
+  @Tag("long")
   void appliesBackpressureWhenTheLogCannotKeepUp() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");

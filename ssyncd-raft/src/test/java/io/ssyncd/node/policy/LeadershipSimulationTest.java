@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.OptionalLong;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -57,6 +58,7 @@ class LeadershipSimulationTest {
 
   /** History N has the seed {@code ssyncd.seed} + N. */
   @Test
+  @Tag("long")
   void randomHistoriesKeepTheInvariants() {
     long first = Long.getLong("ssyncd.seed", 0);
     int count = Integer.getInteger("ssyncd.rounds", 3_000);

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -104,6 +105,7 @@ class KeepalivedCheckClusterTest {
   }
 
   @Test
+  @Tag("long")
   void leaderThatStillServesHandsOverOnlyToACheckedStandby() throws Exception {
     hosts.get("b").reload(null);
     hosts.get("c").reload(null);

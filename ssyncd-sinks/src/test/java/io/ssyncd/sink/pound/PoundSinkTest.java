@@ -24,6 +24,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class PoundSinkTest extends PoundFixture {
@@ -144,6 +145,7 @@ class PoundSinkTest extends PoundFixture {
    * new session.
    */
   @Test
+  @Tag("long")
   void standbyRewritesSessionOnlyIfLastAccessTimeAdvancedEnough() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();

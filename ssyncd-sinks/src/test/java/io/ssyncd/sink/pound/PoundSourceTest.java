@@ -20,6 +20,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class PoundSourceTest extends PoundFixture {
@@ -357,6 +358,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
+  @Tag("long")
   void keepsReadingWhileIngestQueueIsFullAndResyncsLater() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest(endpoint(config().withDeleteHold(Duration.ofSeconds(20))));
@@ -389,6 +391,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
+  @Tag("long")
   void warnsUntilSessionIgnoredAtLimitIsReplicated() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest(endpoint(config().withMaxSessions(100)));

@@ -8,6 +8,7 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -16,6 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests replication when operators or firewall tools delete rows from real xt_recent tables or
  * reload the iptables rules.
  */
+@Tag("long")
 class ReloadedRulesTest extends RealTablesFixture {
   @Test
   void entriesSurviveIptablesFlushAndReload() throws Exception {

@@ -20,12 +20,14 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests, on real kernel tables, what a restarted daemon knows about the rows that it restored. */
+@Tag("long")
 class RestoredRowsTest extends RealTablesFixture {
   private static final String OLD_BACKEND = "_shop_0x1_sessions";
   private static final String NEW_BACKEND = "_shop_0x2_sessions";

@@ -28,6 +28,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Exchanges and sums counters over a simulated network. */
@@ -152,6 +153,7 @@ class CounterExchangeTest {
   }
 
   @Test
+  @Tag("long")
   void aFullSendQueueLosesNoKey() {
     Member sender = new Member("lb1", 0, 1_000_000);
     Member receiver = new Member("lb2", 0, 1_000_000);

@@ -24,6 +24,7 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -229,6 +230,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
+  @Tag("long")
   void rejectsSessionWithAmbiguousServiceOrBackendId() throws Exception {
     config = farm(300, 1);
     receiveSession(44, "a", T0);

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -178,6 +179,7 @@ class FarmConfigFaultsTest {
   }
 
   @Test
+  @Tag("long")
   void limitsFileSizeAndTotalIncludedSize() throws Exception {
     Path big = file("big.cfg", "#\n".repeat(PoundConfigLineReader.MAX_FILE_BYTES / 2) + "\n");
     file("part.inc", "#\n".repeat(PoundConfigLineReader.MAX_FILE_BYTES / 2));

@@ -2,6 +2,7 @@ package io.ssyncd.source.program;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -13,6 +14,7 @@ class ProcessTreeKillTest {
    */
   @Test
   @Timeout(60)
+  @Tag("long")
   void killsOrphanedProcessDuringItsExecCall() throws Exception {
     for (int round = 0; round < 100; round++) {
       Kin kin = new Kin();

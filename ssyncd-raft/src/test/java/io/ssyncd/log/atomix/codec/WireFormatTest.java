@@ -42,6 +42,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class WireFormatTest {
@@ -152,6 +153,7 @@ class WireFormatTest {
   }
 
   @Test
+  @Tag("long")
   void corruptLengthFieldDoesNotCauseLargeAllocation() {
     for (Object message : messages()) {
       byte[] good = serializer.encode(message);

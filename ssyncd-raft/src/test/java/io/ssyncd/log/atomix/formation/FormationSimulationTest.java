@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Interleaves the members' requests one by one, with lost messages, crashes and wipes. */
@@ -167,6 +168,7 @@ class FormationSimulationTest {
   }
 
   @Test
+  @Tag("long")
   void noLeaderLacksACommittedEntryOfAnyDirectoryWithItsIdentity() {
     long first = RandomRecords.seedOfThisRun();
     long commits = 0;

@@ -18,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import org.awaitility.core.ThrowingRunnable;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.ResourceLock;
@@ -100,6 +101,7 @@ class TransportRoutesTest {
   }
 
   @Test
+  @Tag("long")
   void listenerFollowsItsOwnRecord() throws Exception {
     publish(network.address(1) + " a.test");
     Transport a = start("a", Map.of("a", named("a.test")), null);

@@ -9,6 +9,7 @@ import io.atomix.storage.StorageLevel;
 import io.atomix.utils.serializer.Namespace;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -64,6 +65,7 @@ class FastSeekingRaftLogTest {
   }
 
   @Test
+  @Tag("long")
   void readerPositionsMatchAtomixAfterTruncationCompactionAndRestart() {
     try (RaftLog log = open(8 << 10)) {
       assertSamePositions(log);
