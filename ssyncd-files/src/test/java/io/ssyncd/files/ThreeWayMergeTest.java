@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -106,6 +107,7 @@ class ThreeWayMergeTest {
 
   /** The merge must be idempotent because crash recovery merges an already merged tree again. */
   @Test
+  @Tag("long")
   void mergeOfRandomTreesIsValidAndIdempotent() throws FileSetRefusedException {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     System.out.println("-Dssyncd.seed=" + seed);

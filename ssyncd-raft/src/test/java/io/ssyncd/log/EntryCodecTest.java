@@ -182,6 +182,7 @@ class EntryCodecTest {
   }
 
   @Test
+  @Tag("long")
   void randomBytesDecodeOrFailWithCodecException() {
     RandomRecords randomRecords = RandomRecords.withDistinctKeys();
     for (int i = 0; i < 50_000; i++) {

@@ -16,12 +16,14 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests a sink that also writes records of another kind. Here the xt_recent sink writes the
  * sessions of a Pound farm.
  */
+@Tag("long")
 class CrossKindWriteTest extends PromotionFixture {
   private static final Scope FARM = Scope.farm("f1");
 

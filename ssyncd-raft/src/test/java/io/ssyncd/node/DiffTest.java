@@ -14,10 +14,12 @@ import java.nio.file.Path;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that any member can list the records that differ between two members. */
+@Tag("long")
 class DiffTest {
   @TempDir Path directory;
   TestCluster cluster;

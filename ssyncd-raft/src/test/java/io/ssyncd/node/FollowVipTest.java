@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that leadership follows the VIP, as detected from keepalived notifications or the host's
  * interface addresses.
  */
+@Tag("long")
 class FollowVipTest {
   @TempDir Path directory;
   private TestCluster cluster;

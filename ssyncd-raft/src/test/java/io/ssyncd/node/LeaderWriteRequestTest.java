@@ -11,10 +11,12 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests how a leader serves the write request of a reloaded HAProxy, which is never repeated. */
+@Tag("long")
 class LeaderWriteRequestTest {
   private static final Feed HAPROXY = new Feed(Kind.HAPROXY, Feed.ALL_TABLES);
 

@@ -21,12 +21,14 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests that xt_recent entries keep their age when replicated between hosts whose clocks differ.
  */
+@Tag("long")
 class LeadersClockTest {
   private static final long AHEAD_MS = 30_000;
 

@@ -8,12 +8,14 @@ import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogUnavailableException;
 import java.util.concurrent.ExecutionException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests that a member in maintenance mode keeps replicating but never serves, whatever happens to
  * the other members.
  */
+@Tag("long")
 class MaintenanceModeTest extends PromotionFixture {
   /** Puts the member into maintenance mode and waits until all members report it. */
   private void enterMaintenance(String name) throws Exception {

@@ -19,6 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the first start of a cluster in which one balancer is already serving clients. */
+@Tag("long")
 class NewClusterLeaderTest {
   @TempDir Path directory;
   private TestCluster cluster;
@@ -86,7 +87,6 @@ class NewClusterLeaderTest {
   }
 
   @Test
-  @Tag("long")
   void vipHolderKeepsVipAndBecomesLeaderOfNewCluster() throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
@@ -109,7 +109,6 @@ class NewClusterLeaderTest {
   }
 
   @Test
-  @Tag("long")
   void leaderOfNewClusterDoesNotTakeVipFromUnreachableMember() throws Exception {
     cluster.start("b");
     cluster.start("w");
@@ -164,7 +163,6 @@ class NewClusterLeaderTest {
    */
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  @Tag("long")
   void statusOfEmptyClusterSuggestsConfiguringVip(boolean usesNotifyFifo) throws Exception {
     cluster.vip = List.of();
     cluster.usesNotifyFifo = usesNotifyFifo;
@@ -178,7 +176,6 @@ class NewClusterLeaderTest {
 
   /** During the network partition, two hosts hold the VIP. */
   @Test
-  @Tag("long")
   void isolatedVipHolderBecomesLeaderAfterPartitionHeals() throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.log.refuseTransfers(true);
@@ -206,7 +203,6 @@ class NewClusterLeaderTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"a", "w"})
-  @Tag("long")
   void manualLeadershipTransferInNewClusterKeepsSessions(String firstElected) throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
@@ -221,7 +217,6 @@ class NewClusterLeaderTest {
   }
 
   @Test
-  @Tag("long")
   void leaderOfEmptyClusterStaysLeaderWhenVipMovesToFollower() throws Exception {
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
@@ -250,7 +245,6 @@ class NewClusterLeaderTest {
   }
 
   @Test
-  @Tag("long")
   void vipHolderDoesNotReclaimLeadershipAfterRestart() throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.startAll();

@@ -11,9 +11,11 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests configuration changes that are applied to a running member. */
+@Tag("long")
 class NodeReconfigurationTest extends PromotionFixture {
   private void reloadConfig(String name, boolean reopenFarmF1) {
     SyncNode node = cluster.node(name);

@@ -14,12 +14,14 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests that a Pound that would reject all replicated sessions is detected before a failover to it.
  */
+@Tag("long")
 class PoundRejectingSessionsTest {
   private static final Warning UNPREPARED_WARNING =
       new Warning("configuration-newer-than-process", "f1.cfg was changed: restart that Pound");

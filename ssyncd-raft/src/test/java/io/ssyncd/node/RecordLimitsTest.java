@@ -15,10 +15,12 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the limits on the number and the total size of the replicated records. */
+@Tag("long")
 class RecordLimitsTest {
   private static final int CAPACITY = 100;
   private static final long CAPACITY_BYTES =

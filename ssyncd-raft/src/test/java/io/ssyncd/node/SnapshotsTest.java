@@ -25,10 +25,12 @@ import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests saving and restoring snapshots on a running cluster. */
+@Tag("long")
 class SnapshotsTest {
   @TempDir Path directory;
   TestCluster cluster;

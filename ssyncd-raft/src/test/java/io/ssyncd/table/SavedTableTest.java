@@ -14,12 +14,14 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests that a file from {@code ssyncdctl snapshot save} is either read completely or rejected with
  * the offset of the corruption.
  */
+@Tag("long")
 class SavedTableTest {
   private final RandomRecords generator = RandomRecords.withDistinctKeys();
   private final SessionTableFixture fixture = SessionTableFixture.withOpenEpoch();

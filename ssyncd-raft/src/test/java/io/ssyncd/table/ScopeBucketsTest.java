@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class ScopeBucketsTest {
@@ -33,6 +34,7 @@ class ScopeBucketsTest {
   }
 
   @Test
+  @Tag("long")
   void bucketAssignmentIsIndependentOfRecordOrder() {
     List<SessionRecord> all = sessions(5000);
     ScopeBuckets buckets = ScopeBuckets.of(F1, all, 128);

@@ -191,6 +191,7 @@ class SnapshotTest {
   }
 
   @Test
+  @Tag("long")
   void corruptLengthFieldsDoNotCauseLargeAllocations() {
     byte[] snapshot = fixture.snapshot();
     int counts = 8 + 2 + 3 * 8 + 1 + 4;

@@ -23,11 +23,13 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.function.ToLongFunction;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Compares the maintained counts and expiry deadlines with the result of reading all records. */
+@Tag("long")
 class TargetGroupsTest {
   private final SessionTableFixture fixture = SessionTableFixture.withOpenEpoch();
 

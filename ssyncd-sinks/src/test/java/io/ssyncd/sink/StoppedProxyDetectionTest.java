@@ -30,6 +30,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -77,6 +78,7 @@ class StoppedProxyDetectionTest {
   }
 
   @Test
+  @Tag("long")
   void poundRunsWhileItsSessionSocketIsOpen() throws IOException {
     PoundLinkConfig link = PoundLinkConfig.of("shop").withSocketDirectory(dir);
     assertDetectsProcessWithoutConnecting(

@@ -234,6 +234,7 @@ class HookRunnerTest {
   }
 
   @Test
+  @Tag("long")
   void timeoutKillsHookAndAllDescendantsIncludingOrphans() throws Exception {
     timeout = Duration.ofSeconds(1);
     commands.put(

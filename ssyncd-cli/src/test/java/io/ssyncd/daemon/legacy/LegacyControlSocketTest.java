@@ -22,10 +22,12 @@ import java.time.Duration;
 import java.util.HexFormat;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("long")
 class LegacyControlSocketTest {
   private static final Duration WAIT_TIMEOUT = Duration.ofSeconds(20);
   private static final byte[] MODE = HexFormat.of().parseHex("efab07060011");

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -28,6 +29,7 @@ class DatasetRequestHandlerTest {
     "aaaa, '', different clusters",
     "'', bbbb, different clusters"
   })
+  @Tag("long")
   void admitsOnlyMembersOfTheSameHistory(String own, String requester, String expected) {
     byte[] request =
         DatasetCodec.encodeWithFormatByte(

@@ -47,6 +47,7 @@ class MergeSimulationTest {
 
   @ParameterizedTest(name = "{0}")
   @MethodSource("faults")
+  @Tag("long")
   void detectsPlantedFault(SimulatedRules faulty, Guarantee expected) {
     Set<Guarantee> violated = EnumSet.noneOf(Guarantee.class);
     for (int seed = 0; seed < 20_000 && !violated.contains(expected); seed++) {

@@ -10,6 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -21,6 +22,7 @@ class DuplicateLocalEditsTest {
   private static final List<String> MEMBERS = List.of("a", "b", "c");
 
   @Test
+  @Tag("long")
   void rollbackSavesConflictCopyOnEveryMemberThatMadeTheEdit(@TempDir Path directory)
       throws Exception {
     try (FilesCluster cluster = new FilesCluster(directory, false, "a", "b", "c").start()) {

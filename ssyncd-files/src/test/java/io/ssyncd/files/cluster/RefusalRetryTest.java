@@ -43,6 +43,7 @@ class RefusalRetryTest {
   }
 
   @Test
+  @Tag("long")
   void publishesEditAfterAnotherMemberHasSpaceAgain() throws Exception {
     try (FilesCluster cluster = new FilesCluster(dir, true, "a", "b", "c").start()) {
       publishFirstVersion(cluster);

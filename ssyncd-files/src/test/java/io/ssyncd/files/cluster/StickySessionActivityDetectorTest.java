@@ -6,11 +6,13 @@ import io.ssyncd.node.TestCluster;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class StickySessionActivityDetectorTest {
   @Test
+  @Tag("long")
   void newSessionCountsAsActivityForOneSecond(@TempDir Path directory) throws Exception {
     try (FilesCluster cluster = new FilesCluster(directory, false, "a").start()) {
       AtomicLong nanos = new AtomicLong();

@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests real check and reload commands. The check runs in a mount namespace that shows the staged
  * version at the path of the live directory.
  */
+@Tag("long")
 class CheckAndReloadCommandsTest {
   @TempDir Path dir;
   private TestHost one;

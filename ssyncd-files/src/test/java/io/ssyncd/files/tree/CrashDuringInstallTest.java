@@ -18,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Simulates a crash before each disk write of a version switch in turn, and verifies that a
  * restarted daemon completes the switch.
  */
+@Tag("long")
 class CrashDuringInstallTest {
   @TempDir Path dir;
   private String lastDiskOperation = "";
@@ -45,7 +46,6 @@ class CrashDuringInstallTest {
   }
 
   @Test
-  @Tag("long")
   void recoveryFinishesVersionInstallAfterCrashAtEveryStep() throws Exception {
     int step = 0;
     while (crashAtStepAndVerifyRecovery(step)) {

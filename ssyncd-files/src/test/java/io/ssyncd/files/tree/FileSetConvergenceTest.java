@@ -64,6 +64,7 @@ class FileSetConvergenceTest {
   }
 
   @Test
+  @Tag("long")
   void twoDirectoriesConvergeAfter200RandomChanges() throws Exception {
     publishDuringRandomChanges(200);
 

@@ -12,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -167,6 +168,7 @@ class FileSetWatcherTest {
   }
 
   @Test
+  @Tag("long")
   void schedulesScanWhenFileEventQueueOverflows() throws Exception {
     for (int i = 0; i < 5_000; i++) {
       Files.createFile(dir.resolve("f" + i));

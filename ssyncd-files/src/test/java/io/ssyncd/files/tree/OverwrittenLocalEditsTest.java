@@ -24,6 +24,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,6 +34,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Tests merging versions with local edits on a real disk, and the conflict copies of replaced
  * edits. Each test starts with version 7 applied on the second host.
  */
+@Tag("long")
 class OverwrittenLocalEditsTest {
   @TempDir Path dir;
   private TestHost one;

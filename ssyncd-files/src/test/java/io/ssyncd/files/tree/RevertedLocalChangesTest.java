@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -28,6 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests that ssyncd reports every local change that applying a version undoes. Each test starts
  * with version 7 applied on the second host.
  */
+@Tag("long")
 class RevertedLocalChangesTest {
   @TempDir Path dir;
   private TestHost one;

@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -31,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests files that are withheld from publishing, for example because they are open or keep
  * changing. Uses a real disk and a clock that the test advances.
  */
+@Tag("long")
 class UnpublishableFilesTest {
   private static final Duration SETTLE = Duration.ofMillis(50);
   private static final Duration MAX_DELAY = Duration.ofSeconds(10);

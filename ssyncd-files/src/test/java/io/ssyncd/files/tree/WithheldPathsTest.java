@@ -20,6 +20,7 @@ import java.util.concurrent.FutureTask;
 import jnr.ffi.LibraryLoader;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -30,6 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests single paths that cannot be replicated. Each test starts with version 7 installed on {@code
  * host}.
  */
+@Tag("long")
 class WithheldPathsTest {
   @TempDir Path dir;
   private TestHost host;

@@ -26,12 +26,14 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests that a member cleans up when its shutdown is interrupted or operations are still pending.
  */
+@Tag("long")
 class MemberShutdownTest {
   /**
    * A member name that no other test uses, so that this member's threads can be identified by name.

@@ -57,6 +57,7 @@ public class SlowDiskTest {
    * completes far fewer syncs than there are entries.
    */
   @Test
+  @Tag("long")
   void slowFollowerDiskDoesNotDelayCommits() throws Exception {
     try (LogCluster cluster = cluster()) {
       Node leader = cluster.leader();

@@ -32,6 +32,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests which events start a standby's write. No timer runs, so each tick is explicit. */
@@ -201,6 +202,7 @@ class StandbySyncSchedulerTest {
   }
 
   @Test
+  @Tag("long")
   void exemptWritesNeitherWaitForCpuLimitNorDelayOtherKinds() {
     Map<Kind, Duration> pauses =
         Map.of(Kind.HAPROXY, Duration.ZERO, Kind.CUSTOM, Duration.ofNanos(1));

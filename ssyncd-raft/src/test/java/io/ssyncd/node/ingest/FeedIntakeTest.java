@@ -13,8 +13,10 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.table.SessionTable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("long")
 class FeedIntakeTest {
   private final SessionTable table = new SessionTable();
   private final IngestQueueCounters counters = new IngestQueueCounters();

@@ -17,6 +17,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -88,6 +89,7 @@ class TrackFileTest {
   }
 
   @Test
+  @Tag("long")
   void aReaderNeverSeesAnEmptyFile() throws Exception {
     Path file = directory.resolve("ready");
     TrackFile track = new TrackFile(file, () -> 0);

@@ -6,6 +6,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -47,6 +48,7 @@ class PackedMapDeadlineTest {
 
   @ParameterizedTest
   @ValueSource(ints = {25_000, 500_000})
+  @Tag("long")
   void readsOnlyAFewSegmentsForEachExpiredRecord(int size) {
     LongStream.rangeClosed(1, size).forEach(this::put);
     assertThat(removeDue(0)).isEmpty();

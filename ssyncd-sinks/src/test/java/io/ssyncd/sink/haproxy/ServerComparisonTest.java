@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -174,6 +175,7 @@ class ServerComparisonTest {
   }
 
   @Test
+  @Tag("long")
   void inventoryOfTwentyThousandServersFitsIntoOneResponse() throws IOException {
     List<Server> servers =
         IntStream.range(0, 20_000)

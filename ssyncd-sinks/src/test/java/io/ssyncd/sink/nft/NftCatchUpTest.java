@@ -6,9 +6,11 @@ import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the writes of a member that missed a purge or loaded its rules late. */
+@Tag("long")
 class NftCatchUpTest extends NftSinkFixture {
   @Test
   void servingHostRemovesOnlyThePurgedElementsThatItRestored() throws Exception {

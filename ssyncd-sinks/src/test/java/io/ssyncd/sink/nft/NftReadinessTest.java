@@ -34,12 +34,14 @@ import java.util.Set;
 import java.util.concurrent.Callable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests the failover readiness check against the real kernel, with the rules from
  * deploy/examples/nftables-farm.nft.
  */
+@Tag("long")
 class NftReadinessTest {
   private static final String RULES =
       Path.of("../deploy/examples/nftables-farm.nft").toAbsolutePath().toString();

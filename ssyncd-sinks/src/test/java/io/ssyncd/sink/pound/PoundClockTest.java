@@ -9,12 +9,14 @@ import io.ssyncd.source.pound.PoundSource;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests steps of the wall clock that the daemon and Pound share, while sessions with a TTL of 300
  * seconds are in use.
  */
+@Tag("long")
 class PoundClockTest extends PoundFixture {
   private static final long HOUR_S = 3600;
 

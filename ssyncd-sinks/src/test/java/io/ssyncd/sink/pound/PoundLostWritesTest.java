@@ -11,12 +11,14 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests that the sink reports and rewrites sessions that Pound accepted but did not store, or still
  * maps to another backend.
  */
+@Tag("long")
 class PoundLostWritesTest extends PoundFixture {
   @Test
   void newLeaderWarnsAndRetriesWhenPoundDropsWrittenSessions() throws Exception {

@@ -21,12 +21,14 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests replication between two Pound proxies when sessions identify their service and backend by
  * stable identifiers (labels) instead of by position in the configuration.
  */
+@Tag("long")
 class StableServiceIdsTest extends PoundFixture {
 
   private Map<HttpKey, HttpSession> replicatedSessions() {

@@ -32,6 +32,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Exchanges and sums counters over a simulated network. */
+@Tag("long")
 class CounterExchangeTest {
   private static final TableLayout LAYOUT =
       TestEntries.layout(DataType.GPT0, DataType.HTTP_REQ_CNT, DataType.HTTP_REQ_RATE);
@@ -153,7 +154,6 @@ class CounterExchangeTest {
   }
 
   @Test
-  @Tag("long")
   void aFullSendQueueLosesNoKey() {
     Member sender = new Member("lb1", 0, 1_000_000);
     Member receiver = new Member("lb2", 0, 1_000_000);

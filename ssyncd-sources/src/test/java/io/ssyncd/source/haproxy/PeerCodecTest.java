@@ -7,6 +7,7 @@ import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -85,6 +86,7 @@ class PeerCodecTest {
   }
 
   @Test
+  @Tag("long")
   void survivesRandomDamage() {
     long seed = Long.getLong("ssyncd.seed", 37);
     System.out.println("PeerCodecTest seed " + seed);

@@ -7,11 +7,13 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.util.Arrays;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Drives the dictionary with a model of HAProxy's ring, which discards some of its messages. */
+@Tag("long")
 class ServerDictionaryTest {
   @Test
   void asksForAnotherReadIfAnInferredServerHasChangedItsAddress() {

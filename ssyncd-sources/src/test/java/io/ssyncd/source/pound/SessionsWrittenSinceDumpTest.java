@@ -6,6 +6,7 @@ import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class SessionsWrittenSinceDumpTest {
@@ -27,6 +28,7 @@ class SessionsWrittenSinceDumpTest {
   }
 
   @Test
+  @Tag("long")
   void forgetsExpiredSessionsEvenIfPoundSendsNoDump() {
     reported.put(session(-1, 0), 1);
     for (nowMs = 0; nowMs < 100_000; nowMs++) {

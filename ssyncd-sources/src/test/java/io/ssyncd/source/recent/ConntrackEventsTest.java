@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("long")
 class ConntrackEventsTest {
   private final SourceHealth health = new SourceHealth();
   private final AtomicInteger hints = new AtomicInteger();
@@ -201,7 +202,6 @@ class ConntrackEventsTest {
    * No rule in the test's namespace uses conntrack, so the kernel tracks no connections and sends
    * no events.
    */
-  @Tag("long")
   @Test
   void warnsIfNewClientsProduceNoConntrackEvents() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");

@@ -143,6 +143,7 @@ class FormationSimulationTest {
   }
 
   @Test
+  @Tag("long")
   void crashesAndLostMessagesNeverSplitTheFounders() {
     long first = RandomRecords.seedOfThisRun();
     for (long seed = first; seed < first + RUNS; seed++) {

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -24,6 +25,7 @@ class LeakedLogReaderCloserTest {
    * when two elections happen between two cleanup runs.
    */
   @Test
+  @Tag("long")
   void electionsLeaveNoFilesOpen() throws Exception {
     try (LogCluster cluster =
         new LogCluster(

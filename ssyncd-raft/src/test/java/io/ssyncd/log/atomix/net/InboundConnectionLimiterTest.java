@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.netty.channel.embedded.EmbeddedChannel;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests which connection is evicted when there are too many unauthenticated connections. */
+@Tag("long")
 class InboundConnectionLimiterTest {
   private static final int FLOOD = 100 * InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE;
 

@@ -11,6 +11,7 @@ import java.util.SplittableRandom;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class MapFileTest {
@@ -98,6 +99,7 @@ class MapFileTest {
 
   /** A second balancer receives only the keys that each step has changed. */
   @Test
+  @Tag("long")
   void theChangedKeysReproduceAnyList() {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);
