@@ -58,6 +58,7 @@
       join: "{{ not ssyncd_is_member }}"
       files: "{{ ssyncd_is_member and (ssyncd_comparison is changed or ssyncd_needs_certificate or ssyncd_found.unfinished_files) }}"
       interrupted: "{{ ssyncd_found.unfinished_package or ssyncd_found.unfinished_files }}"
+      postponed: "{{ ssyncd_found.postponed }}"
 
 - name: Roll the changes out
   ansible.builtin.include_tasks: rollout.yml

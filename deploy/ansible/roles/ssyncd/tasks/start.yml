@@ -11,12 +11,19 @@
   ansible.builtin.include_tasks: certificate.yml
   when: ssyncd_needs_certificate
 
+- name: Check the existing configuration
+  ansible.builtin.command: /usr/sbin/ssyncd --check --config /etc/ssyncd/ssyncd.conf
+  register: ssyncd_existing_conf
+  changed_when: false
+  failed_when: false
+  when: ssyncd_found.has_data and ssyncd_found.version
+
 - name: Write the configuration
   ansible.builtin.import_tasks: write-files.yml
   vars:
-    # A stopped member keeps its files until the running members are upgraded too.
+    # A stopped member keeps its files until the running members are upgraded too, unless it cannot start with them.
     upgrade_pending: "{{ ssyncd_hosts | map('extract', hostvars) | selectattr('ssyncd_status') | selectattr('ssyncd_needs_package') | length > 0 }}"
-    files: "{{ [] if ssyncd_found.has_data and ssyncd_found.version and upgrade_pending else ssyncd_member_files }}"
+    files: "{{ [] if ssyncd_existing_conf.rc | default(1) == 0 and upgrade_pending else ssyncd_member_files }}"
 
 - name: Add the member to the cluster
   ansible.builtin.command:

@@ -38,11 +38,32 @@
   vars:
     ignored: "{{ ssyncd_take_over_faults }}"
 
+- name: Remember the VIP holder whose sessions are replicated
+  ansible.builtin.set_fact:
+    ssyncd_held_vip: "{{ ssyncd_holds_vip }}"
+
+- name: Find the VIP holder again, because the wait can take minutes
+  ansible.builtin.import_tasks: find-vip.yml
+
+- name: Check that the VIP has not moved
+  ansible.builtin.assert:
+    that: ssyncd_holds_vip == ssyncd_held_vip
+    fail_msg: keepalived is unchanged, because the VIP moved during this run. Run the playbook again.
+    quiet: true
+
+# A run that continues a stopped take-over must not accept the fault that stopped it.
+- name: Note the faults that preceded the take-over
+  ansible.builtin.set_fact:
+    ssyncd_known_faults: "{{ (interrupted[0].take_over_faults | b64decode).splitlines() if interrupted else ssyncd_present_faults }}"
+  vars:
+    interrupted: "{{ ssyncd_all_found | selectattr('unfinished_take_over') }}"
+
 - name: Record the unfinished take-over
-  ansible.builtin.file:
-    path: "{{ ssyncd_take_over_marker }}"
-    state: touch
+  ansible.builtin.copy:
+    content: "{{ ssyncd_known_faults | join('\n') }}\n"
+    dest: "{{ ssyncd_take_over_marker }}"
     mode: "0600"
+  diff: false
 
 - name: Write keepalived's configuration
   ansible.builtin.import_tasks: write-files.yml
@@ -70,17 +91,16 @@
     daemon_reload: true
   when: ssyncd_runs_keepalived and not ssyncd_holds_vip
 
-- name: Record the finished take-over
-  ansible.builtin.file:
-    path: "{{ ssyncd_take_over_marker }}"
-    state: absent
-
 - name: Stop tolerating the old keepalived.conf
   ansible.builtin.set_fact:
     ssyncd_takes_over: false
-    ssyncd_known_faults: "{{ ssyncd_present_faults }}"
 
 - name: Check the cluster with the new keepalived.conf
   ansible.builtin.include_tasks: gate.yml
   vars:
     expected: []
+
+- name: Record the finished take-over
+  ansible.builtin.file:
+    path: "{{ ssyncd_take_over_marker }}"
+    state: absent

@@ -17,6 +17,12 @@
     mode: "0600"
   when: inventory_hostname == changing
 
+- name: Forget an earlier postponement of {{ changing }}
+  ansible.builtin.file:
+    path: "{{ ssyncd_rollout_dir }}/postponed"
+    state: absent
+  when: inventory_hostname == changing
+
 - name: Change {{ changing }}
   ansible.builtin.include_tasks: "{{ {'package': 'upgrade.yml', 'join': 'start.yml', 'files': 'update.yml'}[step] }}"
   when: inventory_hostname == changing
