@@ -80,14 +80,17 @@ final class FileOwnerResolver {
 
   private void requireOwnersExist(Manifest manifest) throws IOException, FileSetRefusedException {
     for (TreeEntry entry : manifest.entries()) {
+      // On JDK 25, the exception does not contain the name.
+      String principal = "user " + entry.owner();
       try {
         UserPrincipal unused = lookUpUser(entry.owner());
+        principal = "group " + entry.group();
         unused = lookUpGroup(entry.group());
       } catch (UserPrincipalNotFoundException e) {
         throw new FileSetRefusedException(
             RefusalReason.OWNER,
-            "the user or group "
-                + e.getName()
+            "the "
+                + principal
                 + ", which owns "
                 + entry.path()
                 + ", does not exist on this member");
