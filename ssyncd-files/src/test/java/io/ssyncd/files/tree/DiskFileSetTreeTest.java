@@ -362,8 +362,15 @@ class DiskFileSetTreeTest {
             "a", file.type(), 0644, "no-such-user", "root", 0, 1, file.hash(), file.target());
     assertRefused(
         RefusalReason.OWNER,
-        "no-such-user",
+        "the user no-such-user,",
         () -> one.tree().stageAndCheckVersion(7, new Manifest(List.of(unknownOwnerEntry))));
+    TreeEntry unknownGroupEntry =
+        new TreeEntry(
+            "a", file.type(), 0644, "root", "no-such-group", 0, 1, file.hash(), file.target());
+    assertRefused(
+        RefusalReason.OWNER,
+        "the group no-such-group,",
+        () -> one.tree().stageAndCheckVersion(7, new Manifest(List.of(unknownGroupEntry))));
     assertThat(one.read("a")).isEqualTo("1");
   }
 
