@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.node.vip.NotifyFifoTest;
+import io.ssyncd.node.vip.VipWatch;
 import java.net.InetAddress;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
@@ -13,6 +14,9 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -154,6 +158,46 @@ class FollowVipTest {
     cluster.addresses.get("b").add(address);
     cluster.awaitState("b", NodeState.INGESTING);
     assertThat(cluster.log.transfers()).containsOnly("b");
+  }
+
+  @Test
+  void stoppedKeepalivedIsReportedWithoutAFifoUntilTheVipIsPlacedByHand() throws Exception {
+    InetAddress address = InetAddress.getByName("10.99.0.1");
+    AtomicBoolean running = new AtomicBoolean(true);
+    CountDownLatch seenRunning = new CountDownLatch(1);
+    cluster.vip = List.of(address);
+    cluster.usesTrackFile = false;
+    cluster.network =
+        name ->
+            new VipWatch.HostNetworkState() {
+              @Override
+              public boolean hasAddress(InetAddress wanted) {
+                return cluster.addresses.get(name).contains(wanted);
+              }
+
+              @Override
+              public OptionalLong unreadBytesInVrrpSockets() {
+                if (!name.equals("b") || !running.get()) {
+                  return OptionalLong.empty();
+                }
+                seenRunning.countDown();
+                return OptionalLong.of(0);
+              }
+            };
+    cluster.addresses.get("a").add(address);
+    cluster.startAll();
+    cluster.electAndAwaitIngest("a");
+    await().atMost(AWAIT_TIMEOUT).until(() -> seenRunning.getCount() == 0);
+    running.set(false);
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.VIP_REFUSED));
+    // This host never ran keepalived, so another program may move its VIP.
+    assertThat(cluster.node("c").status().warnings())
+        .noneMatch(warning -> warning.text().contains("This host cannot take the VIP"));
+
+    cluster.addresses.get("a").clear();
+    cluster.addresses.get("b").add(address);
+    cluster.awaitState("b", NodeState.INGESTING);
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("b", WarningCode.VIP_REFUSED));
   }
 
   @Test

@@ -33,6 +33,10 @@ public final class LocalVipMonitor implements AutoCloseable {
   private final Runnable onVipMoved;
   private final @Nullable VrrpStateTracker states;
   private final @Nullable NotifyFifo fifo;
+
+  /** Whether this is a balancer with a track file or a notify FIFO. */
+  private final boolean talksToKeepalived;
+
   private final @Nullable KeepalivedHealthProbe keepalivedProbe;
   private final @Nullable KeepalivedConfigMonitor keepalivedConfig;
   private final VipIneligibilityDetector refusal;
@@ -54,16 +58,16 @@ public final class LocalVipMonitor implements AutoCloseable {
             ? new NotifyFifo(following.notifyFifo().get(), config.name(), this::onNotification)
             : null;
     this.vip = new VipWatch(config.promotion().vip(), host, states);
-    boolean movesVip =
+    this.talksToKeepalived =
         !config.witness() && (readsNotifyFifo || config.promotion().trackFile().isPresent());
     List<InetAddress> addresses = config.promotion().vip();
     this.keepalivedProbe =
-        movesVip
+        talksToKeepalived || (!config.witness() && !addresses.isEmpty())
             ? new KeepalivedHealthProbe(host, addresses, readsNotifyFifo && !addresses.isEmpty())
             : null;
     this.keepalivedConfig =
         host.keepalived()
-            .filter(source -> movesVip)
+            .filter(source -> talksToKeepalived)
             .map(source -> new KeepalivedConfigMonitor(config.promotion(), host, source))
             .orElse(null);
     this.refusal =
@@ -120,7 +124,11 @@ public final class LocalVipMonitor implements AutoCloseable {
    * @param trackFileValue the value in keepalived's track file
    */
   public Readiness readinessToTakeVip(int trackFileValue) {
-    String obstacle = keepalivedProbe == null ? null : keepalivedProbe.lastVipIneligibilityReason();
+    // If only promotion.vip is set, an operator or another program may have placed the VIP.
+    String obstacle =
+        keepalivedProbe == null || (!talksToKeepalived && vip.holdsVip())
+            ? null
+            : keepalivedProbe.lastVipIneligibilityReason();
     KeepalivedVerdict verdict = keepalivedVerdict();
     String reason =
         refusal.findVipIneligibilityReason(
