@@ -1,14 +1,14 @@
 ---
 # The Debian package, on the control machine.
 ssyncd_package: ""
-# Permits an older package. First read "Downgrade" in docs/operations/upgrade.md.
+# Permits an older package, down to 1.2.0. First read "Downgrade" in docs/operations/upgrade.md.
 ssyncd_allow_downgrade: false
 
 # The inventory group with all members of the cluster.
 ssyncd_group: ssyncd
 ssyncd_cluster_name: ssyncd
 
-# The VIP with its prefix length, or a list of them. Without a VIP, keepalived is left alone.
+# The VIP, or a list of them. One without a prefix length is a host address (/32 or /128). Without a VIP, keepalived is left alone.
 ssyncd_vip: []
 ssyncd_interface: ""
 # With active-active HAProxy, each further VIP takes the next ID.

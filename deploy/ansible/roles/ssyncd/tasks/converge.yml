@@ -8,6 +8,10 @@
   run_once: true # noqa: run-once
   when: ssyncd_uses_tls
 
+- name: Change keepalived before the daemons
+  ansible.builtin.include_tasks: take-over.yml
+  when: ssyncd_keepalived_first
+
 - name: Note whether there is a cluster to protect
   ansible.builtin.set_fact:
     ssyncd_starts: "{{ not ssyncd_status and (ssyncd_is_member or not ssyncd_cluster) }}"
@@ -92,5 +96,6 @@
   ansible.builtin.debug:
     msg: >-
       {{ ssyncd_summary.stdout_lines
+         + (lookup('template', 'proxy-lines.j2').splitlines() if ssyncd_summary.rc else [])
          + (['Stop and disable ssyncd and keepalived on the removed hosts: ' ~ ssyncd_removed | join(', ')] if ssyncd_removed is defined else []) }}
   run_once: true # noqa: run-once

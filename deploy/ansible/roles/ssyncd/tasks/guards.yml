@@ -6,6 +6,20 @@
     fail_msg: Several hosts have the member name {{ ssyncd_self.name }}. Set ssyncd_name for each.
     quiet: true
 
+- name: Check that the package understands the role's settings
+  ansible.builtin.assert:
+    that: ssyncd_wanted_version.stdout is version('1.2', '>=')
+    fail_msg: The role needs ssyncd 1.2.0 or later, but the package has version {{ ssyncd_wanted_version.stdout }}.
+    quiet: true
+
+- name: Check that the package is no downgrade
+  ansible.builtin.assert:
+    that: not ssyncd_found.newer or ssyncd_allow_downgrade | bool
+    fail_msg: >-
+      This host has ssyncd {{ ssyncd_found.version }}, but the package has version {{ ssyncd_wanted_version.stdout }}. Correct
+      ssyncd_package, or set ssyncd_allow_downgrade.
+    quiet: true
+
 - name: Check that the package's unit applies
   ansible.builtin.assert:
     that: not ssyncd_found.own_unit
@@ -61,6 +75,17 @@
       gate and notify-fifo from the section promotion of ssyncd.conf to ssyncd_settings, or first remove the file from keepalived.conf.
     quiet: true
   when: ssyncd_found.reads_track_file and not ssyncd_self.witness
+
+- name: Check that keepalived can get a new VIP before the daemons do
+  ansible.builtin.assert:
+    that: ssyncd_keepalived_first and not drops_vip
+    fail_msg: >-
+      Add the new VIP in a run of its own. All hosts must be running members with this role's keepalived.conf, and ssyncd_vip must
+      still list the present VIPs.
+    quiet: true
+  vars:
+    drops_vip: "{{ ssyncd_found.vrrp.split() | select('search', ':|[.].*[.]') | length > ssyncd_held.stdout_lines | length }}"
+  when: ssyncd_adds_vip and not ssyncd_found.unfinished_take_over
 
 - name: Check that keepalived can start before ssyncd
   ansible.builtin.assert:

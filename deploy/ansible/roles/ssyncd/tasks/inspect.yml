@@ -1,5 +1,16 @@
 ---
 # Changes nothing.
+- name: Check the names of the variables
+  ansible.builtin.assert:
+    that: unknown | length == 0
+    fail_msg: The role has no variable {{ unknown | join(' or ') }}. Its defaults/main.yml lists the variables.
+    quiet: true
+  vars:
+    known: "{{ lookup('file', role_path ~ '/defaults/main.yml') | from_yaml | list }}"
+    unknown: "{{ hostvars[inventory_hostname] | select('match', 'ssyncd_') | difference(known) }}"
+  # After an earlier play with this role, the host also has the role's facts.
+  when: ssyncd_self is undefined
+
 - name: Check the inventory
   ansible.builtin.assert:
     that:
@@ -17,6 +28,18 @@
 - name: Gather the network facts
   ansible.builtin.setup:
     gather_subset: ["!all", "!min", network]
+  register: ssyncd_gathered
+  # any_errors_fatal ends the play at an unreachable host unless both are set.
+  ignore_unreachable: true
+  ignore_errors: true
+
+- name: Check that the host is reachable
+  ansible.builtin.assert:
+    that: ssyncd_gathered is reachable and ssyncd_gathered is success
+    fail_msg: >-
+      Nothing was changed, because Ansible cannot run tasks on this host. Correct the error above. If the host is gone for good, delete
+      it from the inventory and list {{ ssyncd_name }} in ssyncd_remove.
+    quiet: true
 
 - name: Check that the play includes every member
   ansible.builtin.assert:
@@ -29,7 +52,9 @@
     that:
       - not ssyncd_runs_keepalived or ssyncd_interface in ansible_facts.interfaces
       - ssyncd_address | length > 0 and ssyncd_address not in ssyncd_vip_addresses
-    fail_msg: Set ssyncd_interface to one of {{ ansible_facts.interfaces | join(', ') }}, and if necessary ssyncd_address to this host's own address.
+    fail_msg: >-
+      This host has no interface '{{ ssyncd_interface }}' with an address of its own. Set ssyncd_interface to one of
+      {{ ansible_facts.interfaces | join(', ') }}, and if necessary ssyncd_address to this host's own address.
     quiet: true
 
 - name: Describe this member
@@ -58,7 +83,8 @@
   ansible.builtin.command:
     argv: >-
       {{ ['sh', '-s', ssyncd_tls.ca, ssyncd_tls.certificate, ssyncd_tls.key, ssyncd_renew_before_days | string, ssyncd_rollout_dir,
-          ssyncd_take_over_marker, ssyncd_conf['data-dir'] | default('/var/lib/ssyncd'), ssyncd_vrrp_pattern] + ssyncd_packages }}
+          ssyncd_take_over_marker, ssyncd_conf['data-dir'] | default('/var/lib/ssyncd'), ssyncd_vrrp_pattern,
+          ssyncd_wanted_version.stdout] + ssyncd_packages }}
     stdin: "{{ lookup('file', 'inspect') }}"
   register: ssyncd_inspection
   changed_when: false
@@ -76,6 +102,7 @@
     ssyncd_in_container: "{{ ssyncd_found.container }}"
     ssyncd_needs_package: "{{ ssyncd_found.version != ssyncd_wanted_version.stdout or ssyncd_found.missing_packages | length > 0 }}"
     ssyncd_needs_certificate: "{{ ssyncd_uses_tls and not ssyncd_found.certificate_lasts }}"
+    ssyncd_adds_vip: "{{ ssyncd_runs_keepalived and ssyncd_found.reads_track_file and 0 < ssyncd_held.stdout_lines | length < ssyncd_vips | length }}"
 
 - name: Detect a VIP that a rolling reload of keepalived could move
   ansible.builtin.set_fact:
@@ -85,7 +112,7 @@
           or ssyncd_found.vrrp.split()
              != lookup('template', ssyncd_keepalived_template) | regex_findall(ssyncd_vrrp_pattern, multiline=true) | map('split') | flatten)) }}
 
-- name: Decide whether keepalived changes last, on the VIP holder first
+- name: Decide whether keepalived changes on all balancers at once
   ansible.builtin.set_fact:
     ssyncd_takes_over: "{{ ssyncd_hosts | map('extract', hostvars, 'ssyncd_needs_take_over') is any }}"
 

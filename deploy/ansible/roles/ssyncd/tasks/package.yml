@@ -18,6 +18,11 @@
   ansible.builtin.apt:
     deb: /var/cache/ssyncd.deb
     allow_downgrade: "{{ ssyncd_allow_downgrade }}"
+  # Unlike apt, dpkg does not wait for its lock, which unattended upgrades or an interrupted run may hold.
+  register: ssyncd_installed
+  until: ssyncd_installed is success or ssyncd_installed.stderr | default('') is not search('locked by another process')
+  retries: 60
+  delay: 5
 
 - name: Delete the copy
   ansible.builtin.file:

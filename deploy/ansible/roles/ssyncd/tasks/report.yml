@@ -24,6 +24,10 @@
         due: "{{ leaving | length > 0 and inventory_hostname == ssyncd_hosts[0] }}"
       - text: Finish the interrupted rollout.
         due: "{{ ssyncd_found.unfinished_package or ssyncd_found.unfinished_files }}"
+      - text: Stop keepalived on the standbys, reload it on the VIP holders, and start it on the standbys.
+        due: "{{ ssyncd_takes_over and inventory_hostname == ssyncd_hosts[0] }}"
+      - text: Start keepalived.
+        due: "{{ ssyncd_runs_keepalived and not ssyncd_found.keepalived_active }}"
 
 - name: Report a change of the trusted CAs
   ansible.builtin.import_tasks: trust.yml
@@ -33,3 +37,8 @@
   ansible.builtin.import_tasks: compare-files.yml
   vars:
     files: "{{ ssyncd_all_files }}"
+
+- name: Show the keepalived.conf whose diff is hidden
+  ansible.builtin.debug:
+    msg: "{{ lookup('template', ssyncd_keepalived_template).splitlines() }}"
+  when: ansible_diff_mode and ssyncd_runs_keepalived and ssyncd_found.keepalived == 'foreign'

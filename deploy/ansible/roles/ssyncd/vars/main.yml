@@ -93,6 +93,13 @@ ssyncd_keepalived_files:
 ssyncd_all_files: "{{ ssyncd_daemon_files + (ssyncd_keepalived_files if ssyncd_runs_keepalived else []) }}"
 # On a live site, keepalived must not follow ssyncd before the sessions are replicated.
 ssyncd_member_files: "{{ ssyncd_daemon_files if ssyncd_takes_over else ssyncd_all_files }}"
+# A daemon is not ready while keepalived lacks one of its VIPs, so keepalived gets a new VIP first, and loses an old one last.
+# An unfinished take-over also comes first if it has left keepalived stopped, because the leader could not hand over.
+ssyncd_keepalived_first: >-
+  {{ (ssyncd_hosts | map('extract', hostvars, 'ssyncd_adds_vip') is any
+      or ssyncd_all_found | selectattr('unfinished_take_over') | selectattr('reads_track_file') | rejectattr('keepalived_active') | length > 0)
+     and ssyncd_takes_over and 'foreign' not in ssyncd_all_found | map(attribute='keepalived')
+     and ssyncd_all_found | map(attribute='active') is all and ssyncd_members | map(attribute='name') is subset(ssyncd_cluster_names) }}
 
 ssyncd_ctl_environment:
   SSYNCD_SOCKET: "{{ ssyncd_conf.control.socket | default('/run/ssyncd/ssyncd.sock') }}"
