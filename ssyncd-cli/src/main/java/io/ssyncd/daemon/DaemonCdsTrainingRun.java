@@ -6,6 +6,8 @@ import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.daemon.settings.SettingsFile;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.tls.Authority;
+import io.ssyncd.node.NodeChange;
+import io.ssyncd.node.NodeState;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgException;
 import io.ssyncd.pound.standin.PoundCfgWriter;
@@ -22,22 +24,27 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Runs a two-member TLS cluster with simulated Pound proxies so that the JVM records which classes
  * a daemon loads. {@code lib/archive.sh} uses this run to build the class data sharing (CDS)
  * archive that speeds up the daemon's start. Other classes are still loaded from the jars.
+ *
+ * <p>An upgrade starts this run on a live balancer. The members therefore have no {@code promotion}
+ * settings, with which they would signal the host's keepalived and depend on its configuration.
  */
 final class DaemonCdsTrainingRun {
   private static final String FARM = "shop";
   private static final List<String> MEMBERS = List.of("a", "b");
   private static final int CLIENTS = 100;
   private static final Duration ELECTION_WAIT_TIMEOUT = Duration.ofSeconds(60);
-  private static final long POLL_INTERVAL_MS = 20;
 
   private final Path directory;
   private final List<PoundSimulator> pounds = new ArrayList<>();
   private final List<DaemonRunner> daemons = new ArrayList<>();
+  private final CountDownLatch leaderIngests = new CountDownLatch(1);
 
   private DaemonCdsTrainingRun(Path directory) {
     this.directory = directory;
@@ -65,7 +72,8 @@ final class DaemonCdsTrainingRun {
         daemons.stream()
             .map(daemon -> CompletableFuture.supplyAsync(() -> runDaemon(daemon)))
             .toList();
-    boolean leaderElected = awaitLeader();
+    boolean leaderElected =
+        leaderIngests.await(ELECTION_WAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     if (leaderElected) {
       pounds.forEach(pound -> pound.generateTraffic(CLIENTS, "client-"));
     }
@@ -106,7 +114,6 @@ final class DaemonCdsTrainingRun {
           }
           http { socket-dir = "%2$s/%1$s", farms { shop { config = "%2$s/%1$s/pound.cfg" } } }
           recent { enabled = false }
-          promotion { track-file = "%2$s/%1$s/ready" }
           metrics { listen = off }
         }
         """
@@ -115,7 +122,8 @@ final class DaemonCdsTrainingRun {
     Main.commandLine().execute("--check", "--config", file.toString());
     Settings settings = SettingsFile.read(file);
     daemons.add(
-        DaemonRunner.forCdsTrainingRun(settings, FilePermissionMonitor.forDaemon(settings, file)));
+        DaemonRunner.forCdsTrainingRun(
+            settings, FilePermissionMonitor.forDaemon(settings, file), this::onNodeChange));
   }
 
   private static int runDaemon(DaemonRunner daemon) {
@@ -126,17 +134,9 @@ final class DaemonCdsTrainingRun {
     }
   }
 
-  private boolean awaitLeader() throws IOException, InterruptedException {
-    long began = System.nanoTime();
-    while (System.nanoTime() - began < ELECTION_WAIT_TIMEOUT.toNanos()) {
-      for (String member : MEMBERS) {
-        Path track = directory.resolve(member).resolve("ready");
-        if (Files.exists(track) && Files.readString(track).strip().equals("100")) {
-          return true;
-        }
-      }
-      Thread.sleep(POLL_INTERVAL_MS);
+  private void onNodeChange(NodeChange change) {
+    if (change.state() == NodeState.INGESTING) {
+      leaderIngests.countDown();
     }
-    return false;
   }
 }

@@ -23,6 +23,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.io.ErrorText;
+import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.SyncNode;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -44,6 +45,7 @@ final class DaemonRunner {
 
   private final FilePermissionMonitor files;
   private final boolean setsProcessName;
+  private final NodeChange.Listener observer;
   private final CompletableFuture<Integer> exitCode = new CompletableFuture<>();
   private volatile Settings settings;
   private @Nullable MetricsServer metrics;
@@ -55,22 +57,29 @@ final class DaemonRunner {
    * @param permissionMonitor reports unsafe file permissions as warnings in this member's status
    */
   static DaemonRunner create(Settings settings, FilePermissionMonitor permissionMonitor) {
-    return new DaemonRunner(settings, permissionMonitor, /* setsProcessName= */ true);
+    return new DaemonRunner(settings, permissionMonitor, /* setsProcessName= */ true, change -> {});
   }
 
   /**
    * Creates a daemon for {@link DaemonCdsTrainingRun}. It does not rename its process to "ssyncd",
    * because keepalived would mistake a process with that name for the real daemon.
+   *
+   * @param observer receives the member's state changes
    */
   static DaemonRunner forCdsTrainingRun(
-      Settings settings, FilePermissionMonitor permissionMonitor) {
-    return new DaemonRunner(settings, permissionMonitor, /* setsProcessName= */ false);
+      Settings settings, FilePermissionMonitor permissionMonitor, NodeChange.Listener observer) {
+    return new DaemonRunner(settings, permissionMonitor, /* setsProcessName= */ false, observer);
   }
 
-  private DaemonRunner(Settings settings, FilePermissionMonitor files, boolean setsProcessName) {
+  private DaemonRunner(
+      Settings settings,
+      FilePermissionMonitor files,
+      boolean setsProcessName,
+      NodeChange.Listener observer) {
     this.settings = settings;
     this.files = files;
     this.setsProcessName = setsProcessName;
+    this.observer = observer;
   }
 
   /** Makes {@link #run} shut down and return. Does not wait. */
@@ -134,6 +143,7 @@ final class DaemonRunner {
         ControlSockets control = openControlSockets(node, legacy, optionalServices, reload)) {
       node.onChange(hooks);
       node.onChange(legacy);
+      node.onChange(observer);
       node.show(hooks);
       node.show(legacy);
       node.show(control);

@@ -2,13 +2,18 @@ package io.ssyncd.system.packaging;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.KeepalivedProcess;
+import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
@@ -47,6 +52,40 @@ class ClassArchiveTest {
         .until(() -> archives().size() == 2 && !isArchiveCreationRunning());
     assertThat(classLoadLogLine("ssyncdctl", "io.ssyncd.ctl.Main")).contains("shared objects file");
     assertThat(classLoadLogLine("ssyncd", "io.ssyncd.daemon.Main")).contains("shared objects file");
+  }
+
+  /** Each package upgrade creates the archives beside the balancer's running keepalived. */
+  @Test
+  void archivesAreCreatedBesideARunningKeepalived() throws Exception {
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
+    assumeTrue(KeepalivedProcess.isInstalled(), "there is a keepalived");
+    run(List.of("rm", "-r", home.resolve("lib/cds").toString()), 0);
+    try (BalancerNetwork network = BalancerNetwork.createWithBalancers(1);
+        KeepalivedProcess keepalived =
+            new KeepalivedProcess(network.namespaces().get(0), dir.resolve("keepalived"))) {
+      keepalived
+          .writeConfigFile(
+              """
+              vrrp_instance shop {
+                interface eth0
+                virtual_router_id 51
+                virtual_ipaddress {
+                  10.0.0.100/24
+                }
+              }
+              """)
+          .start();
+      await()
+          .atMost(Duration.ofSeconds(30))
+          .until(() -> keepalived.readLog().contains("Entering BACKUP STATE"));
+
+      List<String> command = new ArrayList<>(network.hosts().get(0).commandPrefix());
+      command.addAll(List.of("sh", home.resolve("lib/archive.sh").toString()));
+      run(command, 0);
+
+      assertThat(archives()).hasSize(2);
+      assertThat(keepalived.readLog()).doesNotContain("Printing VRRP data");
+    }
   }
 
   private boolean isArchiveCreationRunning() throws IOException {
