@@ -78,12 +78,7 @@ class PackageTest {
       Map<String, String> backends = new HashMap<>();
       for (String step : tutorial.steps()) {
         if (step.equals("Fail over")) {
-          // The tutorial's only client could keep its backend by chance.
-          for (int i = 0; i < 10; i++) {
-            backends.put("client" + i, request(hosts, "client" + i));
-          }
-          TutorialHosts.awaitOutput(
-              hosts.host("lb2"), "ssyncdctl show haproxy --reveal", backends.keySet());
+          backends.putAll(addClients(hosts, "ssyncdctl show haproxy --reveal"));
         }
         tutorial.commands(step).forEach(hosts::run);
       }
@@ -103,8 +98,21 @@ class PackageTest {
     }
   }
 
+  /**
+   * Adds clients, because a guide's only client could keep its backend by chance. Returns their
+   * backends as soon as the given command lists them on a standby.
+   */
+  private static Map<String, String> addClients(TutorialHosts hosts, String show) {
+    Map<String, String> backends = new HashMap<>();
+    TutorialHosts.CLIENTS.forEach(client -> backends.put(client, request(hosts, client)));
+    TutorialHosts.awaitOutput(hosts.host("lb2"), show, backends.keySet());
+    return backends;
+  }
+
+  /** The client's name is its cookie for HAProxy, and its source address for nftables. */
   private static String request(TutorialHosts hosts, String client) {
-    String curl = "curl -b SID=" + client + " http://10.0.0.100/";
+    String source = TutorialHosts.CLIENTS.contains(client) ? " --interface " + client : "";
+    String curl = "curl -b SID=" + client + source + " http://10.0.0.100/";
     return hosts.host("ca").run(curl).assertSuccess().stdout().strip();
   }
 
@@ -136,18 +144,19 @@ class PackageTest {
           .flatMap(step -> tutorial.commands(step).stream())
           .map(line -> new Runbook.Line(line.host(), line.command().replace("haproxy", "nftables")))
           .forEach(hosts::run);
-      Runbook.read("guides/nftables.md").commands("Set up").forEach(hosts::run);
+      Map<String, String> backends = new HashMap<>();
+      for (Runbook.Line line : Runbook.read("guides/nftables.md").commands("Set up")) {
+        if (line.command().startsWith("systemctl kill ")) {
+          backends.putAll(addClients(hosts, "ssyncdctl show nft"));
+        }
+        hosts.run(line);
+      }
 
-      // A balancer without the replicated map would send its first client to web1.
-      assertThat(hosts.responses()).containsExactly("web1", "web2", "web2");
+      // The standbys' probes also count as clients, so the first backend is not predictable.
+      String first = hosts.responses().get(0);
+      assertThat(hosts.responses()).containsExactly(first, first);
       assertThat(hosts.vipHolders()).singleElement().isIn("lb2", "lb3");
-      assertThat(
-              hosts
-                  .host("web1")
-                  .run("busybox wget -qO- http://10.0.0.100/")
-                  .assertSuccess()
-                  .stdout())
-          .isEqualTo("web1\n");
+      assertClientsKeepTheirBackends(hosts, backends);
       assertEnabledWithBackup(hosts, "nftables", "/etc/nftables.conf~");
     }
   }

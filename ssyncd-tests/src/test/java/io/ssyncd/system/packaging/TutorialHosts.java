@@ -17,6 +17,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,6 +28,9 @@ import org.slf4j.LoggerFactory;
 final class TutorialHosts implements AutoCloseable {
   static final String PAGE = "getting-started/tutorial.md";
   static final List<String> BALANCERS = List.of("lb1", "lb2", "lb3");
+
+  /** Further addresses of the host {@code ca}, from which a test can act as different clients. */
+  static final List<String> CLIENTS = IntStream.range(20, 30).mapToObj(i -> "10.0.0." + i).toList();
 
   private static final Logger log = LoggerFactory.getLogger(TutorialHosts.class);
   private static final Duration TIMEOUT = Duration.ofMinutes(2);
@@ -73,6 +77,11 @@ final class TutorialHosts implements AutoCloseable {
       // machine.
       namespace.run("sysctl", "-qw", "net.ipv4.ip_forward=0");
       String name = NAMES.get(i);
+      if (name.equals("ca")) {
+        for (String client : CLIENTS) {
+          namespace.run("ip", "addr", "add", client + "/24", "dev", "eth0");
+        }
+      }
       DebianHost host =
           new DebianHost(dir.resolve(name), layers, network.hosts().get(i).commandPrefix());
       hosts.put(name, host);
@@ -144,7 +153,7 @@ final class TutorialHosts implements AutoCloseable {
       log.info("{}", retryUntilSuccess(host, command));
       await("lb1 holds the VIP").atMost(TIMEOUT).until(this::vipHolders, List.of("lb1")::equals);
     } else if (command.equals("ssyncdctl show nft")) {
-      awaitOutput(host, command, List.of("0x200", "0x201"));
+      awaitOutput(host, command, List.of("10.0.0.2 ", "10.0.0.3 ", "10.0.0.4 "));
     } else if (command.equals("ssyncdctl show haproxy --reveal")) {
       awaitOutput(host, command, List.of("alice", "server=" + responses.get(0)));
     } else if (command.startsWith(RESTART)) {
