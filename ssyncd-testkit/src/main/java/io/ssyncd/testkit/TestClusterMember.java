@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -175,12 +176,16 @@ public final class TestClusterMember implements AutoCloseable {
   }
 
   public ExternalCommand.ExitCodeAndOutput runCtl(String... args) {
+    return runCtl(ExternalCommand.DEFAULT_TIMEOUT, args);
+  }
+
+  public ExternalCommand.ExitCodeAndOutput runCtl(Duration timeout, String... args) {
     List<String> command = new ArrayList<>(host.commandPrefix());
     command.add(installedDistribution().ssyncdctlPath().toString());
     command.add("--socket");
     command.add(controlSocket().toString());
     command.addAll(List.of(args));
-    return ExternalCommand.run(command);
+    return ExternalCommand.run(Path.of("."), command, timeout);
   }
 
   /**

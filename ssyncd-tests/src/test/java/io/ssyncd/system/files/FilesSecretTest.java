@@ -11,9 +11,12 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -106,6 +109,7 @@ class FilesSecretTest {
   /** The 100 MB are transferred in chunks, so that Raft heartbeats still get through. */
   @Test
   @Tag("share-8")
+  @Timeout(value = 6, unit = TimeUnit.MINUTES)
   void transferringLargeFileSetToAMemberCausesNoElection() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");
     try (FileSetTestCluster sets = FileSetTestCluster.start(dir)) {
@@ -118,7 +122,11 @@ class FilesSecretTest {
         Files.write(sets.fileSetDirectory(author).resolve("f" + i), bytes);
       }
       sets.edit(author, "main", "full");
-      sets.publish(author).assertSuccess();
+      // Beside other tests, the copy to the leader can take longer than a command's default
+      // timeout.
+      author
+          .runCtl(Duration.ofMinutes(3), "files", "write", FileSetTestCluster.SET)
+          .assertSuccess();
       late.start();
       sets.awaitLeader();
       long term = author.status().orElseThrow().path("term").asLong();
