@@ -15,13 +15,14 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests that leadership follows the VIP, as detected from keepalived notifications or the host's
@@ -160,13 +161,40 @@ class FollowVipTest {
     assertThat(cluster.log.transfers()).containsOnly("b");
   }
 
+  @ParameterizedTest(name = "with a track file: {0}")
+  @ValueSource(booleans = {false, true})
+  void standbyThatNeverRanKeepalivedIsReportedWhileAnotherMemberRunsIt(boolean usesTrackFile)
+      throws Exception {
+    cluster.usesTrackFile = usesTrackFile;
+    AtomicBoolean running = startWithVipOnAAndKeepalivedOnB(InetAddress.getByName("10.99.0.1"));
+    awaitOwnRefusal("c", "keepalived is not running, although it runs on b");
+    assertThat(ownRefusals("a")).as("the VIP holder").isEmpty();
+
+    // Without any keepalived in the cluster, another program may move the VIP.
+    running.set(false);
+    await().atMost(AWAIT_TIMEOUT).until(() -> ownRefusals("c").isEmpty());
+    assertThat(cluster.log.transfers()).isEmpty();
+  }
+
   @Test
   void stoppedKeepalivedIsReportedWithoutAFifoUntilTheVipIsPlacedByHand() throws Exception {
     InetAddress address = InetAddress.getByName("10.99.0.1");
-    AtomicBoolean running = new AtomicBoolean(true);
-    CountDownLatch seenRunning = new CountDownLatch(1);
-    cluster.vip = List.of(address);
     cluster.usesTrackFile = false;
+    AtomicBoolean running = startWithVipOnAAndKeepalivedOnB(address);
+    awaitOwnRefusal("c", "although it runs on b");
+    running.set(false);
+    awaitOwnRefusal("b", "keepalived is not running");
+
+    cluster.addresses.get("a").clear();
+    cluster.addresses.get("b").add(address);
+    cluster.awaitState("b", NodeState.INGESTING);
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("b", WarningCode.VIP_REFUSED));
+  }
+
+  /** Returns the switch that keeps b's keepalived running. */
+  private AtomicBoolean startWithVipOnAAndKeepalivedOnB(InetAddress address) throws Exception {
+    AtomicBoolean running = new AtomicBoolean(true);
+    cluster.vip = List.of(address);
     cluster.network =
         name ->
             new VipWatch.HostNetworkState() {
@@ -177,27 +205,26 @@ class FollowVipTest {
 
               @Override
               public OptionalLong unreadBytesInVrrpSockets() {
-                if (!name.equals("b") || !running.get()) {
-                  return OptionalLong.empty();
-                }
-                seenRunning.countDown();
-                return OptionalLong.of(0);
+                return name.equals("b") && running.get()
+                    ? OptionalLong.of(0)
+                    : OptionalLong.empty();
               }
             };
     cluster.addresses.get("a").add(address);
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> seenRunning.getCount() == 0);
-    running.set(false);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.VIP_REFUSED));
-    // This host never ran keepalived, so another program may move its VIP.
-    assertThat(cluster.node("c").status().warnings())
-        .noneMatch(warning -> warning.text().contains("This host cannot take the VIP"));
+    return running;
+  }
 
-    cluster.addresses.get("a").clear();
-    cluster.addresses.get("b").add(address);
-    cluster.awaitState("b", NodeState.INGESTING);
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("b", WarningCode.VIP_REFUSED));
+  private void awaitOwnRefusal(String name, String reason) {
+    await().atMost(AWAIT_TIMEOUT).until(() -> ownRefusals(name).toString().contains(reason));
+  }
+
+  private List<String> ownRefusals(String name) {
+    return cluster.node(name).status().warnings().stream()
+        .map(Warning::text)
+        .filter(text -> text.startsWith("This host cannot take the VIP"))
+        .toList();
   }
 
   @Test

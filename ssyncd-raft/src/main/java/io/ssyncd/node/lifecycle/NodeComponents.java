@@ -73,6 +73,7 @@ import io.ssyncd.node.status.MemberStatusPublisher;
 import io.ssyncd.node.status.NodeStateChangeNotifier;
 import io.ssyncd.node.status.NodeStatusAssembler;
 import io.ssyncd.node.status.ReadinessMonitor;
+import io.ssyncd.node.vip.KeepalivedAgreement;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.vip.TrackFile;
 import io.ssyncd.node.vip.TrackFileUpdater;
@@ -503,10 +504,12 @@ public final class NodeComponents {
   }
 
   private Readiness readinessToHoldVip() {
+    KeepalivedAgreement agreement = members.keepalivedAgreement();
     return vipMonitor
-        .readinessToTakeVip(track.value())
+        .readinessToTakeVip(
+            track.value(), agreement.findPeerWithKeepalived(config.name()).orElse(null))
         .worseOf(track.readiness())
-        .worseOf(members.keepalivedAgreement().readinessOf(config.name()));
+        .worseOf(agreement.readinessOf(config.name()));
   }
 
   private boolean hasCaughtUp() {

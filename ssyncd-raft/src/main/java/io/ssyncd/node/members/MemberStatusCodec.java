@@ -86,6 +86,9 @@ public final class MemberStatusCodec {
 
   private static final int KEEPALIVED_UNCHECKED = 23;
 
+  /** The tag of an empty field that is present if the member's keepalived is running. */
+  private static final int KEEPALIVED_RUNNING = 30;
+
   /**
    * The maximum number of bytes that the record digests of all farms, tables and maps may occupy in
    * one status message. The limit leaves space for the configuration digests in the same message.
@@ -113,6 +116,9 @@ public final class MemberStatusCodec {
     putFieldHeader(to, STARTED, 8).putLong(message.startedMs());
     if (message.hasRecords()) {
       putFieldHeader(to, HAS_RECORDS, 0);
+    }
+    if (message.keepalived().running()) {
+      putFieldHeader(to, KEEPALIVED_RUNNING, 0);
     }
     if (message.lastServedMs() != null) {
       putFieldHeader(to, LAST_SERVED, 8).putLong(message.lastServedMs());
@@ -295,6 +301,7 @@ public final class MemberStatusCodec {
     SortedSet<String> parts = new TreeSet<>();
     String keepalivedSummary = null;
     String keepalivedUnchecked = null;
+    boolean keepalivedRunning = false;
     String release = null;
     List<FaultReport.Fault> faults = new ArrayList<>();
     int faultCount = 0;
@@ -338,6 +345,7 @@ public final class MemberStatusCodec {
         case PART -> parts.add(readName(body));
         case KEEPALIVED_SUMMARY -> keepalivedSummary = readText(body);
         case KEEPALIVED_UNCHECKED -> keepalivedUnchecked = readText(body);
+        case KEEPALIVED_RUNNING -> keepalivedRunning = true;
         case RELEASE -> release = readName(body);
         case FAULT_COUNT -> faultCount = body.getInt();
         case FAULT ->
@@ -375,7 +383,7 @@ public final class MemberStatusCodec {
         readiness == null ? health.toReadiness() : readiness,
         probes,
         parts,
-        new KeepalivedReport(keepalivedSummary, keepalivedUnchecked),
+        new KeepalivedReport(keepalivedSummary, keepalivedUnchecked, keepalivedRunning),
         release,
         new FaultReport(faults, faultCount),
         hasRecords,

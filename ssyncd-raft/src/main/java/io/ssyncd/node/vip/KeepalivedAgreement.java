@@ -27,6 +27,15 @@ public record KeepalivedAgreement(List<Member> members) {
   public record Member(
       String name, KeepalivedReport report, boolean reachable, boolean holdsVip, boolean leads) {}
 
+  /** Returns a reachable member, other than the named one, whose keepalived is running. */
+  public Optional<String> findPeerWithKeepalived(String name) {
+    return members.stream()
+        .filter(member -> member.reachable() && member.report().running())
+        .map(Member::name)
+        .filter(other -> !other.equals(name))
+        .min(Comparator.naturalOrder());
+  }
+
   public Readiness readinessOf(String name) {
     return members.stream()
         .filter(member -> member.name().equals(name) && !isServing(member))

@@ -50,11 +50,11 @@ final class KeepalivedConfigMonitor {
     return verdict;
   }
 
-  KeepalivedReport report() {
+  KeepalivedReport report(boolean running) {
     KeepalivedVerdict last = verdict;
     return last == null
-        ? new KeepalivedReport(null, uncheckedReason)
-        : new KeepalivedReport(last.summary(), null);
+        ? new KeepalivedReport(null, uncheckedReason, running)
+        : new KeepalivedReport(last.summary(), null, running);
   }
 
   void poll(long nowNanos) {

@@ -29,6 +29,7 @@ final class KeepalivedHealthProbe {
 
   private long lastUnreadBytes;
   private boolean hung;
+  private volatile boolean running;
   private volatile @Nullable String obstacle;
 
   /**
@@ -41,6 +42,11 @@ final class KeepalivedHealthProbe {
     this.host = host;
     this.addresses = addresses;
     this.expectsKeepalived = expectsKeepalived;
+  }
+
+  /** Returns whether the last poll found keepalived's VRRP sockets. */
+  boolean isRunning() {
+    return running;
   }
 
   /** Returns why this host cannot take the VIP according to the last poll, or null. */
@@ -62,7 +68,7 @@ final class KeepalivedHealthProbe {
   private @Nullable String findVipIneligibilityReason(@Nullable KeepalivedVerdict verdict)
       throws IOException {
     OptionalLong unread = host.unreadBytesInVrrpSockets();
-    boolean running = unread.isPresent();
+    running = unread.isPresent();
     detectHangFromVrrpReceiveQueue(unread.orElse(0));
     expectsKeepalived |= running;
     Optional<HostInterface> down = findDownInterface(verdict);

@@ -3,13 +3,16 @@ package io.ssyncd.node.vip;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a member tells the others about the configuration that its keepalived has loaded.
+ * What a member tells the others about its keepalived and the configuration that it has loaded.
  *
  * @param summary the router IDs and addresses, as text for operators; null if they are unknown or
  *     the configuration is faulty. Members compare this text, so its format must not change.
  * @param uncheckedReason why keepalived's dump is unavailable, or null
+ * @param running whether the member is configured for a VIP and has a running keepalived
  */
-public record KeepalivedReport(@Nullable String summary, @Nullable String uncheckedReason) {
+public record KeepalivedReport(
+    @Nullable String summary, @Nullable String uncheckedReason, boolean running) {
   /** The report of a member that does not use keepalived, or runs a release before 1.2.0. */
-  public static final KeepalivedReport NONE = new KeepalivedReport(null, null);
+  public static final KeepalivedReport NONE =
+      new KeepalivedReport(null, null, /* running= */ false);
 }

@@ -100,7 +100,10 @@ public final class LocalVipMonitor implements AutoCloseable {
   }
 
   public KeepalivedReport keepalivedReport() {
-    return keepalivedConfig == null ? KeepalivedReport.NONE : keepalivedConfig.report();
+    boolean running = keepalivedProbe != null && keepalivedProbe.isRunning();
+    return keepalivedConfig == null
+        ? new KeepalivedReport(null, null, running)
+        : keepalivedConfig.report(running);
   }
 
   private @Nullable KeepalivedVerdict keepalivedVerdict() {
@@ -122,13 +125,10 @@ public final class LocalVipMonitor implements AutoCloseable {
    * Must be called on the node's event loop thread, several times a second.
    *
    * @param trackFileValue the value in keepalived's track file
+   * @param peerWithKeepalived another member whose keepalived is running, or null
    */
-  public Readiness readinessToTakeVip(int trackFileValue) {
-    // If only promotion.vip is set, an operator or another program may have placed the VIP.
-    String obstacle =
-        keepalivedProbe == null || (!talksToKeepalived && vip.holdsVip())
-            ? null
-            : keepalivedProbe.lastVipIneligibilityReason();
+  public Readiness readinessToTakeVip(int trackFileValue, @Nullable String peerWithKeepalived) {
+    String obstacle = findObstacle(peerWithKeepalived);
     KeepalivedVerdict verdict = keepalivedVerdict();
     String reason =
         refusal.findVipIneligibilityReason(
@@ -144,6 +144,23 @@ public final class LocalVipMonitor implements AutoCloseable {
     // A wrong configuration explains a FAULT, but says nothing about a keepalived that has stopped.
     Readiness refused = Readiness.unavailable(reason);
     return isKeepalivedUnexpectedlyStopped() ? refused : loaded.worseOf(refused);
+  }
+
+  private @Nullable String findObstacle(@Nullable String peerWithKeepalived) {
+    // If only promotion.vip is set, an operator or another program may have placed the VIP.
+    if (keepalivedProbe == null || (!talksToKeepalived && vip.holdsVip())) {
+      return null;
+    }
+    String own = keepalivedProbe.lastVipIneligibilityReason();
+    // A host that boots without keepalived looks like one whose VIP another program moves. Only the
+    // other members tell them apart. Their keepalived may be unrelated, so the holder is exempt.
+    if (own == null
+        && peerWithKeepalived != null
+        && !keepalivedProbe.isRunning()
+        && !vip.holdsVip()) {
+      return VipIneligibilityDetector.NOT_RUNNING + ", although it runs on " + peerWithKeepalived;
+    }
+    return own;
   }
 
   public boolean isKeepalivedUnexpectedlyStopped() {

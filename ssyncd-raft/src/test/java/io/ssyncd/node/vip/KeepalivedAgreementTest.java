@@ -40,7 +40,7 @@ class KeepalivedAgreementTest {
               Character.toString('a' + members.size()),
               each.startsWith("?")
                   ? KeepalivedReport.NONE
-                  : new KeepalivedReport(each.substring(0, 1), null),
+                  : new KeepalivedReport(each.substring(0, 1), null, /* running= */ true),
               /* reachable= */ !each.contains("U"),
               /* holdsVip= */ each.contains("V"),
               /* leads= */ each.contains("L")));

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class KeepalivedConfigMonitorTest {
   private static final KeepalivedReport CHECKED =
-      new KeepalivedReport("router ID 51 with 10.0.0.100", null);
+      new KeepalivedReport("router ID 51 with 10.0.0.100", null, false);
 
   private final RecordedKeepalived keepalived = new RecordedKeepalived();
   private KeepalivedConfigMonitor monitor = monitorFor(null);
@@ -48,12 +48,12 @@ class KeepalivedConfigMonitorTest {
     keepalived.reload(null);
     pollFor(3600);
     assertThat(monitor.verdict()).isNull();
-    assertThat(monitor.report()).isEqualTo(new KeepalivedReport(null, "no dump"));
+    assertThat(monitor.report(false)).isEqualTo(new KeepalivedReport(null, "no dump", false));
     assertThat(keepalived.requests).hasValue(1 + 7);
 
     keepalived.reload(RecordedKeepalived.text());
     pollFor(1);
-    assertThat(monitor.report()).isEqualTo(CHECKED);
+    assertThat(monitor.report(false)).isEqualTo(CHECKED);
   }
 
   @Test
@@ -63,7 +63,7 @@ class KeepalivedConfigMonitorTest {
     seconds += 3600;
     pollFor(10);
     assertThat(keepalived.requests).hasValue(2);
-    assertThat(monitor.report()).isEqualTo(CHECKED);
+    assertThat(monitor.report(false)).isEqualTo(CHECKED);
   }
 
   @Test
@@ -71,7 +71,7 @@ class KeepalivedConfigMonitorTest {
     keepalived.sockets = Set.of();
     pollFor(10);
     assertThat(keepalived.requests).hasValue(0);
-    assertThat(monitor.report().uncheckedReason()).contains("does not run");
+    assertThat(monitor.report(false).uncheckedReason()).contains("does not run");
   }
 
   @Test
@@ -81,9 +81,9 @@ class KeepalivedConfigMonitorTest {
     keepalived.reload(RecordedKeepalived.text().replace(TRACK_FILE, file.toString()));
     monitor = monitorFor(link.resolve("ready").toString());
     pollFor(1);
-    assertThat(monitor.report()).isEqualTo(CHECKED);
+    assertThat(monitor.report(false)).isEqualTo(CHECKED);
     Files.writeString(file, "0");
     pollFor(1);
-    assertThat(monitor.report()).isEqualTo(CHECKED);
+    assertThat(monitor.report(false)).isEqualTo(CHECKED);
   }
 }

@@ -77,15 +77,27 @@ class PlainKeepalivedTest {
     awaitHealthyLeader(holder);
 
     keepaliveds.get(2).stop();
+    awaitReportOfStoppedKeepalived(holder);
+
+    // After a reboot with keepalived disabled, the standby's daemon has never seen it running.
+    TestClusterMember standby = cluster.members().get(2);
+    standby.kill();
+    standby.start();
+    awaitReportOfStoppedKeepalived(holder);
+
+    keepaliveds.get(2).start();
+    awaitHealthyLeader(holder);
+  }
+
+  private void awaitReportOfStoppedKeepalived(TestClusterMember holder) {
     cluster.awaitThat(
         "all members report the stopped keepalived",
         () ->
             cluster.statuses().stream()
-                .allMatch(each -> each.path("warnings").toString().contains("keepalived is not")));
+                    .filter(each -> each.path("warnings").toString().contains("keepalived is not"))
+                    .count()
+                == 3);
     assertThat(holder.runCtl("status").exitCode()).isEqualTo(1);
-
-    keepaliveds.get(2).start();
-    awaitHealthyLeader(holder);
   }
 
   private void awaitHealthyLeader(TestClusterMember member) {
