@@ -87,6 +87,18 @@
     drops_vip: "{{ ssyncd_found.vrrp.split() | select('search', ':|[.].*[.]') | length > ssyncd_held.stdout_lines | length }}"
   when: ssyncd_adds_vip and not ssyncd_found.unfinished_take_over
 
+- name: Check that one run does not replace all VIPs
+  ansible.builtin.assert:
+    that: present | length == 0 or present | intersect(ssyncd_vip_addresses) | length > 0
+    fail_msg: Add the new VIP in a run of its own, and remove {{ present | join(', ') }} in the next run.
+    quiet: true
+  vars:
+    present: "{{ ssyncd_found.vrrp.split() | select('search', ':|[.].*[.]') }}"
+  # If a host holds a listed VIP, only the notation of an IPv6 address differs.
+  when:
+    - ssyncd_runs_keepalived and ssyncd_found.keepalived == 'managed'
+    - ssyncd_hosts | map('extract', hostvars, 'ssyncd_holds_vip') is not any
+
 - name: Check that keepalived can start before ssyncd
   ansible.builtin.assert:
     that: not ssyncd_found.keepalived_starts_later
