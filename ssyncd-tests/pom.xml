@@ -114,5 +114,41 @@
         </plugins>
       </build>
     </profile>
+    <profile>
+      <id>soak-tests</id>
+      <activation>
+        <property>
+          <name>ssyncd.tests</name>
+          <value>soak</value>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>default-test</id>
+                <configuration>
+                  <excludes>**/SoakTest.java</excludes>
+                </configuration>
+              </execution>
+              <execution>
+                <!-- SoakTest runs alone, because it limits stalls, and its traffic needs most of two cores. -->
+                <id>soak-alone</id>
+                <phase>package</phase>
+                <goals>
+                  <goal>test</goal>
+                </goals>
+                <configuration>
+                  <includes>**/SoakTest.java</includes>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
   </profiles>
 </project>
