@@ -142,7 +142,8 @@ class SoakTest {
     if (recovered && System.nanoTime() - nextSample >= 0 && sampling.isDone()) {
       sample();
     }
-    return recovered && !marking;
+    // This tick may have injected a fault after it found the cluster recovered.
+    return recovered && !marking && faults.isIdle();
   }
 
   /**
