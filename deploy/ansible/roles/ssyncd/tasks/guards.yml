@@ -94,7 +94,7 @@
     quiet: true
   vars:
     present: "{{ ssyncd_found.vrrp.split() | select('search', ':|[.].*[.]') }}"
-  # If a host holds a listed VIP, only the notation of an IPv6 address differs.
+  # The assertion compares text. Skip it if a host holds a listed VIP, because an IPv6 address has several notations.
   when:
     - ssyncd_runs_keepalived and ssyncd_found.keepalived == 'managed'
     - ssyncd_hosts | map('extract', hostvars, 'ssyncd_holds_vip') is not any
