@@ -148,6 +148,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
     }
     preloadSessions();
     cluster.start();
+    KeepalivedExample.awaitJavaProcesses(cluster);
     Path file =
         UnpackedDistribution.currentBuild()
             .home()

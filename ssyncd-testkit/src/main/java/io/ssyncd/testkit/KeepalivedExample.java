@@ -76,6 +76,27 @@ public final class KeepalivedExample {
   }
 
   /**
+   * Waits until the launcher script of each daemon has executed Java. Call this before starting
+   * keepalived.
+   *
+   * <p>While keepalived starts, the kernel queues the launcher's {@code exec} events. keepalived
+   * 2.2.7 then reads the final command line for each event, and counts the daemon several times.
+   * The daemon's children inherit the surplus, so keepalived misses the daemon's death for as long
+   * as one of them lives. Under systemd, the children end with the daemon.
+   */
+  public static void awaitJavaProcesses(DaemonCluster cluster) {
+    for (TestClusterMember member : cluster.members()) {
+      cluster.awaitThat(
+          member.name() + " runs Java",
+          () ->
+              ProcessHandle.of(member.daemonProcess().pid())
+                  .flatMap(process -> process.info().command())
+                  .filter(command -> command.endsWith("/bin/java"))
+                  .isPresent());
+    }
+  }
+
+  /**
    * Creates a symlink to the Java home. A daemon that is started through its own link has a unique
    * executable path. keepalived uses that path to tell the daemons on the test machine apart,
    * because they all have the same process name.

@@ -111,6 +111,7 @@ public final class VipCluster implements AutoCloseable {
               member.host(), KeepalivedExample.createJavaSymlinkForSimulator(member)));
     }
     cluster.startPounds().start();
+    KeepalivedExample.awaitJavaProcesses(cluster);
     for (TestClusterMember member : cluster.members()) {
       configureKeepalived(
           member, KeepalivedExample.EXAMPLE_PRIORITY - cluster.members().indexOf(member));
