@@ -4,6 +4,7 @@ import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.Generation;
 import io.ssyncd.data.stream.TransferThrottle;
 import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +27,12 @@ final class DatasetReplicaUpdater {
    * newest snapshot might never finish.
    */
   private @Nullable Generation interruptedGeneration;
+
+  /**
+   * Whether the last transfer failed with a local file system error, such as a full disk. The next
+   * transfer then pulls the newest snapshot, which may not cause that error.
+   */
+  private boolean lastTransferFailedLocally;
 
   private record ActiveConnection(RemoteDatasetClient remote, long epoch) {}
 
@@ -92,7 +99,7 @@ final class DatasetReplicaUpdater {
       try (RemoteDatasetClient leader =
           connect(catalogue.liveMember(), catalogue.epoch(), cluster.throttle)) {
         Optional<OfferedGeneration> offered =
-            leader.requestNewerSnapshot(heldGeneration, interruptedGeneration);
+            leader.requestNewerSnapshot(heldGeneration, findPreferredSnapshot(heldGeneration));
         interruptedGeneration = null;
         if (offered.isPresent()) {
           if (mode == DatasetSyncMode.PERIODIC) {
@@ -123,6 +130,16 @@ final class DatasetReplicaUpdater {
     return heldGeneration;
   }
 
+  /** Returns the snapshot to pull next, or null to pull the leader's newest one. */
+  private @Nullable Generation findPreferredSnapshot(@Nullable Generation held) throws IOException {
+    if (lastTransferFailedLocally || interruptedGeneration != null) {
+      return interruptedGeneration;
+    }
+    List<Generation> bases =
+        cluster.requireCatalogue(local.name).baseSnapshotsToPull(cluster.self, held);
+    return bases.isEmpty() ? null : bases.get(0);
+  }
+
   private Generation pullSnapshot(OfferedGeneration offered, DatasetCatalogue catalogue)
       throws IOException {
     try {
@@ -131,12 +148,13 @@ final class DatasetReplicaUpdater {
           offer ->
               local.pullAndVerifySnapshot(
                   new OfferedGeneration(offered.generation(), offer), catalogue));
+      lastTransferFailedLocally = false;
       return offered.generation();
     } catch (IOException e) {
       // If the connection broke, remember the snapshot so that the next attempt resumes its
-      // transfer. After a local file system error (DatasetException), such as a full disk, start
-      // again instead, because a newer snapshot may not cause that error.
-      interruptedGeneration = e instanceof DatasetException ? null : offered.generation();
+      // transfer.
+      lastTransferFailedLocally = e instanceof DatasetException;
+      interruptedGeneration = lastTransferFailedLocally ? null : offered.generation();
       throw e;
     }
   }

@@ -279,10 +279,8 @@ final class DatasetWorker {
    * #offerNewerSnapshot}.
    */
   Future<Optional<OfferedGeneration>> submitRequestForNewerSnapshot(
-      String member,
-      @Nullable Generation requesterNewest,
-      @Nullable Generation generationToResume) {
-    return submit(() -> offerNewerSnapshot(member, requesterNewest, generationToResume));
+      String member, @Nullable Generation requesterNewest, @Nullable Generation preferred) {
+    return submit(() -> offerNewerSnapshot(member, requesterNewest, preferred));
   }
 
   /**
@@ -653,14 +651,19 @@ final class DatasetWorker {
               + " pull");
     }
     wake();
-    // Pull up to twice, because the first pull may only finish the interrupted transfer of an older
-    // snapshot.
-    for (int i = 0; i < 2; i++) {
+    // A pull may bring an older snapshot: one whose transfer was interrupted, or one that another
+    // replica builds on. Continue for as long as the replica advances.
+    Generation previous = null;
+    for (boolean first = true; ; first = false) {
       local.disk.recoverInterruptedOperations(cluster.currentLeaderEpoch());
       Generation held = syncReplica(DatasetSyncMode.FORCED);
       if (held != null && !newest.isAfter(held)) {
         return held;
       }
+      if (!first && (held == null || !held.isAfter(previous))) {
+        break;
+      }
+      previous = held;
     }
     throw new IOException(
         "dataset snapshot "
@@ -676,21 +679,20 @@ final class DatasetWorker {
    * the planned transfer in the Raft log, so that the snapshot is not pruned during the transfer.
    *
    * @param requesterNewest the newest snapshot that the requesting member has
-   * @param generationToResume a snapshot whose interrupted transfer the requesting member wants to
-   *     resume
+   * @param preferred the snapshot that the requesting member wants instead of the newest one
    */
   private Optional<OfferedGeneration> offerNewerSnapshot(
-      String member, @Nullable Generation requesterNewest, @Nullable Generation generationToResume)
+      String member, @Nullable Generation requesterNewest, @Nullable Generation preferred)
       throws IOException {
     DatasetCatalogue catalogue = cluster.requireCatalogue(name);
     boolean preferredAvailable =
-        generationToResume != null
-            && generationToResume.isAfter(requesterNewest)
-            && catalogue.baseSnapshotsNeededByReplicas().contains(generationToResume.name())
-            && local.disk.snapshots().contains(generationToResume.snapshot());
+        preferred != null
+            && preferred.isAfter(requesterNewest)
+            && catalogue.baseSnapshotsNeededByReplicas().contains(preferred.name())
+            && local.disk.snapshots().contains(preferred.snapshot());
     Generation complete =
         preferredAvailable
-            ? generationToResume
+            ? preferred
             : catalogue.newestGeneration().isAfter(requesterNewest)
                 ? local.findNewestCompleteGeneration(catalogue)
                 : null;

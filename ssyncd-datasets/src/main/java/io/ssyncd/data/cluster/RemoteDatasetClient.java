@@ -67,18 +67,17 @@ final class RemoteDatasetClient implements AutoCloseable {
    * pulled from it, if any.
    *
    * @param newestLocal this member's newest snapshot, or null if it has none
-   * @param generationToResume a snapshot whose interrupted transfer should be finished, if the
-   *     other member still has it
+   * @param preferred the snapshot to offer instead of the newest one. The other member ignores it
+   *     unless it has that snapshot and the Raft log lists it as the base of a replica.
    */
   Optional<OfferedGeneration> requestNewerSnapshot(
-      @Nullable Generation newestLocal, @Nullable Generation generationToResume)
-      throws IOException {
+      @Nullable Generation newestLocal, @Nullable Generation preferred) throws IOException {
     return sendRequestAndReadOffer(
         encodeRequest(
             OFFER,
             out -> {
               DatasetCodec.writeOptional(out, newestLocal);
-              DatasetCodec.writeOptional(out, generationToResume);
+              DatasetCodec.writeOptional(out, preferred);
             }));
   }
 

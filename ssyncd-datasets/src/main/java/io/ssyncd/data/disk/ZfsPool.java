@@ -163,10 +163,10 @@ final class ZfsPool {
   }
 
   void renameToPreservedCopy(String dataset, long epoch) throws IOException {
-    zfs.run(
-        "rename",
-        dataset,
-        copies + "/" + copyNames.nameForUnreplicatedData(epoch, preservedCopyNamesInUse()));
+    String copy =
+        copies + "/" + copyNames.nameForUnreplicatedData(epoch, preservedCopyNamesInUse());
+    zfs.run("rename", dataset, copy);
+    log.info("The ZFS dataset {} is now the preserved copy {}.", dataset, copy);
   }
 
   /**

@@ -207,10 +207,15 @@ final class ZfsReplicaUpdater {
     for (SnapshotOffer.DatasetOrSubvolume part : offered) {
       transfers.add(planTransfer(part, byGuid));
     }
-    if (!replicaTree.isEmpty()
-        && transfers.get(0).existingReceivingDataset() == null
-        && offered.get(0).incrementalBaseIds().isEmpty()) {
-      failIfTooManyPreservedReplicas();
+    if (!replicaTree.isEmpty() && transfers.get(0).existingReceivingDataset() == null) {
+      if (offered.get(0).incrementalBaseIds().isEmpty()) {
+        failIfTooManyPreservedReplicas();
+      }
+      log.warn(
+          "{} cannot be updated incrementally to snapshot {}. ssyncd pulls a full copy, and keeps"
+              + " the old replica as a preserved copy.",
+          pool.replica,
+          name);
     }
     boolean inPlace =
         incoming.isEmpty()
@@ -294,6 +299,11 @@ final class ZfsReplicaUpdater {
             .allMatch(each -> each.generation().isEmpty())) {
       return replicaTree;
     }
+    log.warn(
+        "The sending member lacks the newest snapshot of {}. ssyncd rolls the replica back to {},"
+            + " and keeps its current state as a preserved copy.",
+        pool.replica,
+        common.get().name());
     layout.rollBackReplicaPreservingNewerData(common.get().generation().orElseThrow(), epoch);
     return pool.listTree(pool.replica);
   }

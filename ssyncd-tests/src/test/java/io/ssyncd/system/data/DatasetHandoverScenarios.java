@@ -12,6 +12,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.StandardOpenOption;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Future;
 import java.util.function.Consumer;
@@ -188,6 +189,41 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
     cluster.start();
     data.awaitAllWritesReplicated();
     assertThat(data.dropPreservedCopies()).isSubsetOf(data.expectedContents());
+  }
+
+  /**
+   * Two standbys are killed at different snapshots. The one that is further behind returns first,
+   * when a still newer snapshot exists, and becomes the leader.
+   */
+  @Test
+  void leaderThatCaughtUpEarlierUpdatesAnAbsentMemberIncrementally() throws IOException {
+    TestClusterMember live = data.awaitServing();
+    List<TestClusterMember> standbys =
+        cluster.members().stream().filter(each -> each != live).toList();
+    TestClusterMember successor = standbys.get(0);
+    TestClusterMember absent = standbys.get(1);
+    data.kill(successor);
+    data.write(nextFileName(), SMALL_FILE_BYTES);
+    data.retryUntilSuccess(live, DatasetTestCluster.datasetRequest("data-snapshot"));
+    data.retryUntilSuccess(absent, DatasetTestCluster.datasetRequest("data-pull"));
+    data.kill(absent);
+    cluster.awaitThat("the leader has stepped down", () -> !leads(live));
+    // The hook has stopped the simulated application, but the dataset is still writable.
+    String late = nextFileName();
+    DatasetTestDisk disk = data.disk(live);
+    Files.writeString(disk.host.toPathOutsideMountNamespace(disk.livePath().resolve(late)), late);
+    Files.writeString(data.flagFile("written").resolve(late), late);
+
+    successor.start();
+    data.retryUntilSuccess(live, DatasetTestCluster.datasetRequest("data-snapshot"));
+    data.retryUntilSuccess(successor, DatasetTestCluster.datasetRequest("data-pull"));
+    data.transferLeadershipTo(successor);
+    absent.start();
+
+    data.awaitAllWritesReplicated();
+    assertThat(data.dropPreservedCopies()).isEmpty();
+    assertThat(DatasetTestCluster.pulledBytes(absent))
+        .isLessThan(DatasetTestCluster.INITIAL_FILE_BYTES);
   }
 
   @Tag("soak")
