@@ -99,29 +99,6 @@ record DatasetCatalogue(
   }
 
   /**
-   * Returns the retained snapshots after {@code held} that other members need as the base of their
-   * next incremental transfer, oldest first.
-   *
-   * <p>A transfer skips the snapshots between its base and its target. The member must therefore
-   * pull these snapshots before a newer one. Otherwise it could not update the other replicas
-   * incrementally if it became the leader.
-   *
-   * @param held the member's newest snapshot. If null, the result is empty, so that a member
-   *     without a replica gets an up-to-date one as soon as possible.
-   */
-  List<Generation> baseSnapshotsToPull(String member, @Nullable Generation held) {
-    Set<GenerationName> bases =
-        replicas.entrySet().stream()
-            .filter(copy -> !copy.getKey().equals(member))
-            .flatMap(copy -> copy.getValue().incrementalBases())
-            .map(Generation::name)
-            .collect(Collectors.toSet());
-    return generations.stream()
-        .filter(each -> held != null && each.isAfter(held) && bases.contains(each.name()))
-        .toList();
-  }
-
-  /**
    * Returns the newest snapshot that a member has completely. Returns null if the member has none,
    * or if its replica has diverged from the history of the leader's dataset.
    */

@@ -3,17 +3,21 @@ package io.ssyncd.data.cluster;
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.Generation;
 import io.ssyncd.data.stream.TransferThrottle;
+import io.ssyncd.node.ClusterLink;
 import java.io.IOException;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Keeps this member's replica of a dataset up to date by pulling from the leader. Runs on the
  * dataset's thread, except for {@link #cancelTransferFromEarlierEpoch}.
  */
 final class DatasetReplicaUpdater {
+  private static final Logger log = LoggerFactory.getLogger(DatasetReplicaUpdater.class);
+
   final LongAdder pulledBytes = new LongAdder();
   private final DatasetClusterGateway cluster;
   private final LocalDataset local;
@@ -27,12 +31,6 @@ final class DatasetReplicaUpdater {
    * newest snapshot might never finish.
    */
   private @Nullable Generation interruptedGeneration;
-
-  /**
-   * Whether the last transfer failed with a local file system error, such as a full disk. The next
-   * transfer then pulls the newest snapshot, which may not cause that error.
-   */
-  private boolean lastTransferFailedLocally;
 
   private record ActiveConnection(RemoteDatasetClient remote, long epoch) {}
 
@@ -99,13 +97,16 @@ final class DatasetReplicaUpdater {
       try (RemoteDatasetClient leader =
           connect(catalogue.liveMember(), catalogue.epoch(), cluster.throttle)) {
         Optional<OfferedGeneration> offered =
-            leader.requestNewerSnapshot(heldGeneration, findPreferredSnapshot(heldGeneration));
+            leader.requestNewerSnapshot(heldGeneration, interruptedGeneration);
         interruptedGeneration = null;
         if (offered.isPresent()) {
           if (mode == DatasetSyncMode.PERIODIC) {
             local.requireFreeSpace(catalogue, cluster::isReachableBalancer);
           }
-          heldGeneration = pullSnapshot(offered.get(), catalogue);
+          heldGeneration =
+              heldGeneration == null || offered.get().hasIncrementalBase(heldGeneration)
+                  ? pullSnapshot(offered.get(), catalogue)
+                  : pullFromStandbyOrLeader(leader, offered.get(), heldGeneration, catalogue);
           leader.reportNewestLocalGeneration(heldGeneration);
         }
       }
@@ -130,14 +131,56 @@ final class DatasetReplicaUpdater {
     return heldGeneration;
   }
 
-  /** Returns the snapshot to pull next, or null to pull the leader's newest one. */
-  private @Nullable Generation findPreferredSnapshot(@Nullable Generation held) throws IOException {
-    if (lastTransferFailedLocally || interruptedGeneration != null) {
-      return interruptedGeneration;
+  /**
+   * Pulls a snapshot when the leader lacks this replica's newest one. That happens if the leader
+   * skipped the snapshot while it was a standby. Another standby, usually the former leader, may
+   * still have it as an incremental base. If none has, this method pulls from the leader, which
+   * takes a rollback or a full transfer.
+   */
+  private Generation pullFromStandbyOrLeader(
+      RemoteDatasetClient leader,
+      OfferedGeneration leaderOffer,
+      Generation held,
+      DatasetCatalogue catalogue)
+      throws IOException {
+    for (ClusterLink.Member member : cluster.balancerMembers()) {
+      // Ask only members that are ahead, so that two standbys never wait for each other.
+      Generation ahead = catalogue.newestCompleteGenerationOn(member.name());
+      if (member.self()
+          || !member.reachable()
+          || member.name().equals(catalogue.liveMember())
+          || ahead == null
+          || !ahead.isAfter(held)) {
+        continue;
+      }
+      try (RemoteDatasetClient standby =
+          connect(member.name(), catalogue.epoch(), cluster.throttle)) {
+        OfferedGeneration offer =
+            standby.requestNewerSnapshot(held, leaderOffer.generation()).orElse(null);
+        if (offer != null && offer.hasIncrementalBase(held)) {
+          // Request the same snapshot from the leader. This proves that the leader has it, and
+          // records it in the Raft log, so that no member prunes it during the transfer.
+          leaderOffer = leader.requestNewerSnapshot(held, offer.generation()).orElse(leaderOffer);
+          if (leaderOffer.generation().snapshot().equals(offer.generation().snapshot())) {
+            return local.pullAndVerifySnapshot(offer, catalogue);
+          }
+        }
+      } catch (IOException e) {
+        if (cluster.currentLeaderEpoch() != catalogue.epoch()) {
+          throw e;
+        }
+        log.info(
+            "Dataset {}: cannot pull an incremental update from the standby {}. Trying another"
+                + " member. Cause: {}",
+            local.name,
+            member.name(),
+            e.getMessage());
+        local.disk.recoverInterruptedOperations(catalogue.epoch());
+      } finally {
+        activeConnection = new ActiveConnection(leader, catalogue.epoch());
+      }
     }
-    List<Generation> bases =
-        cluster.requireCatalogue(local.name).baseSnapshotsToPull(cluster.self, held);
-    return bases.isEmpty() ? null : bases.get(0);
+    return pullSnapshot(leaderOffer, catalogue);
   }
 
   private Generation pullSnapshot(OfferedGeneration offered, DatasetCatalogue catalogue)
@@ -148,13 +191,12 @@ final class DatasetReplicaUpdater {
           offer ->
               local.pullAndVerifySnapshot(
                   new OfferedGeneration(offered.generation(), offer), catalogue));
-      lastTransferFailedLocally = false;
       return offered.generation();
     } catch (IOException e) {
       // If the connection broke, remember the snapshot so that the next attempt resumes its
-      // transfer.
-      lastTransferFailedLocally = e instanceof DatasetException;
-      interruptedGeneration = lastTransferFailedLocally ? null : offered.generation();
+      // transfer. After a local file system error (DatasetException), such as a full disk, start
+      // again instead, because a newer snapshot may not cause that error.
+      interruptedGeneration = e instanceof DatasetException ? null : offered.generation();
       throw e;
     }
   }

@@ -106,7 +106,6 @@ final class DatasetTakeover {
       pullNewestSnapshotFromPeers();
     }
     if (!wasWritableOnThisMember) {
-      pullBaseSnapshotsOfOtherReplicas();
       // Ask the previous leader to hand over the dataset even if it no longer responds through
       // Raft. A daemon that is shutting down stops Raft first and then waits for this request.
       pullSnapshotFromMember(
@@ -129,40 +128,6 @@ final class DatasetTakeover {
     return newestLocal != null && local.disk.snapshots().contains(newestLocal.snapshot())
         ? newestLocal
         : local.findNewestCompleteGeneration(catalogue);
-  }
-
-  /**
-   * Pulls from the previous leader the snapshots that the other replicas build on. A failure does
-   * not stop the takeover, because these snapshots only spare the other members a rollback or a
-   * full transfer.
-   */
-  private void pullBaseSnapshotsOfOtherReplicas() throws IOException {
-    String source = catalogue.liveMember();
-    for (Generation base : catalogue.baseSnapshotsToPull(cluster.self, newestLocal)) {
-      if (!cluster.isReachableBalancer(source)) {
-        return;
-      }
-      try (RemoteDatasetClient remote = replicaUpdater.connect(source, epoch, throttle)) {
-        OfferedGeneration offered = remote.requestNewerSnapshot(newestLocal, base).orElse(null);
-        if (offered != null) {
-          newestLocal = local.pullAndVerifySnapshot(offered, catalogue);
-        }
-      } catch (IOException e) {
-        if (cluster.currentLeaderEpoch() != epoch) {
-          throw e;
-        }
-        log.info(
-            "Dataset {}: cannot pull snapshot {} from {}. The takeover continues without it. Cause:"
-                + " {}",
-            local.name,
-            base.name(),
-            source,
-            e.getMessage());
-        local.disk.recoverInterruptedOperations(epoch);
-        newestLocal = findNewestLocalGeneration();
-        return;
-      }
-    }
   }
 
   private void pullNewestSnapshotFromPeers() throws IOException {

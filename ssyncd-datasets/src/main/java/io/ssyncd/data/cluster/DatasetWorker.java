@@ -651,19 +651,14 @@ final class DatasetWorker {
               + " pull");
     }
     wake();
-    // A pull may bring an older snapshot: one whose transfer was interrupted, or one that another
-    // replica builds on. Continue for as long as the replica advances.
-    Generation previous = null;
-    for (boolean first = true; ; first = false) {
+    // Pull up to twice, because the first pull may only finish the interrupted transfer of an older
+    // snapshot.
+    for (int i = 0; i < 2; i++) {
       local.disk.recoverInterruptedOperations(cluster.currentLeaderEpoch());
       Generation held = syncReplica(DatasetSyncMode.FORCED);
       if (held != null && !newest.isAfter(held)) {
         return held;
       }
-      if (!first && (held == null || !held.isAfter(previous))) {
-        break;
-      }
-      previous = held;
     }
     throw new IOException(
         "dataset snapshot "

@@ -4,4 +4,10 @@ import io.ssyncd.data.Generation;
 import io.ssyncd.data.SnapshotOffer;
 
 /** A complete snapshot that a member offers for transfer. */
-record OfferedGeneration(Generation generation, SnapshotOffer offer) {}
+record OfferedGeneration(Generation generation, SnapshotOffer offer) {
+  /** Returns whether the sender can use the given snapshot as the incremental base. */
+  boolean hasIncrementalBase(Generation base) {
+    return offer.offeredDatasetsOrSubvolumes().stream()
+        .anyMatch(part -> part.canUpdateIncrementallyFrom(base.snapshot().id()));
+  }
+}

@@ -18,9 +18,9 @@ import org.jspecify.annotations.Nullable;
  * format version. The request types are:
  *
  * <ul>
- *   <li>OFFER asks for a newer snapshot. It takes the requester's newest snapshot and a snapshot
- *       whose transfer should be resumed, both optional. It returns a newer snapshot, if any, with
- *       the ZFS datasets or btrfs subvolume that it covers.
+ *   <li>OFFER asks for a newer snapshot. It takes the requester's newest snapshot and a preferred
+ *       snapshot, both optional. It returns a newer snapshot, if any, with the ZFS datasets or
+ *       btrfs subvolume that it covers.
  *   <li>RELEASE asks the former leader to hand over the dataset. It takes the new leader's epoch
  *       (i64) and dataset metadata, and returns the same as OFFER.
  *   <li>SNAPSHOT asks the leader to take a snapshot. It returns the newest snapshot, and a flag
@@ -67,8 +67,9 @@ final class RemoteDatasetClient implements AutoCloseable {
    * pulled from it, if any.
    *
    * @param newestLocal this member's newest snapshot, or null if it has none
-   * @param preferred the snapshot to offer instead of the newest one. The other member ignores it
-   *     unless it has that snapshot and the Raft log lists it as the base of a replica.
+   * @param preferred the snapshot to offer instead of the newest one, for example to resume its
+   *     transfer. The other member ignores it unless it has that snapshot and the Raft log lists it
+   *     as the incremental base of a replica.
    */
   Optional<OfferedGeneration> requestNewerSnapshot(
       @Nullable Generation newestLocal, @Nullable Generation preferred) throws IOException {

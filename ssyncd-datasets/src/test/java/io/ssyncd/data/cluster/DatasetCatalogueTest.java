@@ -70,21 +70,6 @@ class DatasetCatalogueTest {
   }
 
   @Test
-  void listsTheBaseSnapshotsOfOtherReplicasThatAMemberWouldSkip() {
-    DatasetCatalogue catalogue =
-        catalogueAfterMinutes(6, STARTED, new SnapshotRetention(0, 10, 0, 0))
-            .withUpdatedReplicaState("b", generationAt(1), generationAt(2), 0)
-            .withUpdatedReplicaState("c", generationAt(3), generationAt(5), 0);
-
-    assertThat(catalogue.baseSnapshotsToPull("b", generationAt(1)))
-        .containsExactly(generationAt(3), generationAt(5));
-    assertThat(catalogue.baseSnapshotsToPull("b", generationAt(3)))
-        .containsExactly(generationAt(5));
-    assertThat(catalogue.baseSnapshotsToPull("c", generationAt(3))).isEmpty();
-    assertThat(catalogue.baseSnapshotsToPull("b", null)).isEmpty();
-  }
-
-  @Test
   void retentionPolicyToleratesOneYearClockJump() {
     assertThat(
             new SnapshotRetention(0, 3, 0, 0)

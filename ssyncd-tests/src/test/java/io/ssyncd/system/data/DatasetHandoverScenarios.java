@@ -196,7 +196,7 @@ abstract class DatasetHandoverScenarios extends DatasetScenarioFixture {
    * when a still newer snapshot exists, and becomes the leader.
    */
   @Test
-  void leaderThatCaughtUpEarlierUpdatesAnAbsentMemberIncrementally() throws IOException {
+  void standbyCatchesUpIncrementallyAlthoughTheNewLeaderSkippedItsSnapshot() throws IOException {
     TestClusterMember live = data.awaitServing();
     List<TestClusterMember> standbys =
         cluster.members().stream().filter(each -> each != live).toList();
