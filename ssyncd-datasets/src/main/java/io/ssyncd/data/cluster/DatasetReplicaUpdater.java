@@ -6,6 +6,7 @@ import io.ssyncd.data.stream.TransferThrottle;
 import io.ssyncd.node.ClusterLink;
 import java.io.IOException;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -24,6 +25,9 @@ final class DatasetReplicaUpdater {
   private final FullTransferFallback fallback;
   private volatile @Nullable ActiveConnection activeConnection;
   private volatile boolean livePathBlocked;
+
+  /** Transfers from earlier epochs were cancelled, and must not continue with another member. */
+  private final AtomicLong cancelledBeforeEpoch = new AtomicLong();
 
   /**
    * The snapshot whose transfer was interrupted; null if there is none. That transfer is resumed
@@ -70,6 +74,7 @@ final class DatasetReplicaUpdater {
    * @param epoch the Raft log index at which the current leadership began
    */
   void cancelTransferFromEarlierEpoch(long epoch) {
+    cancelledBeforeEpoch.accumulateAndGet(epoch, Math::max);
     ActiveConnection now = activeConnection;
     if (now != null && now.epoch() < epoch) {
       now.remote().close();
@@ -166,7 +171,8 @@ final class DatasetReplicaUpdater {
           }
         }
       } catch (IOException e) {
-        if (cluster.currentLeaderEpoch() != catalogue.epoch()) {
+        if (catalogue.epoch()
+            < Math.max(cancelledBeforeEpoch.get(), cluster.currentLeaderEpoch())) {
           throw e;
         }
         log.info(
