@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps this member's replica of a dataset up to date by pulling from the leader. Runs on the
- * dataset's thread, except for {@link #cancelTransferFromEarlierEpoch}.
+ * Keeps this member's replica of a dataset up to date by pulling snapshots. Runs on the dataset's
+ * thread, except for {@link #cancelTransferFromEarlierEpoch}.
  */
 final class DatasetReplicaUpdater {
   private static final Logger log = LoggerFactory.getLogger(DatasetReplicaUpdater.class);
@@ -24,6 +24,10 @@ final class DatasetReplicaUpdater {
   private final LocalDataset local;
   private final FullTransferFallback fallback;
   private volatile @Nullable ActiveConnection activeConnection;
+
+  /** The connection to another standby, which is open at the same time as that to the leader. */
+  private volatile @Nullable ActiveConnection standbyConnection;
+
   private volatile boolean livePathBlocked;
 
   /** Transfers from earlier epochs were cancelled, and must not continue with another member. */
@@ -75,15 +79,19 @@ final class DatasetReplicaUpdater {
    */
   void cancelTransferFromEarlierEpoch(long epoch) {
     cancelledBeforeEpoch.accumulateAndGet(epoch, Math::max);
-    ActiveConnection now = activeConnection;
-    if (now != null && now.epoch() < epoch) {
-      now.remote().close();
+    closeIfFromEarlierEpoch(activeConnection, epoch);
+    closeIfFromEarlierEpoch(standbyConnection, epoch);
+  }
+
+  private static void closeIfFromEarlierEpoch(@Nullable ActiveConnection connection, long epoch) {
+    if (connection != null && connection.epoch() < epoch) {
+      connection.remote().close();
     }
   }
 
   /**
-   * Pulls one newer snapshot from the leader, if there is one, and tells the leader which snapshot
-   * the replica has.
+   * Pulls one newer snapshot, if the leader has one, and tells the leader which snapshot the
+   * replica has.
    */
   Generation updateReplica(DatasetCatalogue catalogue, DatasetSyncMode mode) throws IOException {
     boolean cleared = false;
@@ -139,8 +147,8 @@ final class DatasetReplicaUpdater {
   /**
    * Pulls a snapshot when the leader lacks this replica's newest one. That happens if the leader
    * skipped the snapshot while it was a standby. Another standby, usually the former leader, may
-   * still have it as an incremental base. If none has, this method pulls from the leader, which
-   * takes a rollback or a full transfer.
+   * still have it as an incremental base. If none has it, or that transfer fails, this method pulls
+   * from the leader. That needs an older base, to which ZFS must roll back, or a full transfer.
    */
   private Generation pullFromStandbyOrLeader(
       RemoteDatasetClient leader,
@@ -149,7 +157,7 @@ final class DatasetReplicaUpdater {
       DatasetCatalogue catalogue)
       throws IOException {
     for (ClusterLink.Member member : cluster.balancerMembers()) {
-      // Ask only members that are ahead, so that two standbys never wait for each other.
+      // Ask only members that are ahead, so that two standbys do not wait for each other.
       Generation ahead = catalogue.newestCompleteGenerationOn(member.name());
       if (member.self()
           || !member.reachable()
@@ -159,7 +167,9 @@ final class DatasetReplicaUpdater {
         continue;
       }
       try (RemoteDatasetClient standby =
-          connect(member.name(), catalogue.epoch(), cluster.throttle)) {
+          new RemoteDatasetClient(
+              cluster, member.name(), local.name, cluster.throttle, pulledBytes)) {
+        standbyConnection = new ActiveConnection(standby, catalogue.epoch());
         OfferedGeneration offer =
             standby.requestNewerSnapshot(held, leaderOffer.generation()).orElse(null);
         if (offer != null && offer.hasIncrementalBase(held)) {
@@ -167,23 +177,26 @@ final class DatasetReplicaUpdater {
           // records it in the Raft log, so that no member prunes it during the transfer.
           leaderOffer = leader.requestNewerSnapshot(held, offer.generation()).orElse(leaderOffer);
           if (leaderOffer.generation().snapshot().equals(offer.generation().snapshot())) {
-            return local.pullAndVerifySnapshot(offer, catalogue);
+            Generation pulled = local.pullAndVerifySnapshot(offer, catalogue);
+            fallback.resetFailures();
+            return pulled;
           }
         }
       } catch (IOException e) {
-        if (catalogue.epoch()
-            < Math.max(cancelledBeforeEpoch.get(), cluster.currentLeaderEpoch())) {
+        // If the disk is full or busy, a larger transfer from the leader would fail as well.
+        if (DatasetException.reasonOf(e) == DatasetException.FailureReason.FULL
+            || DatasetException.reasonOf(e) == DatasetException.FailureReason.BUSY
+            || catalogue.epoch()
+                < Math.max(cancelledBeforeEpoch.get(), cluster.currentLeaderEpoch())) {
           throw e;
         }
         log.info(
-            "Dataset {}: cannot pull an incremental update from the standby {}. Trying another"
-                + " member. Cause: {}",
+            "Dataset {}: cannot pull an incremental update from the standby {}. This member may"
+                + " need a full copy instead. Cause: {}",
             local.name,
             member.name(),
             e.getMessage());
         local.disk.recoverInterruptedOperations(catalogue.epoch());
-      } finally {
-        activeConnection = new ActiveConnection(leader, catalogue.epoch());
       }
     }
     return pullSnapshot(leaderOffer, catalogue);

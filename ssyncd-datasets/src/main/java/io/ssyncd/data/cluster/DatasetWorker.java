@@ -615,7 +615,7 @@ final class DatasetWorker {
   // ---- A standby ----
 
   /**
-   * Pulls at most one snapshot from the leader.
+   * Pulls at most one snapshot.
    *
    * @return the replica's newest snapshot; null if this member still has the writable dataset, or
    *     if the current leader has not taken over the dataset yet

@@ -61,6 +61,11 @@ final class FullTransferFallback {
     }
   }
 
+  /** Records a successful transfer that did not go through this class. */
+  void resetFailures() {
+    failures = 0;
+  }
+
   private static SnapshotOffer toFullTransferOffer(SnapshotOffer offer) {
     return new SnapshotOffer() {
       @Override

@@ -68,8 +68,8 @@ final class RemoteDatasetClient implements AutoCloseable {
    *
    * @param newestLocal this member's newest snapshot, or null if it has none
    * @param preferred the snapshot to offer instead of the newest one, for example to resume its
-   *     transfer. The other member ignores it unless it has that snapshot and the Raft log lists it
-   *     as the incremental base of a replica.
+   *     transfer. The other member offers it only if it has it, it is newer than {@code
+   *     newestLocal}, and the Raft log lists it as held by or offered to a replica.
    */
   Optional<OfferedGeneration> requestNewerSnapshot(
       @Nullable Generation newestLocal, @Nullable Generation preferred) throws IOException {
