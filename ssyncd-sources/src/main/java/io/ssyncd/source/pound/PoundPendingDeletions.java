@@ -3,6 +3,7 @@ package io.ssyncd.source.pound;
 import io.ssyncd.session.HttpKey;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -27,7 +28,14 @@ final class PoundPendingDeletions {
   private final int capacity;
   private final Map<HttpKey, PendingDeletion> pending = new LinkedHashMap<>();
   private final Map<Mirror.ServiceId, Set<Long>> backends = new HashMap<>();
-  private final Map<Mirror.ServiceId, Integer> unreportedByService = new HashMap<>();
+
+  /**
+   * The keys in {@link #pending} whose deletion is not yet submitted. No set is empty. One expiry
+   * sweep can discard a service's deletions many times, and Pound blocks its clients meanwhile, so
+   * discarding must not scan {@link #pending}.
+   */
+  private final Map<Mirror.ServiceId, Set<HttpKey>> unreportedByService = new HashMap<>();
+
   private long overflows;
   private long cancelledCount;
   private long discardedCount;
@@ -91,10 +99,9 @@ final class PoundPendingDeletions {
       return false;
     }
     pending.put(key, new PendingDeletion(dueMs));
-    Mirror.ServiceId service = Mirror.ServiceId.of(key);
-    unreportedByService.merge(service, 1, Integer::sum);
+    addUnsubmittedKey(key);
     if (backend != null) {
-      backends.computeIfAbsent(service, s -> new TreeSet<>()).add(backend);
+      backends.computeIfAbsent(Mirror.ServiceId.of(key), s -> new TreeSet<>()).add(backend);
     }
     return true;
   }
@@ -128,12 +135,12 @@ final class PoundPendingDeletions {
     PendingDeletion gone = pending.remove(key);
     if (gone != null && !gone.reported) {
       cancelledCount++;
-      decrementUnsubmittedDeletionCount(Mirror.ServiceId.of(key));
+      removeUnsubmittedKey(key);
     }
   }
 
   int unsubmittedDeletionCount(Mirror.ServiceId service) {
-    return unreportedByService.getOrDefault(service, 0);
+    return unreportedByService.getOrDefault(service, Set.of()).size();
   }
 
   /**
@@ -150,12 +157,11 @@ final class PoundPendingDeletions {
    * those sessions stay in the replicated state.
    */
   void discardUnsubmittedDeletions(Mirror.ServiceId service) {
-    int before = pending.size();
-    pending
-        .entrySet()
-        .removeIf(e -> !e.getValue().reported && Mirror.ServiceId.of(e.getKey()).equals(service));
-    discardedCount += before - pending.size();
-    unreportedByService.remove(service);
+    Set<HttpKey> discarded = unreportedByService.remove(service);
+    if (discarded != null) {
+      discarded.forEach(pending::remove);
+      discardedCount += discarded.size();
+    }
     backends.remove(service);
   }
 
@@ -178,7 +184,7 @@ final class PoundPendingDeletions {
     PendingDeletion entry = pending.get(key);
     if (entry != null && !entry.reported) {
       entry.reported = true;
-      decrementUnsubmittedDeletionCount(Mirror.ServiceId.of(key));
+      removeUnsubmittedKey(key);
     }
   }
 
@@ -191,7 +197,7 @@ final class PoundPendingDeletions {
         (key, entry) -> {
           if (entry.reported) {
             entry.reported = false;
-            unreportedByService.merge(Mirror.ServiceId.of(key), 1, Integer::sum);
+            addUnsubmittedKey(key);
           }
         });
   }
@@ -225,9 +231,14 @@ final class PoundPendingDeletions {
     backends.clear();
   }
 
-  private void decrementUnsubmittedDeletionCount(Mirror.ServiceId service) {
-    unreportedByService.merge(service, -1, Integer::sum);
-    if (unreportedByService.getOrDefault(service, 0) <= 0) {
+  private void addUnsubmittedKey(HttpKey key) {
+    unreportedByService.computeIfAbsent(Mirror.ServiceId.of(key), s -> new HashSet<>()).add(key);
+  }
+
+  private void removeUnsubmittedKey(HttpKey key) {
+    Mirror.ServiceId service = Mirror.ServiceId.of(key);
+    Set<HttpKey> keys = unreportedByService.get(service);
+    if (keys != null && keys.remove(key) && keys.isEmpty()) {
       unreportedByService.remove(service);
       backends.remove(service);
     }

@@ -30,6 +30,28 @@ class PoundPendingDeletionsTest {
     assertThat(held.size()).isEqualTo(1);
   }
 
+  /**
+   * A new leader's first expiry sweep does this, if Pound has reported no session of one service.
+   * The test would take many minutes if each discard scanned the other service's deletions.
+   */
+  @Test
+  void repeatedDiscardsLeaveTheDeletionsOfAnotherServiceAlone() {
+    int count = 200_000;
+    PoundPendingDeletions deletions = new PoundPendingDeletions(2 * count);
+    for (int i = 0; i < count; i++) {
+      deletions.addUnlessFull(key(0, "kept-" + i), null, 1000);
+    }
+    for (int i = 0; i < count; i++) {
+      HttpKey key = key(1, "discarded-" + i);
+      deletions.addUnlessFull(key, null, 1000);
+      deletions.discardUnsubmittedDeletions(Mirror.ServiceId.of(key));
+    }
+    assertThat(deletions.size()).isEqualTo(count);
+    assertThat(deletions.discardedDeletionCount()).isEqualTo(count);
+    assertThat(deletions.unsubmittedDeletionCount(new Mirror.ServiceId(0, 0))).isEqualTo(count);
+    assertThat(deletions.unsubmittedDeletionCount(new Mirror.ServiceId(0, 1))).isZero();
+  }
+
   @Test
   void submittedDeletionStaysPendingUntilCommitted() {
     held.addUnlessFull(key(0, "a"), 0L, 1000);

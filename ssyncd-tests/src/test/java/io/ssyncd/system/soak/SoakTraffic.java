@@ -54,7 +54,8 @@ final class SoakTraffic {
    */
   void tick(TestClusterMember leader) {
     long now = System.nanoTime();
-    if (now - nextSweep >= 0) {
+    // A new leader's sweep is hardest before Pound has reported any request to its daemon.
+    if (now - nextSweep >= 0 || leader != target) {
       nextSweep = now + SWEEP.toNanos();
       leader.pound(FARM).runSimulatorCommand("expire");
     }
