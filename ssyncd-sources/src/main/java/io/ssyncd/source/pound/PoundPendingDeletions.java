@@ -31,10 +31,10 @@ final class PoundPendingDeletions {
 
   /**
    * The keys in {@link #pending} whose deletion is not yet submitted. No set is empty. One expiry
-   * sweep can discard a service's deletions many times, and Pound blocks its clients meanwhile, so
-   * discarding must not scan {@link #pending}.
+   * sweep can discard a service's deletions many times, and Pound blocks its clients until ssyncd
+   * has read the sweep's events, so discarding must not scan {@link #pending}.
    */
-  private final Map<Mirror.ServiceId, Set<HttpKey>> unreportedByService = new HashMap<>();
+  private final Map<Mirror.ServiceId, Set<HttpKey>> unsubmittedByService = new HashMap<>();
 
   private long overflows;
   private long cancelledCount;
@@ -140,7 +140,7 @@ final class PoundPendingDeletions {
   }
 
   int unsubmittedDeletionCount(Mirror.ServiceId service) {
-    return unreportedByService.getOrDefault(service, Set.of()).size();
+    return unsubmittedByService.getOrDefault(service, Set.of()).size();
   }
 
   /**
@@ -157,7 +157,7 @@ final class PoundPendingDeletions {
    * those sessions stay in the replicated state.
    */
   void discardUnsubmittedDeletions(Mirror.ServiceId service) {
-    Set<HttpKey> discarded = unreportedByService.remove(service);
+    Set<HttpKey> discarded = unsubmittedByService.remove(service);
     if (discarded != null) {
       discarded.forEach(pending::remove);
       discardedCount += discarded.size();
@@ -227,19 +227,19 @@ final class PoundPendingDeletions {
   /** Discards all pending deletions. Called when this member loses leadership or the VIP. */
   void clear() {
     pending.clear();
-    unreportedByService.clear();
+    unsubmittedByService.clear();
     backends.clear();
   }
 
   private void addUnsubmittedKey(HttpKey key) {
-    unreportedByService.computeIfAbsent(Mirror.ServiceId.of(key), s -> new HashSet<>()).add(key);
+    unsubmittedByService.computeIfAbsent(Mirror.ServiceId.of(key), s -> new HashSet<>()).add(key);
   }
 
   private void removeUnsubmittedKey(HttpKey key) {
     Mirror.ServiceId service = Mirror.ServiceId.of(key);
-    Set<HttpKey> keys = unreportedByService.get(service);
+    Set<HttpKey> keys = unsubmittedByService.get(service);
     if (keys != null && keys.remove(key) && keys.isEmpty()) {
-      unreportedByService.remove(service);
+      unsubmittedByService.remove(service);
       backends.remove(service);
     }
   }

@@ -31,8 +31,9 @@ class PoundPendingDeletionsTest {
   }
 
   /**
-   * A new leader's first expiry sweep does this, if Pound has reported no session of one service.
-   * The test would take many minutes if each discard scanned the other service's deletions.
+   * A new leader's first expiry sweep discards a service's deletions repeatedly if Pound has
+   * reported none of that service's sessions. The test would take many minutes if each discard
+   * scanned the other service's deletions.
    */
   @Test
   void repeatedDiscardsLeaveTheDeletionsOfAnotherServiceAlone() {

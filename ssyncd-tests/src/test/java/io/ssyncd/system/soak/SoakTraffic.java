@@ -50,11 +50,11 @@ final class SoakTraffic {
 
   /**
    * Starts the next round of requests if the current round is over or the leader has changed. Also
-   * triggers Pound's session expiry when it is due.
+   * triggers Pound's session expiry when it is due or the leader has changed.
    */
   void tick(TestClusterMember leader) {
     long now = System.nanoTime();
-    // A new leader's sweep is hardest before Pound has reported any request to its daemon.
+    // After a leader change, Pound then deletes sessions that it has never reported to ssyncd.
     if (now - nextSweep >= 0 || leader != target) {
       nextSweep = now + SWEEP.toNanos();
       leader.pound(FARM).runSimulatorCommand("expire");
