@@ -8,7 +8,7 @@ import java.time.Duration;
  *
  * @param segmentBytes the size of a log segment, at least {@link #MIN_SEGMENT_BYTES}; compaction
  *     deletes only complete segments
- * @param compactBytes the log size above which a snapshot is taken
+ * @param compactBytes the log size above which the log is compacted
  * @param proposalTimeout the timeout of a proposal or read barrier, including its time in the queue
  * @param sessionTimeout the idle time after which a member's Raft client session expires; each
  *     member appends five keep-alive entries to the log in this time

@@ -56,7 +56,7 @@ public final class PostPurgeLogCompactor implements TableListener {
     } else {
       log.warn(
           "The snapshot after the purge at entry {} failed. The Raft log segments may contain"
-              + " purged records until the next snapshot. Cause: {}",
+              + " purged records until the log is next compacted. Repeat the purge. Cause: {}",
           purgeIndex,
           FailureCause.messageOf(FailureCause.unwrap(error)));
     }

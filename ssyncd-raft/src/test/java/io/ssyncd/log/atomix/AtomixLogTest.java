@@ -22,6 +22,17 @@ public class AtomixLogTest extends ReplicatedLogContract {
           Duration.ofMillis(100),
           3L * AtomixTuning.MIN_SEGMENT_BYTES);
 
+  /** Has small segments too, but takes snapshots only on request. */
+  public static final AtomixTuning SMALL_WITHOUT_AUTOMATIC_SNAPSHOTS =
+      new AtomixTuning(
+          SMALL.segmentBytes(),
+          Long.MAX_VALUE,
+          SMALL.proposalTimeout(),
+          SMALL.sessionTimeout(),
+          SMALL.startTimeout(),
+          SMALL.probeInterval(),
+          SMALL.minFreeBytes());
+
   @Override
   protected ReplicatedLog create(LogConfig config) {
     return new AtomixLog(config, SMALL);

@@ -221,7 +221,8 @@ class InterruptedSnapshotTest {
   void crashAtAnyStageOfSnapshotLosesNoEntries() throws Exception {
     Path where = directory.resolve("taking");
     PausingStateMachine machine = new PausingStateMachine();
-    AtomixLog log = new AtomixLog(configFor(where), AtomixLogTest.SMALL);
+    AtomixLog log =
+        new AtomixLog(configFor(where), AtomixLogTest.SMALL_WITHOUT_AUTOMATIC_SNAPSHOTS);
     List<Path> copies = new java.util.ArrayList<>();
     try {
       log.start(machine, new RecordingListener());
@@ -253,7 +254,8 @@ class InterruptedSnapshotTest {
     PausingStateMachine machine = new PausingStateMachine();
     machine.fails = true;
     RecordingListener listener = new RecordingListener();
-    AtomixLog log = new AtomixLog(configFor(where), AtomixLogTest.SMALL);
+    AtomixLog log =
+        new AtomixLog(configFor(where), AtomixLogTest.SMALL_WITHOUT_AUTOMATIC_SNAPSHOTS);
     try {
       log.start(machine, listener);
       proposeLargeEntries(log);

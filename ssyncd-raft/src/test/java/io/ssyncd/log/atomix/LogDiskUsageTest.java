@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.Committed;
@@ -19,9 +20,11 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.table.SessionTable;
 import java.io.File;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.SplittableRandom;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -29,9 +32,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tests with scaled-down sizes that disk usage stays bounded while the same keys are updated
- * repeatedly. The bound is the sum of the log size that triggers a snapshot, the segments written
- * until that snapshot is complete, and two snapshots (old and new).
+ * Tests with scaled-down sizes that disk usage and the replay after a restart stay bounded while
+ * the same keys are updated repeatedly. The bound on disk usage is the sum of the log size that
+ * triggers compaction, the segments written until its snapshot is complete, and two snapshots (old
+ * and new).
  */
 class LogDiskUsageTest {
   private static final Logger log = LoggerFactory.getLogger(LogDiskUsageTest.class);
@@ -62,20 +66,49 @@ class LogDiskUsageTest {
     runUpdatesAndAssertDiskBound(20_000_000);
   }
 
+  @Test
+  void restartReplaysOnlyTheEndOfALogThatIsNotYetCompacted() throws Exception {
+    int segments = (int) (AtomixLogTest.SMALL.compactBytes() / AtomixTuning.MIN_SEGMENT_BYTES);
+    LogConfig config = singleMemberConfig();
+    SessionTable table = new SessionTable();
+    long maxReplayed;
+    try (AtomixLog raft = new AtomixLog(config, AtomixLogTest.SMALL)) {
+      raft.start(table, new RecordingListener());
+      long epoch = commit(raft, EntryCodec.encode(new Entry.Open("m1", new UUID(0, 1)))).index();
+      long lastIndex = epoch;
+      for (int sequence = 1; raft.figures().segments() < segments; sequence++) {
+        BatchBuilder batch = new BatchBuilder();
+        for (int key = 0; key < BATCH; key++) {
+          assertThat(batch.add(new Mutation.Put(session(key, sequence)))).isTrue();
+        }
+        lastIndex = commit(raft, batch.encode("m1", epoch, sequence)).index();
+      }
+      // Three segments are full, so the snapshot must cover more than one and a half of them.
+      long half = lastIndex / 2;
+      await().atMost(Duration.ofMinutes(1)).until(() -> raft.figures().snapshotIndex() > half);
+      maxReplayed = lastIndex - half;
+    }
+
+    SessionTable restarted = new SessionTable();
+    AtomicInteger replayed = new AtomicInteger();
+    restarted.onApplied((index, entry, outcome) -> replayed.incrementAndGet());
+    try (AtomixLog raft = new AtomixLog(config, AtomixLogTest.SMALL)) {
+      raft.start(restarted, new RecordingListener());
+      long unused = raft.barrier().get(60, TimeUnit.SECONDS);
+      assertThat(restarted.digest()).isEqualTo(table.digest());
+      assertThat(replayed.longValue()).isLessThan(maxReplayed);
+      assertThat(raft.figures().segments()).as("segments that are kept").isEqualTo(segments);
+
+      raft.snapshot().get(60, TimeUnit.SECONDS);
+      assertThat(raft.figures().segments()).as("segments after a requested snapshot").isOne();
+    }
+  }
+
   private void runUpdatesAndAssertDiskBound(int updates) throws Exception {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     log.info("-Dssyncd.seed={}", seed);
     SplittableRandom random = new SplittableRandom(seed);
-    LogConfig baseConfig = new LogCluster(directory, 1, unused -> null, unused -> {}).config("m1");
-    LogConfig config =
-        new LogConfig(
-            baseConfig.member(),
-            directory.resolve("log"),
-            baseConfig.cluster(),
-            baseConfig.members(),
-            baseConfig.electionTimeout(),
-            baseConfig.heartbeat(),
-            Durability.OS);
+    LogConfig config = singleMemberConfig();
     SessionTable table = new SessionTable();
     long largest = 0;
     try (AtomixLog raft = new AtomixLog(config, AtomixLogTest.SMALL)) {
@@ -102,6 +135,18 @@ class LogDiskUsageTest {
       assertThat(again.digest()).isEqualTo(table.digest());
       assertThat(again.count(Kind.HTTP)).isEqualTo(table.count(Kind.HTTP));
     }
+  }
+
+  private LogConfig singleMemberConfig() {
+    LogConfig baseConfig = new LogCluster(directory, 1, unused -> null, unused -> {}).config("m1");
+    return new LogConfig(
+        baseConfig.member(),
+        directory.resolve("log"),
+        baseConfig.cluster(),
+        baseConfig.members(),
+        baseConfig.electionTimeout(),
+        baseConfig.heartbeat(),
+        Durability.OS);
   }
 
   private static HttpSession session(int key, long atMs) {

@@ -30,7 +30,7 @@ class StoredLogReplayTest {
         new LogCluster(
             directory,
             3,
-            config -> new AtomixLog(config, AtomixLogTest.SMALL),
+            config -> new AtomixLog(config, AtomixLogTest.SMALL_WITHOUT_AUTOMATIC_SNAPSHOTS),
             log -> ((AtomixLog) log).abort())) {
       ReplicatedLog writer = cluster.startAll().leader().log();
       for (int i = 0; i < 40; i++) {

@@ -29,9 +29,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes snapshots and compacts the Raft log (Raft paper, section 7). A snapshot is due when the log
- * is larger than both a threshold and the last snapshot. Snapshots therefore at most double the
- * bytes written to disk.
+ * Takes snapshots and compacts the Raft log (Raft paper, section 7). The log is compacted on
+ * request, and when it is larger than both a threshold and the last snapshot.
+ *
+ * <p>A restarted member must replay all entries after its snapshot. To keep that replay short, a
+ * snapshot is also taken after every 64 MiB of log (a quarter of the threshold), unless the last
+ * snapshot was larger than that. Such a snapshot does not compact the log, because the history of a
+ * session is read from the log. Automatic snapshots at most double the bytes written to disk.
  *
  * <p>A snapshot has three steps:
  *
@@ -66,10 +70,14 @@ public final class SnapshotTaker {
   /** The maximum time for which shutdown waits for a snapshot that is being written. */
   private static final long STOP_TIMEOUT_SECONDS = 10;
 
+  private static final int SNAPSHOTS_PER_COMPACTION = 4;
+
   private final RaftContext context;
   private final StateMachineAdapter replica;
   private final LogFiles files;
   private final long thresholdBytes;
+  private final long segmentBytes;
+  private final long maxReplayBytes;
   private final Runnable appendNoOp;
   private final FatalErrorHandler halt;
   private final ThreadPoolExecutor writer;
@@ -80,14 +88,15 @@ public final class SnapshotTaker {
 
   private boolean writing;
   private @Nullable WrittenSnapshot awaitingFinalization;
-  private long snapshotDueAboveBytes;
+  private boolean stateIsSmall;
+  private long compactionDueAboveBytes;
   private volatile long ownIndex;
 
   private record WrittenSnapshot(Snapshot snapshot, long sizeBytes, long writtenAtNanos) {}
 
   /**
    * @param files the directory with the log segments and snapshots
-   * @param thresholdBytes the log size above which a snapshot is taken
+   * @param thresholdBytes the log size above which the log is compacted
    * @param appendNoOp appends a no-op log entry. A written snapshot waits for one more entry to be
    *     applied before it is finalised, and an idle cluster would produce none.
    */
@@ -102,7 +111,10 @@ public final class SnapshotTaker {
     this.replica = replica;
     this.files = files;
     this.thresholdBytes = thresholdBytes;
-    this.snapshotDueAboveBytes = thresholdBytes;
+    this.compactionDueAboveBytes = thresholdBytes;
+    this.segmentBytes = context.getStorage().maxLogSegmentSize();
+    this.maxReplayBytes = Math.max(segmentBytes, thresholdBytes / SNAPSHOTS_PER_COMPACTION);
+    this.stateIsSmall = files.diskUsage().snapshotBytes() <= maxReplayBytes;
     this.halt = halt;
     this.appendNoOp = appendNoOp;
     this.writer =
@@ -121,7 +133,7 @@ public final class SnapshotTaker {
     if (pending != null) {
       if (isReadyToFinalize(pending)) {
         awaitingFinalization = null;
-        finalizeSnapshotAndCompactLog(pending);
+        finalizeSnapshot(pending);
       }
     } else if (!writing && (!currentWaiters.isEmpty() || isSnapshotDue())) {
       startSnapshot();
@@ -177,9 +189,29 @@ public final class SnapshotTaker {
   }
 
   private boolean isSnapshotDue() {
-    long applied = context.getLastApplied();
-    return context.getLog().isCompactable(applied)
-        && files.totalSegmentBytes() > snapshotDueAboveBytes;
+    return context.getLog().isCompactable(context.getLastApplied())
+        && (isCompactionDue() || (stateIsSmall && estimateReplayBytes() >= maxReplayBytes));
+  }
+
+  private boolean isCompactionDue() {
+    return files.totalSegmentBytes() > compactionDueAboveBytes;
+  }
+
+  /**
+   * Estimates the size of the applied entries after the current snapshot, from the segment
+   * boundaries between them. The error is less than one segment.
+   */
+  private long estimateReplayBytes() {
+    Snapshot current = context.getSnapshotStore().getCurrentSnapshot();
+    long firstReplayed = current == null ? 1 : current.index() + 1;
+    long bytes = 0;
+    // Atomix's "compactable index" is the first index of the segment that holds the given entry.
+    for (long segmentStart = context.getLog().getCompactableIndex(context.getLastApplied());
+        segmentStart > firstReplayed;
+        segmentStart = context.getLog().getCompactableIndex(segmentStart - 1)) {
+      bytes += segmentBytes;
+    }
+    return bytes;
   }
 
   private void startSnapshot() {
@@ -199,7 +231,8 @@ public final class SnapshotTaker {
       // Skip the snapshot, because the current one already covers the last applied index. Taking
       // another could even save outdated state: if the current snapshot came from the leader,
       // Atomix does not load it into the state machine until the next entry is applied.
-      executeUnlessStopped(this::completeRequestsWithExistingSnapshot, context.getThreadContext());
+      executeUnlessStopped(
+          () -> completeRequestsWithExistingSnapshot(index), context.getThreadContext());
       return;
     }
     String failure = "cannot write the snapshot at index " + index;
@@ -257,11 +290,10 @@ public final class SnapshotTaker {
 
   /**
    * Completes the pending requests without a new snapshot, because the current one already covers
-   * the last applied index.
+   * the last applied index. That snapshot may have left the log in place.
    */
-  private void completeRequestsWithExistingSnapshot() {
-    writing = false;
-    completeSnapshotRequests();
+  private void completeRequestsWithExistingSnapshot(long appliedIndex) {
+    compactLog(appliedIndex, this::completeSnapshotRequests);
   }
 
   /**
@@ -270,14 +302,15 @@ public final class SnapshotTaker {
    */
   private void onSnapshotTooLarge(SnapshotTooLargeException cause) {
     writing = false;
+    stateIsSmall = false;
     long logBytes = files.totalSegmentBytes();
-    snapshotDueAboveBytes = logBytes + thresholdBytes;
+    compactionDueAboveBytes = logBytes + thresholdBytes;
     log.error(
         "Cannot take a snapshot, because {}. The Raft log cannot be compacted. Reduce the number"
             + " of records. The next attempt starts when the log has grown from {} to {} bytes.",
         cause.getMessage(),
         logBytes,
-        snapshotDueAboveBytes);
+        compactionDueAboveBytes);
     LogUnavailableException failure =
         new LogUnavailableException("no snapshot was taken, because " + cause.getMessage());
     removeCurrentWaiters().forEach(future -> future.completeExceptionally(failure));
@@ -310,7 +343,7 @@ public final class SnapshotTaker {
     return true;
   }
 
-  private void finalizeSnapshotAndCompactLog(WrittenSnapshot writtenSnapshot) {
+  private void finalizeSnapshot(WrittenSnapshot writtenSnapshot) {
     writing = true;
     runOnWriterThread(
         () -> {
@@ -319,19 +352,31 @@ public final class SnapshotTaker {
           writtenSnapshot.snapshot.complete();
           ownIndex = writtenSnapshot.snapshot.index();
           executeUnlessStopped(
-              () -> compactLogUpToSnapshot(writtenSnapshot), context.getThreadContext());
+              () -> onSnapshotFinalized(writtenSnapshot), context.getThreadContext());
         },
         "cannot save the snapshot at index " + writtenSnapshot.snapshot.index());
   }
 
-  private void compactLogUpToSnapshot(WrittenSnapshot writtenSnapshot) {
+  private void onSnapshotFinalized(WrittenSnapshot writtenSnapshot) {
+    stateIsSmall = writtenSnapshot.sizeBytes <= maxReplayBytes;
+    // A request for the next snapshot counts too. This snapshot may already contain its purge, and
+    // a member that stopped now would then never compact for that purge.
+    if (isCompactionDue() || !currentWaiters.isEmpty() || !nextWaiters.isEmpty()) {
+      compactLog(writtenSnapshot.snapshot.index(), () -> onSnapshotFinished(writtenSnapshot));
+    } else {
+      onSnapshotFinished(writtenSnapshot);
+    }
+  }
+
+  /**
+   * Deletes the segments before an index that a durable snapshot covers. The callback runs on the
+   * Raft thread.
+   */
+  private void compactLog(long index, Runnable onCompacted) {
     try {
-      RaftLogCompactor.compact(
-          context, files.compactedSegments(), writtenSnapshot.snapshot.index());
+      RaftLogCompactor.compact(context, files.compactedSegments(), index);
     } catch (IOException e) {
-      throw halt.halt(
-          "cannot compact the Raft log before index " + writtenSnapshot.snapshot.index() + ": " + e,
-          e);
+      throw halt.halt("cannot compact the Raft log before index " + index + ": " + e, e);
     }
     runOnWriterThread(
         () -> {
@@ -340,14 +385,13 @@ public final class SnapshotTaker {
           } catch (IOException e) {
             throw new UncheckedIOException(e);
           }
-          executeUnlessStopped(() -> onLogCompacted(writtenSnapshot), context.getThreadContext());
+          executeUnlessStopped(onCompacted, context.getThreadContext());
         },
-        "cannot delete the log segments before index " + writtenSnapshot.snapshot.index());
+        "cannot delete the log segments before index " + index);
   }
 
-  private void onLogCompacted(WrittenSnapshot writtenSnapshot) {
-    writing = false;
-    snapshotDueAboveBytes = Math.max(thresholdBytes, writtenSnapshot.sizeBytes);
+  private void onSnapshotFinished(WrittenSnapshot writtenSnapshot) {
+    compactionDueAboveBytes = Math.max(thresholdBytes, writtenSnapshot.sizeBytes);
     log.info(
         "Saved a snapshot of {} bytes at index {}. The Raft log now uses {} bytes.",
         writtenSnapshot.sizeBytes,
@@ -357,6 +401,7 @@ public final class SnapshotTaker {
   }
 
   private void completeSnapshotRequests() {
+    writing = false;
     removeCurrentWaiters().forEach(future -> future.complete(null));
   }
 
