@@ -15,6 +15,8 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Polls each member's status several times a second, and records the longest periods without a
@@ -22,6 +24,8 @@ import org.jspecify.annotations.Nullable;
  * member does not delay the other polls. Thread-safe.
  */
 final class SoakMonitor implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(SoakMonitor.class);
+  private static final Duration MIN_LOGGED_GAP = Duration.ofSeconds(2);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(200);
   private static final Duration TIMEOUT = Duration.ofSeconds(1);
 
@@ -105,6 +109,9 @@ final class SoakMonitor implements AutoCloseable {
     observeLeader(now);
     if (status != null && status.path("commitIndex").asLong() > commitIndex) {
       Gap gap = new Gap(Duration.ofNanos(now - committedAt), phase);
+      if (gap.length.compareTo(MIN_LOGGED_GAP) >= 0) {
+        log.info("No commit for {}; leader changed: {}.", gap, changedSinceCommit);
+      }
       if (changedSinceCommit) {
         stallOfChange = stallOfChange.longer(gap);
       } else {

@@ -7,6 +7,8 @@ import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Sends client requests at a steady rate to the current leader's Pound during the soak test. Each
@@ -17,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Not thread-safe.
  */
 final class SoakTraffic {
+  private static final Logger log = LoggerFactory.getLogger(SoakTraffic.class);
+
   /** The name of the farm that receives the steady traffic. */
   static final String FARM = "f1";
 
@@ -58,6 +62,12 @@ final class SoakTraffic {
     if (now - nextSweep >= 0 || leader != target) {
       nextSweep = now + SWEEP.toNanos();
       leader.pound(FARM).runSimulatorCommand("expire");
+      if (leader != target) {
+        log.info(
+            "The first expiry on {} took {} ms.",
+            leader.name(),
+            (System.nanoTime() - now) / 1_000_000);
+      }
     }
     if (leader == target && roundEnds - now > 0) {
       return;
