@@ -145,6 +145,23 @@ class VipMovementTest {
     return leader;
   }
 
+  /**
+   * Kills the leader's Pound, and asserts that the VIP reaches the new leader. Returns the previous
+   * leader. That member cannot serve, so it keeps the VIP for only a second. If the promotion takes
+   * longer, only the strict gate prevents the other standby from holding the VIP meanwhile. The
+   * scenarios {@code leaders-proxy-dies*} test both cases on a simulated clock.
+   */
+  private TestClusterMember assertVipLeavesDeadPound(String gate) throws Exception {
+    if (gate.equals("strict")) {
+      return assertVipMovesDirectly("a dead Pound", balancers::killPound);
+    }
+    TestClusterMember leader = awaitStableVipHolder();
+    assertThat(recordVipMoves("a dead Pound", leader, balancers::killPound))
+        .containsOnlyOnce(balancers.awaitServingLeader().name())
+        .doesNotContain(leader.name());
+    return leader;
+  }
+
   @Test
   @Tag("long")
   void vipMovesDirectlyToNewLeaderOnLeadershipTransferOrShutdown() throws Exception {
@@ -165,7 +182,7 @@ class VipMovementTest {
         .runCtl("maintenance", "off")
         .assertSuccess();
     assertVipMovesDirectly("SIGTERM", TestClusterMember::stop).start();
-    balancers.startPound(assertVipMovesDirectly("a dead Pound", balancers::killPound));
+    balancers.startPound(assertVipLeavesDeadPound(gate));
     assertVipMovesDirectly("drain", leader -> leader.runCtl("drain").assertSuccess());
   }
 
