@@ -40,8 +40,7 @@
 
     <!-- The JUnit tag expression that selects the tests. The default is the everyday tier; the profiles
          below select the others with -Dssyncd.tests=ci, all or soak. CONTRIBUTING.md describes the tiers. -->
-    <ssyncd.shares>share-1 | share-2 | share-3 | share-4 | share-5 | share-6 | share-7 | share-8 | share-9 | share-10 | share-11 | share-12 | share-13 | share-14 | share-15 | share-16 | share-17 | share-18 | share-19 | share-20 | share-21 | share-22 | share-23 | share-24</ssyncd.shares>
-    <ssyncd.groups>!(long | soak | ${ssyncd.shares})</ssyncd.groups>
+    <ssyncd.groups>none()</ssyncd.groups>
     <ssyncd.test.heap>768m</ssyncd.test.heap>
     <!-- The number of JVMs that run a module's test classes. Each one must warm up, so only the modules
          whose tests mostly wait raise it above the number of cores. -->

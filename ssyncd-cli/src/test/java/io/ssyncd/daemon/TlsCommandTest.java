@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
-@Tag("long")
+@Tag("security")
 class TlsCommandTest {
   /** The text of one flush of standard error, and the files that existed at that moment. */
   private record Progress(String text, List<String> files) {}

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs the failover demo that {@code ./try-it} shows to new users. */
-@Tag("long")
+@Tag("commands")
 class DemoTest {
   @Test
   void demoFailsOverWithoutLosingReplicatedSessions() throws Exception {

@@ -177,7 +177,7 @@ class FileSetContentValidatorTest {
 
   /** Any input must either decode to a valid manifest or cause an IOException. */
   @Test
-  @Tag("long")
+  @Tag("files")
   void decodingCorruptManifestYieldsValidManifestOrIoException() {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);

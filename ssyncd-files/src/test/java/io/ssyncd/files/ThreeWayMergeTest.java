@@ -107,7 +107,7 @@ class ThreeWayMergeTest {
 
   /** The merge must be idempotent because crash recovery merges an already merged tree again. */
   @Test
-  @Tag("long")
+  @Tag("files")
   void mergeOfRandomTreesIsValidAndIdempotent() throws FileSetRefusedException {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     System.out.println("-Dssyncd.seed=" + seed);

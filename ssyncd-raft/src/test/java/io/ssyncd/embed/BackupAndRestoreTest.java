@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("long")
+@Tag("library")
 class BackupAndRestoreTest {
   private static final Map<String, String> SAVED = Map.of("owner", "alice");
 
@@ -284,7 +284,6 @@ class BackupAndRestoreTest {
   }
 
   @Test
-  @Tag("share-8")
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void backupOfAMillionEntriesTakenUnderWritesRestoresOnOtherAddresses() throws Exception {
     // Three replicas of this size do not fit into the heap of a test JVM.

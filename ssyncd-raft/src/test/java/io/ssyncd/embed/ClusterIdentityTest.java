@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("long")
+@Tag("library")
 class ClusterIdentityTest {
   @TempDir Path directory;
   private RecoveryRig rig;

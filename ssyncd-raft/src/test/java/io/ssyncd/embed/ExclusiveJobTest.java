@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-@Tag("long")
+@Tag("library")
 @Timeout(120)
 class ExclusiveJobTest {
   private final BlockingQueue<String> events = new LinkedBlockingQueue<>();

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("long")
+@Tag("library")
 @Timeout(120)
 class LeaseTest {
   /** A lease with this time to live can end during a test only through a release. */

@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * Takes embedded members through typical mishaps. Their log, warnings and exceptions must name Java
  * methods, and nothing that only the daemon has.
  */
-@Tag("long")
+@Tag("library")
 class LibraryMessagesTest {
   private static final Pattern DAEMON_TERMS =
       Pattern.compile(

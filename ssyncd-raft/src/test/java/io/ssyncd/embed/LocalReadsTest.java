@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests what local reads return after a restart without a quorum, and after a removal. */
-@Tag("long")
+@Tag("library")
 class LocalReadsTest {
   private static final List<String> NAMES = List.of("n1", "n2", "n3");
 

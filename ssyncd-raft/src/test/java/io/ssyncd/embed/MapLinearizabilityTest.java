@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
  * faults and operations, and {@code -Dssyncd.rounds} the number of times that each fault is
  * injected.
  */
-@Tag("long")
+@Tag("library")
 class MapLinearizabilityTest {
   private static final long SEED = Long.getLong("ssyncd.seed", 38);
   private static final int CLIENTS = 6;

@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests clusters whose members move, use host names, or run behind address translation. */
 @Execution(ExecutionMode.CONCURRENT)
-@Tag("long")
+@Tag("library")
 class MemberAddressesTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final String HOSTS_FILE = "jdk.net.hosts.file";

@@ -43,7 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>{@code -Dssyncd.rounds} and {@code -Dssyncd.members} set the size. {@code
  * -Dssyncd.mishaps=RESTART,WIPE} selects the steps that release 1.1.0 also supports.
  */
-@Tag("long")
+@Tag("library")
 class RandomRecoveryTest {
   private enum Mishap {
     RESTART,

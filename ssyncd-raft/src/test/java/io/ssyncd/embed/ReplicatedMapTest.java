@@ -34,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-@Tag("long")
+@Tag("library")
 class ReplicatedMapTest {
   private static ReplicatedMap<String, String> flags(ClusterMember member) {
     return member.map("flags", Codec.UTF8, Codec.UTF8);

@@ -11,7 +11,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("long")
+@Tag("library")
 class TestClusterLoopbackTest {
   /** Leaves 127.0.0.1 as the only IPv4 address of a new network namespace, as on macOS. */
   private static final String ONLY_LOCALHOST =

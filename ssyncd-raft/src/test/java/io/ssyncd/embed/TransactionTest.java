@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Tests transactions and {@code watch} on a single member. */
-@Tag("long")
+@Tag("library")
 @Timeout(120)
 class TransactionTest {
   private final TestCluster cluster =

@@ -148,7 +148,7 @@ class EntryCodecTest {
     corruptEachByteAndDecode(entry, IntStream.range(0, 8).map(bit -> 1 << bit));
   }
 
-  @Tag("share-3")
+  @Tag("raft")
   @ParameterizedTest
   @MethodSource("samples")
   void corruptedByteNeverCausesUnexpectedException(Entry entry) {
@@ -182,7 +182,7 @@ class EntryCodecTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("raft")
   void randomBytesDecodeOrFailWithCodecException() {
     RandomRecords randomRecords = RandomRecords.withDistinctKeys();
     for (int i = 0; i < 50_000; i++) {

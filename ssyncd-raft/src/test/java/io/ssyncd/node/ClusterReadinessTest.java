@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that every member knows each member's readiness for a failover, and that handovers take
  * readiness into account.
  */
-@Tag("long")
+@Tag("node")
 class ClusterReadinessTest {
   private static final List<String> ALL = List.of("a", "b", "c");
   private static final String FARM = "http f1";

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("long")
+@Tag("node")
 class ClusterServiceTest {
   @TempDir Path directory;
   private final Map<String, SummingService> sums = new ConcurrentHashMap<>();

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
  * Tests a sink that also writes records of another kind. Here the xt_recent sink writes the
  * sessions of a Pound farm.
  */
-@Tag("long")
+@Tag("node")
 class CrossKindWriteTest extends PromotionFixture {
   private static final Scope FARM = Scope.farm("f1");
 

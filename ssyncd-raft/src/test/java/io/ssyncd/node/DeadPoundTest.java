@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that a host that cannot serve clients gives up leadership and the VIP if another host can
  * serve.
  */
-@Tag("long")
+@Tag("node")
 class DeadPoundTest {
   @TempDir Path directory;
   private TestCluster cluster;

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that any member can list the records that differ between two members. */
-@Tag("long")
+@Tag("node")
 class DiffTest {
   @TempDir Path directory;
   TestCluster cluster;

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that members compare their state digests at the same log index, and that a mismatch warning
  * names the members.
  */
-@Tag("long")
+@Tag("node")
 class DigestsTest {
   @TempDir Path directory;
   TestCluster cluster;

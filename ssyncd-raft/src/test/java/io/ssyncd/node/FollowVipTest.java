@@ -28,7 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests that leadership follows the VIP, as detected from keepalived notifications or the host's
  * interface addresses.
  */
-@Tag("long")
+@Tag("node")
 class FollowVipTest {
   @TempDir Path directory;
   private TestCluster cluster;

@@ -19,7 +19,7 @@ class HangingDiskTest {
   @TempDir Path directory;
 
   @Test
-  @Tag("long")
+  @Tag("node")
   void hangingDiskDoesNotBlockVipMonitoring() throws Exception {
     InetAddress vip = InetAddress.getByName("10.99.0.1");
     TestCluster cluster = new TestCluster(directory, "a", "b", "c");

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests how a leader serves the write request of a reloaded HAProxy, which is never repeated. */
-@Tag("long")
+@Tag("node")
 class LeaderWriteRequestTest {
   private static final Feed HAPROXY = new Feed(Kind.HAPROXY, Feed.ALL_TABLES);
 

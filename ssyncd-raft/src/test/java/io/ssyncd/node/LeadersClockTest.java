@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Tests that xt_recent entries keep their age when replicated between hosts whose clocks differ.
  */
-@Tag("long")
+@Tag("node")
 class LeadersClockTest {
   private static final long AHEAD_MS = 30_000;
 

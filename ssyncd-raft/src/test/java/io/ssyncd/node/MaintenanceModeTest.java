@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
  * Tests that a member in maintenance mode keeps replicating but never serves, whatever happens to
  * the other members.
  */
-@Tag("long")
+@Tag("node")
 class MaintenanceModeTest extends PromotionFixture {
   /** Puts the member into maintenance mode and waits until all members report it. */
   private void enterMaintenance(String name) throws Exception {

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Tests that a leader whose Pound sends no session events hands over to a member whose Pound does.
  */
-@Tag("long")
+@Tag("node")
 class MissingSessionEventsTest {
   @TempDir Path directory;
   TestCluster cluster;

@@ -19,7 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the first start of a cluster in which one balancer is already serving clients. */
-@Tag("long")
+@Tag("node")
 class NewClusterLeaderTest {
   @TempDir Path directory;
   private TestCluster cluster;

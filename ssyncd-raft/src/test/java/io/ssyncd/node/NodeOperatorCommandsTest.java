@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests operator commands: manual writes, starting and stopping feeds, and clearing records. */
-@Tag("long")
+@Tag("node")
 class NodeOperatorCommandsTest {
   @TempDir Path directory;
   TestCluster cluster;

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests configuration changes that are applied to a running member. */
-@Tag("long")
+@Tag("node")
 class NodeReconfigurationTest extends PromotionFixture {
   private void reloadConfig(String name, boolean reopenFarmF1) {
     SyncNode node = cluster.node(name);

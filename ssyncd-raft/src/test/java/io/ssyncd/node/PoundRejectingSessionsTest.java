@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Tests that a Pound that would reject all replicated sessions is detected before a failover to it.
  */
-@Tag("long")
+@Tag("node")
 class PoundRejectingSessionsTest {
   private static final Warning UNPREPARED_WARNING =
       new Warning("configuration-newer-than-process", "f1.cfg was changed: restart that Pound");

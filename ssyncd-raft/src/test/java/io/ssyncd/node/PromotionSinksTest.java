@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
  * Tests a new leader's promotion when writes to the local proxy or kernel fail, are slow, or are
  * partly refused.
  */
-@Tag("long")
+@Tag("node")
 class PromotionSinksTest extends PromotionFixture {
   @Test
   void newLeaderRetriesFailedWriteToPoundBeforeReplicating() throws Exception {

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Tests a balancer that serves clients without a quorum, and the recovery when the quorum returns.
  */
-@Tag("long")
+@Tag("node")
 class QuorumLossRecoveryTest {
   @TempDir Path directory;
   private TestCluster cluster;

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the limits on the number and the total size of the replicated records. */
-@Tag("long")
+@Tag("node")
 class RecordLimitsTest {
   private static final int CAPACITY = 100;
   private static final long CAPACITY_BYTES =

@@ -38,7 +38,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests that sessions created on a member other than the ingesting leader are replicated to the
  * cluster.
  */
-@Tag("long")
+@Tag("node")
 class RecordMergeTest {
   private static final InetAddress VIP = InetAddress.getLoopbackAddress();
 

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that a new entry format is written to the log only after every member can read it. */
-@Tag("long")
+@Tag("node")
 class RollingUpgradeGateTest {
   private static final HttpSession LABELLED =
       new HttpSession(

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that one member's fault shows on all members, and moves neither leadership nor the VIP. */
-@Tag("long")
+@Tag("node")
 class SharedFaultsTest {
   private static final List<String> ALL = List.of("a", "b", "c");
   private static final InetAddress VIP = InetAddress.getLoopbackAddress();

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests saving and restoring snapshots on a running cluster. */
-@Tag("long")
+@Tag("node")
 class SnapshotsTest {
   @TempDir Path directory;
   TestCluster cluster;

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests standby sync, in which followers continuously write replicated records to their local proxy
  * and kernel.
  */
-@Tag("long")
+@Tag("node")
 class StandbySyncTest {
   @TempDir Path directory;
   TestCluster cluster;

@@ -67,7 +67,7 @@ class UnwrittenRecordsTest extends PromotionFixture {
   }
 
   @Test
-  @Tag("long")
+  @Tag("node")
   void doesNotWarnIfSessionsAreWrittenToXtRecentInsteadOfPound() throws Exception {
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.order = List.of(Kind.RECENT);
@@ -78,7 +78,7 @@ class UnwrittenRecordsTest extends PromotionFixture {
   }
 
   @Test
-  @Tag("long")
+  @Tag("node")
   void warnsAboutRecordsOfAFarmThatIsNotConfiguredLocally() throws Exception {
     cluster.start("a");
     cluster.start("b");

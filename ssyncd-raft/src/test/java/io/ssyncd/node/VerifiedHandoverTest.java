@@ -48,7 +48,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests verified handovers and drills. A thread moves the VIP to the highest track value, as
  * keepalived would, and a server on the VIP responds as the current holder would.
  */
-@Tag("share-17")
+@Tag("node")
 class VerifiedHandoverTest {
   @TempDir Path directory;
   private TestCluster cluster;

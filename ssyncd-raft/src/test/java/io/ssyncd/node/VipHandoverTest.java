@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests the values in keepalived's track file during a change of leader. The test moves the VIP as
  * keepalived would.
  */
-@Tag("long")
+@Tag("node")
 class VipHandoverTest {
   @TempDir Path directory;
   private TestCluster cluster;

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
  * Tests that a file from {@code ssyncdctl snapshot save} is either read completely or rejected with
  * the offset of the corruption.
  */
-@Tag("long")
+@Tag("raft")
 class SavedTableTest {
   private final RandomRecords generator = RandomRecords.withDistinctKeys();
   private final SessionTableFixture fixture = SessionTableFixture.withOpenEpoch();

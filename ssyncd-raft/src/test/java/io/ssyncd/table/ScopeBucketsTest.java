@@ -34,7 +34,7 @@ class ScopeBucketsTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("raft")
   void bucketAssignmentIsIndependentOfRecordOrder() {
     List<SessionRecord> all = sessions(5000);
     ScopeBuckets buckets = ScopeBuckets.of(F1, all, 128);

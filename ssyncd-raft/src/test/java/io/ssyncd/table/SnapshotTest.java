@@ -147,7 +147,7 @@ class SnapshotTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("raft")
   void rejectsSnapshotWithAnyCorruptByteAndKeepsPreviousState() {
     byte[] snapshot = fixture.snapshot();
     for (int at = 0; at < snapshot.length; at++) {
@@ -191,7 +191,7 @@ class SnapshotTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("raft")
   void corruptLengthFieldsDoNotCauseLargeAllocations() {
     byte[] snapshot = fixture.snapshot();
     int counts = 8 + 2 + 3 * 8 + 1 + 4;

@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-@Tag("share-15")
+@Tag("raft")
 class TableMemoryTest {
   private static final Logger log = LoggerFactory.getLogger(TableMemoryTest.class);
   private static final int BATCH = 500;

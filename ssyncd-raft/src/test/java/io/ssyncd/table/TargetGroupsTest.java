@@ -29,7 +29,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Compares the maintained counts and expiry deadlines with the result of reading all records. */
-@Tag("long")
+@Tag("raft")
 class TargetGroupsTest {
   private final SessionTableFixture fixture = SessionTableFixture.withOpenEpoch();
 

@@ -78,7 +78,7 @@ class StoppedProxyDetectionTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("pound")
   void poundRunsWhileItsSessionSocketIsOpen() throws IOException {
     PoundLinkConfig link = PoundLinkConfig.of("shop").withSocketDirectory(dir);
     assertDetectsProcessWithoutConnecting(

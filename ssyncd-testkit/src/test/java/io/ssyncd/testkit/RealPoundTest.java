@@ -47,7 +47,7 @@ class RealPoundTest {
   }
 
   @Nested
-  @Tag("long")
+  @Tag("pound")
   class Expiry extends ExpiryContract {
     @Override
     PoundProcess start(Path directory) throws IOException {

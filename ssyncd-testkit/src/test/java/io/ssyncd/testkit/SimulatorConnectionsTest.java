@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 
 /** Runs the connection conformance tests against the Pound simulator. */
-@Tag("long")
+@Tag("pound")
 class SimulatorConnectionsTest extends ConnectionsContract {
   @Override
   PoundProcess start(Path directory) throws IOException {

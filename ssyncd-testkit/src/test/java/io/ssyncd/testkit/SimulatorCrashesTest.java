@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs the crash conformance tests against the Pound simulator. */
-@Tag("long")
+@Tag("pound")
 class SimulatorCrashesTest extends CrashesContract {
   @Override
   PoundProcess start(Path directory) throws IOException {

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("long")
+@Tag("pound")
 class SimulatorProcessTest {
   @Test
   void simulatedCrashExitsLikeASegmentationFault(@TempDir Path directory) throws IOException {

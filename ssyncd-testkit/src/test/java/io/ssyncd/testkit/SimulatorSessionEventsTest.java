@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 
 /** Runs the session event conformance tests against the Pound simulator. */
-@Tag("long")
+@Tag("pound")
 class SimulatorSessionEventsTest extends SessionEventsContract {
   @Override
   PoundProcess start(Path directory) throws IOException {

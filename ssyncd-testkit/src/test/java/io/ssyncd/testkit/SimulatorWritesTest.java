@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 
 /** Runs the WRITE frame conformance tests against the Pound simulator. */
-@Tag("long")
+@Tag("pound")
 class SimulatorWritesTest extends WritesContract {
   @Override
   PoundProcess start(Path directory) throws IOException {

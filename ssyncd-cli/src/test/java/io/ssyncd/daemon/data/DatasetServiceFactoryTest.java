@@ -17,7 +17,7 @@ class DatasetServiceFactoryTest {
 
   @ParameterizedTest
   @CsvSource({"lb1, 78", "w1, 0"})
-  @Tag("long")
+  @Tag("datasets")
   void missingDatasetFailsConfigCheckOnBalancerButNotOnWitness(String node, int exit)
       throws Exception {
     Authority.create(dir, "ssyncd").issue(node, 825, dir);

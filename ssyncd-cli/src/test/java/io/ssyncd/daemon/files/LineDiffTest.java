@@ -17,11 +17,11 @@ class LineDiffTest {
   @Test
   void showsThreeContextLinesAroundAChange() {
     assertThat(LineDiff.diff(lines(1, 20), lines(1, 9) + "ten\n" + lines(11, 20)))
-        .containsExactly("@@ line 7", " 7", " 8", " 9", "-10", "+ten", " 11", " 12", " 13");
+        .containsExactly("Long.getLong("ssyncd.seed", System.nanoTime()) line 7", " 7", " 8", " 9", "-10", "+ten", " 11", " 12", " 13");
     assertThat(LineDiff.diff(lines(1, 3), lines(1, 3))).isEmpty();
-    assertThat(LineDiff.diff("", "a\n")).containsExactly("@@ line 1", "+a");
+    assertThat(LineDiff.diff("", "a\n")).containsExactly("Long.getLong("ssyncd.seed", System.nanoTime()) line 1", "+a");
     assertThat(LineDiff.diff("a\n", "a"))
-        .containsExactly("@@ line 1", "-a", "+a (no newline at the end)");
+        .containsExactly("Long.getLong("ssyncd.seed", System.nanoTime()) line 1", "-a", "+a (no newline at the end)");
   }
 
   @Test
@@ -29,12 +29,12 @@ class LineDiffTest {
     String after = "zero\n" + lines(1, 20).replace("20\n", "");
     assertThat(LineDiff.diff(lines(1, 20), after))
         .containsExactly(
-            "@@ line 1", "+zero", " 1", " 2", " 3", "@@ line 18", " 17", " 18", " 19", "-20");
+            "Long.getLong("ssyncd.seed", System.nanoTime()) line 1", "+zero", " 1", " 2", " 3", "Long.getLong("ssyncd.seed", System.nanoTime()) line 18", " 17", " 18", " 19", "-20");
   }
 
   @Test
   void applyingDiffToOldTextYieldsNewText() {
-    long seed = System.nanoTime();
+    long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     Random random = new Random(seed);
     for (int round = 0; round < 200; round++) {
       List<String> before = randomLines(random);
@@ -58,7 +58,7 @@ class LineDiffTest {
     List<String> after = new ArrayList<>();
     int at = 0;
     for (String line : diff) {
-      if (line.startsWith("@@ line ")) {
+      if (line.startsWith("Long.getLong("ssyncd.seed", System.nanoTime()) line ")) {
         while (after.size() < Integer.parseInt(line.substring(8)) - 1) {
           after.add(before.get(at++));
         }

@@ -234,7 +234,7 @@ class HookRunnerTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("commands")
   void timeoutKillsHookAndAllDescendantsIncludingOrphans() throws Exception {
     timeout = Duration.ofSeconds(1);
     commands.put(
@@ -340,7 +340,7 @@ class HookRunnerTest {
     assertThat(hooks.warnings()).extracting(Warning::text).allMatch(t -> t.contains("text"));
   }
 
-  @Tag("long")
+  @Tag("commands")
   @Test
   void closeKillsRunningHook() throws Exception {
     commands.put(

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("long")
+@Tag("legacy")
 class LegacyControlSocketTest {
   private static final Duration WAIT_TIMEOUT = Duration.ofSeconds(20);
   private static final byte[] MODE = HexFormat.of().parseHex("efab07060011");
@@ -209,7 +209,7 @@ class LegacyControlSocketTest {
     }
     assertThat(sendRequest(path, HexFormat.of().parseHex("efab070600ff")))
         .isEqualTo("Command no found\n");
-    long seed = System.nanoTime();
+    long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     Random random = new Random(seed);
     for (int i = 0; i < 200; i++) {
       byte[] bytes = new byte[1 + random.nextInt(64)];

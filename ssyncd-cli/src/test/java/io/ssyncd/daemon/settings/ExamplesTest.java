@@ -169,7 +169,7 @@ class ExamplesTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("commands")
   void packagedConfigurationStaysValidWhenAllSettingsAreUncommented() throws Exception {
     Path dir = Files.createDirectory(etc.resolve("packaged"));
     Authority.create(dir, "ssyncd").issue("lb1", 825, dir);

@@ -375,7 +375,7 @@ class SettingsFileTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("commands")
   void readsAndValidatesTlsCertificate() throws Exception {
     Authority authority = Authority.create(dir.resolve("tls"), "ssyncd");
     authority.issue("lb1", 10, dir.resolve("tls"));

@@ -29,7 +29,7 @@ class DatasetRequestHandlerTest {
     "aaaa, '', different clusters",
     "'', bbbb, different clusters"
   })
-  @Tag("long")
+  @Tag("datasets")
   void admitsOnlyMembersOfTheSameHistory(String own, String requester, String expected) {
     byte[] request =
         DatasetCodec.encodeWithFormatByte(

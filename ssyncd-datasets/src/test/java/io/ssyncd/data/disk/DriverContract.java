@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Shared tests for the ZFS and btrfs drivers. Each test starts with a dataset that is live on host
  * a and has a replica on host b.
  */
-@Tag("long")
+@Tag("datasets")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 abstract class DriverContract {
   static final int LARGE = 1_000_000;

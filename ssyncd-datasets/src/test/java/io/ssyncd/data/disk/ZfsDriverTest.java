@@ -21,7 +21,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("share-6")
+@Tag("datasets")
 class ZfsDriverTest extends DriverContract {
   ZfsDriverTest() {
     super(Dataset.FileSystem.ZFS);

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Member a fetches from member b, whose committed host is 127.0.0.2. */
-@Tag("long")
+@Tag("datasets")
 class DataPortTest {
   private static final DataPort.Handler ECHO = (member, request, to) -> to.write(request);
 

@@ -74,7 +74,7 @@ class DirectoryClusterServiceTest {
   }
 
   @Test
-  @Tag("share-24")
+  @Tag("directories")
   void replicatesWithoutAQuorumAndLeavesNoTraceInRaft() throws Exception {
     Authority authority = Authority.create(root, "test");
     for (String name : members.keySet()) {

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
  * The balancers a and b and the witness w share one address, and each has another data port. No
  * member is reachable on the cluster port, so there is no quorum.
  */
-@Tag("long")
+@Tag("directories")
 class DirectoryPeersTest {
   private static final List<String> NAMES = List.of("a", "b", "w");
   private static final Duration TIMEOUT = Duration.ofSeconds(30);

@@ -36,7 +36,7 @@ class MergeSimulationTest {
 
   @Test
   @Timeout(value = 1, unit = TimeUnit.DAYS)
-  @Tag("long")
+  @Tag("directories")
   void membersConvergeAndLoseNothing() {
     Map<String, Long> counts = new TreeMap<>();
     for (int round = 0; round < ROUNDS; round++) {
@@ -47,7 +47,7 @@ class MergeSimulationTest {
 
   @ParameterizedTest(name = "{0}")
   @MethodSource("faults")
-  @Tag("long")
+  @Tag("directories")
   void detectsPlantedFault(SimulatedRules faulty, Guarantee expected) {
     Set<Guarantee> violated = EnumSet.noneOf(Guarantee.class);
     for (int seed = 0; seed < 20_000 && !violated.contains(expected); seed++) {

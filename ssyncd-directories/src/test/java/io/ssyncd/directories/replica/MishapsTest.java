@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("long")
+@Tag("directories")
 class MishapsTest extends ClusterFixture {
   @Test
   void holdsAMassDeletionAcrossARestartUntilItIsReverted() throws Exception {

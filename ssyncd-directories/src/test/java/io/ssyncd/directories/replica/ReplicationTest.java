@@ -22,7 +22,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("long")
+@Tag("directories")
 class ReplicationTest extends ClusterFixture {
   @Test
   void replicatesEveryMembersWritesWithTheirAttributes() throws Exception {

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests concurrent edits on several members, and the warnings about edits that are moved to
  * conflict copies.
  */
-@Tag("long")
+@Tag("files")
 class ConcurrentFileEditsTest {
   private static final List<String> HOLDERS = List.of("a", "b", "c");
   private static final List<String> ALL = List.of("a", "b", "c", "w");

@@ -22,7 +22,7 @@ class DuplicateLocalEditsTest {
   private static final List<String> MEMBERS = List.of("a", "b", "c");
 
   @Test
-  @Tag("long")
+  @Tag("files")
   void rollbackSavesConflictCopyOnEveryMemberThatMadeTheEdit(@TempDir Path directory)
       throws Exception {
     try (FilesCluster cluster = new FilesCluster(directory, false, "a", "b", "c").start()) {

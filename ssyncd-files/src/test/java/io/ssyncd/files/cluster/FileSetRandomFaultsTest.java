@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * Injects random crashes, concurrent publishes, failed checks and failed reloads. All members must
  * end up with identical files, and no written content may be lost.
  */
-@Tag("long")
+@Tag("files")
 class FileSetRandomFaultsTest {
   private static final Logger log = LoggerFactory.getLogger(FileSetRandomFaultsTest.class);
   private static final List<String> MEMBERS = List.of("a", "b", "c");
@@ -32,13 +32,12 @@ class FileSetRandomFaultsTest {
 
   @Test
   void convergesWithoutDataLossInShortRunOfRandomFaults() throws Exception {
-    runFaultRounds(new Random().nextLong(), 4);
+    runFaultRounds(Long.getLong("ssyncd.seed", System.nanoTime()), 4);
   }
 
   @Test
-  @Tag("share-3")
   void convergesWithoutDataLossInLongRunOfRandomFaults() throws Exception {
-    runFaultRounds(new Random().nextLong(), 40);
+    runFaultRounds(Long.getLong("ssyncd.seed", System.nanoTime()), 40);
   }
 
   private void runFaultRounds(long seed, int count) throws Exception {

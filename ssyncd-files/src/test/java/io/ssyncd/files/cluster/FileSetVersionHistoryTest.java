@@ -126,7 +126,7 @@ class FileSetVersionHistoryTest {
 
   @Test
   void snapshotAndLogReplayProduceSameState() throws IOException {
-    long seed = new Random().nextLong();
+    long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     Random random = new Random(seed);
     FileSetVersionTable other = new FileSetVersionTable(set -> {});
     for (int i = 0; i < 400; i++) {

@@ -59,7 +59,7 @@ class LocallyPublishedVersionTrackerTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  @Tag("long")
+  @Tag("files")
   void keepsFileEditMadeBetweenCrashAndRestart(boolean anotherVersionFollows) throws Exception {
     proposeOnBAndCrash("second", RolloutState.PROVEN);
     cluster.host("b").edit("index", "first");

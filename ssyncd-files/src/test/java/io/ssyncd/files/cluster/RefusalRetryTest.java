@@ -43,7 +43,7 @@ class RefusalRetryTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("files")
   void publishesEditAfterAnotherMemberHasSpaceAgain() throws Exception {
     try (FilesCluster cluster = new FilesCluster(dir, true, "a", "b", "c").start()) {
       publishFirstVersion(cluster);
@@ -58,7 +58,7 @@ class RefusalRetryTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("files")
   void retriesWithGrowingDelayUntilTheOwnerExists() throws Exception {
     try (FilesCluster cluster = new FilesCluster(dir, true, "a", "b", "c").start()) {
       publishFirstVersion(cluster);

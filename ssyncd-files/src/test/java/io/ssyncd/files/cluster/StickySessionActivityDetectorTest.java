@@ -12,7 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class StickySessionActivityDetectorTest {
   @Test
-  @Tag("long")
+  @Tag("files")
   void newSessionCountsAsActivityForOneSecond(@TempDir Path directory) throws Exception {
     try (FilesCluster cluster = new FilesCluster(directory, false, "a").start()) {
       AtomicLong nanos = new AtomicLong();

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests real check and reload commands. The check runs in a mount namespace that shows the staged
  * version at the path of the live directory.
  */
-@Tag("long")
+@Tag("files")
 class CheckAndReloadCommandsTest {
   @TempDir Path dir;
   private TestHost one;

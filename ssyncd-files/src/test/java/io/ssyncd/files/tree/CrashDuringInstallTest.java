@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Simulates a crash before each disk write of a version switch in turn, and verifies that a
  * restarted daemon completes the switch.
  */
-@Tag("long")
+@Tag("files")
 class CrashDuringInstallTest {
   @TempDir Path dir;
   private String lastDiskOperation = "";

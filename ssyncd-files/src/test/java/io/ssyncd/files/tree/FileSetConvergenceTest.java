@@ -64,7 +64,7 @@ class FileSetConvergenceTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("files")
   void twoDirectoriesConvergeAfter200RandomChanges() throws Exception {
     publishDuringRandomChanges(200);
 
@@ -72,7 +72,7 @@ class FileSetConvergenceTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("files")
   void twoDirectoriesConvergeAfterEnoughChangesToOverflowInotify() throws Exception {
     publishDuringRandomChanges(10_000);
     assertConverges();

@@ -168,7 +168,7 @@ class FileSetWatcherTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("files")
   void schedulesScanWhenFileEventQueueOverflows() throws Exception {
     for (int i = 0; i < 5_000; i++) {
       Files.createFile(dir.resolve("f" + i));

@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Tests merging versions with local edits on a real disk, and the conflict copies of replaced
  * edits. Each test starts with version 7 applied on the second host.
  */
-@Tag("long")
+@Tag("files")
 class OverwrittenLocalEditsTest {
   @TempDir Path dir;
   private TestHost one;

@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests that ssyncd reports every local change that applying a version undoes. Each test starts
  * with version 7 applied on the second host.
  */
-@Tag("long")
+@Tag("files")
 class RevertedLocalChangesTest {
   @TempDir Path dir;
   private TestHost one;

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests files that are withheld from publishing, for example because they are open or keep
  * changing. Uses a real disk and a clock that the test advances.
  */
-@Tag("long")
+@Tag("files")
 class UnpublishableFilesTest {
   private static final Duration SETTLE = Duration.ofMillis(50);
   private static final Duration MAX_DELAY = Duration.ofSeconds(10);

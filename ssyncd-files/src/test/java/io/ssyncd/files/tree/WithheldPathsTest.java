@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests single paths that cannot be replicated. Each test starts with version 7 installed on {@code
  * host}.
  */
-@Tag("long")
+@Tag("files")
 class WithheldPathsTest {
   @TempDir Path dir;
   private TestHost host;

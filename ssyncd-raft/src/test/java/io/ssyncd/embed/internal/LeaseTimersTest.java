@@ -34,9 +34,9 @@ class LeaseTimersTest {
   private record Proposal(MapBatch batch, long sentMs, long commitMs) {}
 
   @Test
-  @Tag("long")
+  @Tag("library")
   void holderGivesUpBeforeTheExpiryAndElectionsDoNotPostponeIt() {
-    long seed = Long.getLong("ssyncd.seed", new Random().nextLong());
+    long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     System.out.println("seed " + seed);
     for (int round = 0; round < 1000; round++) {
       simulate(seed + round);

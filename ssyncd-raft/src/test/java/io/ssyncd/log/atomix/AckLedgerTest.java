@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Atomix lets such a member take part, so two damaged members out of three can lose committed
  * entries.
  */
-@Tag("long")
+@Tag("raft")
 class AckLedgerTest {
   private static final Duration NEVER = Duration.ofMinutes(10);
 

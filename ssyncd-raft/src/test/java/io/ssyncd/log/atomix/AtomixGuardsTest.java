@@ -54,7 +54,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Tests the workarounds for known Atomix defects. Each test fails if its workaround is removed. */
 @Execution(ExecutionMode.CONCURRENT)
-@Tag("long")
+@Tag("raft")
 class AtomixGuardsTest {
   @TempDir Path directory;
 
@@ -310,7 +310,6 @@ class AtomixGuardsTest {
     }
   }
 
-  @Tag("long")
   @Test
   void opensNewRaftClientSessionIfOldOneExpiredDuringPartition() throws Exception {
     AtomixTuning shortTimeouts =
@@ -384,7 +383,6 @@ class AtomixGuardsTest {
    * Without {@link RaftStallWatchdog}, members that all have unapplied entries would wait for a
    * leader forever.
    */
-  @Tag("long")
   @Test
   void electsLeaderEvenIfAllMembersHaveUnappliedEntries() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {

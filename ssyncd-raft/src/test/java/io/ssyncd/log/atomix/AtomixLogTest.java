@@ -10,7 +10,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Runs the replicated log contract tests against the Atomix implementation. */
 @Execution(ExecutionMode.CONCURRENT)
-@Tag("long")
+@Tag("raft")
 public class AtomixLogTest extends ReplicatedLogContract {
   public static final AtomixTuning SMALL =
       new AtomixTuning(

@@ -37,7 +37,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * membership faults.
  */
 @Execution(ExecutionMode.CONCURRENT)
-@Tag("long")
+@Tag("raft")
 class AtomixMembersTest extends MembersContract {
   @TempDir Path clusterDirectory;
 
@@ -57,7 +57,6 @@ class AtomixMembersTest extends MembersContract {
    * A wiped member has lost entries that it acknowledged. Its vote must not elect a member that
    * also lacks those entries (Raft paper, section 5.4.1).
    */
-  @Tag("long")
   @Test
   void wipedMemberDoesNotVoteForCandidateMissingCommittedEntries() throws Exception {
     try (LogCluster cluster =
@@ -134,7 +133,6 @@ class AtomixMembersTest extends MembersContract {
     }
   }
 
-  @Tag("long")
   @Test
   void addedMemberStillCountsTowardsQuorumSizeAfterRestart() throws Exception {
     try (LogCluster cluster =

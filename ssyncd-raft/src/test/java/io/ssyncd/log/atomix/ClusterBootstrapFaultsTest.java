@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * CommitIndexAdvancer}, one cluster in ten never commits an entry although its members can reach
  * each other.
  */
-@Tag("long")
+@Tag("raft")
 class ClusterBootstrapFaultsTest {
   private static final int BAD_MESSAGES = 20;
 
@@ -91,7 +91,6 @@ class ClusterBootstrapFaultsTest {
   }
 
   @Test
-  @Tag("share-3")
   void bootstrapSucceedsOnLossyNetworkInHundredTrials() throws Exception {
     bootstrapClusters(100, 20, RandomRecords.seedOfThisRun());
   }

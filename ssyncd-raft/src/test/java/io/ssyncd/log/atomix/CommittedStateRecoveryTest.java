@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests which entries a member applies when it restarts without a leader. */
-@Tag("long")
+@Tag("raft")
 class CommittedStateRecoveryTest {
   @TempDir Path directory;
   private LogCluster cluster;

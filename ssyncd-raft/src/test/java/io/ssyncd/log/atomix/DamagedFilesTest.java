@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  * or refuse to start with a message that names the file and the fix. Plain Atomix accepts an empty
  * or truncated log, or throws an exception that names no file.
  */
-@Tag("long")
+@Tag("raft")
 class DamagedFilesTest {
   private static final int ENTRIES = 30;
 
@@ -164,7 +164,6 @@ class DamagedFilesTest {
     }
   }
 
-  @Tag("long")
   @Test
   void flippedBitIsDetectedOrHarmless() throws Exception {
     long seed = RandomRecords.seedOfThisRun();

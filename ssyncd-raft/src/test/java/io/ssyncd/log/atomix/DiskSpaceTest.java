@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests full and frozen file systems. With plain Atomix, a leader whose disk is full hangs and
  * keeps its leadership.
  */
-@Tag("long")
+@Tag("raft")
 class DiskSpaceTest {
   private static final int MIB = 1024 * 1024;
   private static final int DISK_MIB = 24;

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that a member votes at most once per term (Raft paper, section 5.2). Plain Atomix forgets
  * its vote when it learns of a leader, and can vote again in the same term.
  */
-@Tag("long")
+@Tag("raft")
 class DoubleVoteTest {
   private static final Duration NEVER = Duration.ofMinutes(10);
 

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Regression tests for bugs that stalled followers on a healthy network, one test per cause. */
 @Execution(ExecutionMode.CONCURRENT)
-@Tag("long")
+@Tag("raft")
 class FollowerStallTest {
   private static final Duration NEVER = Duration.ofMinutes(10);
 

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that a snapshot replaces no log entries until it is complete. A copy of the data directory
  * simulates {@code kill -9} at the moment of copying, because written pages survive the process.
  */
-@Tag("long")
+@Tag("raft")
 class InterruptedSnapshotTest {
   private static final int ENTRIES = 40;
 

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * witness.
  */
 @Execution(ExecutionMode.CONCURRENT)
-@Tag("long")
+@Tag("raft")
 class LeadershipTransferTest {
   @TempDir Path directory;
 

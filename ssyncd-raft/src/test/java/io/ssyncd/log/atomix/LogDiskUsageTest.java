@@ -54,14 +54,14 @@ class LogDiskUsageTest {
 
   @TempDir Path directory;
 
-  @Tag("long")
+  @Tag("raft")
   @Test
   void diskUsageStaysBoundedUnderRepeatedUpdates() throws Exception {
     runUpdatesAndAssertDiskBound(1_000_000);
   }
 
   @Test
-  @Tag("share-3")
+  @Tag("raft")
   void diskUsageStaysBoundedForAWeekOfUpdates() throws Exception {
     runUpdatesAndAssertDiskBound(20_000_000);
   }

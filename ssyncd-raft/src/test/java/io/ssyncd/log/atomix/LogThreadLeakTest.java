@@ -19,7 +19,7 @@ class LogThreadLeakTest {
   @TempDir Path directory;
 
   @Test
-  @Tag("long")
+  @Tag("raft")
   void stoppedOrKilledMembersLeaveNoThreadsRunning() throws Exception {
     try (LogCluster cluster =
         new LogCluster(

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.parallel.Isolated;
  * Runs in isolation because loggers are global.
  */
 @Isolated
-@Tag("long")
+@Tag("raft")
 class LostLeaderLogTest {
   @TempDir Path directory;
 

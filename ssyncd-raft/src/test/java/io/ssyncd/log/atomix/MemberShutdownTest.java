@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Tests that a member cleans up when its shutdown is interrupted or operations are still pending.
  */
-@Tag("long")
+@Tag("raft")
 class MemberShutdownTest {
   /**
    * A member name that no other test uses, so that this member's threads can be identified by name.

@@ -168,7 +168,7 @@ public class PowerLossTest {
     network.heal();
   }
 
-  @Tag("long")
+  @Tag("raft")
   @Test
   void acknowledgedEntriesSurvivePowerLossOfAllMembers() throws Exception {
     long seed = RandomRecords.seedOfThisRun();
@@ -192,7 +192,7 @@ public class PowerLossTest {
 
   /** Verifies the test harness itself: the simulated power loss must discard unsynced entries. */
   @Test
-  @Tag("long")
+  @Tag("raft")
   void powerLossDropsEntriesThatWereNotSynced() throws Exception {
     try (LogCluster cluster = cluster(false).startAll()) {
       List<String> acknowledged = proposeAndCutPower(cluster, 0, 10);

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests an idle cluster with the default settings. */
-@Tag("long")
+@Tag("raft")
 class QuietClusterTest {
   @TempDir Path directory;
 

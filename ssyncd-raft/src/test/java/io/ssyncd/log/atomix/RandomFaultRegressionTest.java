@@ -18,7 +18,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Regression tests for bugs found by random fault injection, one test per bug. */
 @Execution(ExecutionMode.CONCURRENT)
-@Tag("long")
+@Tag("raft")
 class RandomFaultRegressionTest {
   @TempDir Path directory;
 

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * reproducible.
  */
 @Execution(ExecutionMode.CONCURRENT)
-@Tag("long")
+@Tag("raft")
 class RandomFaultsTest {
   private static final int KEYS = 60;
   private static final long DEFAULT_SEED = 100;
@@ -60,7 +60,6 @@ class RandomFaultsTest {
   }
 
   @Test
-  @Tag("share-3")
   void invariantsHoldDuringLongRunWithThreeMembers() throws Exception {
     run(
         directory,
@@ -71,7 +70,6 @@ class RandomFaultsTest {
   }
 
   @Test
-  @Tag("share-3")
   void invariantsHoldDuringLongRunWithFiveMembers() throws Exception {
     run(
         directory,

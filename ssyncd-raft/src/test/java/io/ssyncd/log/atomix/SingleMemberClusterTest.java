@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests how peers join a single-member cluster, and how a surviving member forms a new cluster on
  * its own.
  */
-@Tag("long")
+@Tag("raft")
 class SingleMemberClusterTest {
   @TempDir Path dir;
 

@@ -57,7 +57,7 @@ public class SlowDiskTest {
    * completes far fewer syncs than there are entries.
    */
   @Test
-  @Tag("long")
+  @Tag("raft")
   void slowFollowerDiskDoesNotDelayCommits() throws Exception {
     try (LogCluster cluster = cluster()) {
       Node leader = cluster.leader();
@@ -74,7 +74,7 @@ public class SlowDiskTest {
     }
   }
 
-  @Tag("long")
+  @Tag("raft")
   @Test
   void leaderWithSlowDiskLosesNoEntries() throws Exception {
     try (LogCluster cluster = cluster()) {

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests snapshots on both sides of Atomix's limit of 1 GiB. Needs that much free disk space. */
-@Tag("share-3")
+@Tag("raft")
 class SnapshotSizeLimitTest {
   private static final int MIB = 1024 * 1024;
 

@@ -24,7 +24,7 @@ class StoredLogReplayTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  @Tag("long")
+  @Tag("raft")
   void loneMemberReadsAllItsEntriesWithoutApplyingThem(boolean withSnapshot) throws Exception {
     try (LogCluster cluster =
         new LogCluster(

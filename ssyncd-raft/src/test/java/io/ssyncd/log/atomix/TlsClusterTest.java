@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests a three-member cluster whose members connect over TLS. */
-@Tag("long")
+@Tag("security")
 class TlsClusterTest {
   @TempDir Path dir;
 

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests recovery when the logs of two out of three members are damaged. With plain Atomix, the
  * damaged members form a quorum and the intact member discards the entries that they lost.
  */
-@Tag("long")
+@Tag("raft")
 class TwoDamagedMembersTest {
   private static final int ENTRIES = 60;
 

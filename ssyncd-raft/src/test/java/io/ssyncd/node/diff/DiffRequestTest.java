@@ -40,7 +40,7 @@ class DiffRequestTest {
 
   @Test
   void decodingCorruptRequestThrowsNoUnexpectedException() {
-    long seed = System.nanoTime();
+    long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     Random random = new Random(seed);
     for (int i = 0; i < 20_000; i++) {
       byte[] bytes = ALL.get(i % ALL.size()).encode();

@@ -202,7 +202,7 @@ class StandbySyncSchedulerTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("node")
   void exemptWritesNeitherWaitForCpuLimitNorDelayOtherKinds() {
     Map<Kind, Duration> pauses =
         Map.of(Kind.HAPROXY, Duration.ZERO, Kind.CUSTOM, Duration.ofNanos(1));

@@ -16,7 +16,7 @@ import io.ssyncd.table.SessionTable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("long")
+@Tag("node")
 class FeedIntakeTest {
   private final SessionTable table = new SessionTable();
   private final IngestQueueCounters counters = new IngestQueueCounters();

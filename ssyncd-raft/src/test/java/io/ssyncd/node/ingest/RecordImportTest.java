@@ -94,7 +94,7 @@ class RecordImportTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("node")
   void appliesBackpressureWhenTheLogCannotKeepUp() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");

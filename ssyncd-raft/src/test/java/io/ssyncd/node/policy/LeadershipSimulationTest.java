@@ -58,7 +58,7 @@ class LeadershipSimulationTest {
 
   /** History N has the seed {@code ssyncd.seed} + N. */
   @Test
-  @Tag("long")
+  @Tag("node")
   void randomHistoriesKeepTheInvariants() {
     long first = Long.getLong("ssyncd.seed", 0);
     int count = Integer.getInteger("ssyncd.rounds", 3_000);

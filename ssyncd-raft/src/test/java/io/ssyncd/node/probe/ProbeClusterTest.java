@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs three members whose proxies and VIP are servers on loopback addresses. */
-@Tag("share-17")
+@Tag("node")
 class ProbeClusterTest {
   private static final String VIP = "127.0.9.100";
   private static final Map<String, String> ADDRESSES =

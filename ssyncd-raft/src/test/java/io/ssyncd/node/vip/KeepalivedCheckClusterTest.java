@@ -105,7 +105,7 @@ class KeepalivedCheckClusterTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("keepalived")
   void leaderThatStillServesHandsOverOnlyToACheckedStandby() throws Exception {
     hosts.get("b").reload(null);
     hosts.get("c").reload(null);

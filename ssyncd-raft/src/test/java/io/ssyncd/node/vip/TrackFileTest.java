@@ -89,7 +89,7 @@ class TrackFileTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("keepalived")
   void aReaderNeverSeesAnEmptyFile() throws Exception {
     Path file = directory.resolve("ready");
     TrackFile track = new TrackFile(file, () -> 0);

@@ -92,7 +92,7 @@ class VrrpLineDecoderTest {
 
   @Test
   void parsesLinesSplitAtArbitraryPositions() {
-    long seed = new Random().nextLong();
+    long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     Random random = new Random(seed);
     String text =
         "INSTANCE \"VI_1\" MASTER 198\nnonsense\nINSTANCE \"VI_1\" BACKUP 98\n".repeat(20);

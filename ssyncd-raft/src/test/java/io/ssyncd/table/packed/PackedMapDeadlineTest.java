@@ -48,7 +48,7 @@ class PackedMapDeadlineTest {
 
   @ParameterizedTest
   @ValueSource(ints = {25_000, 500_000})
-  @Tag("long")
+  @Tag("raft")
   void readsOnlyAFewSegmentsForEachExpiredRecord(int size) {
     LongStream.rangeClosed(1, size).forEach(this::put);
     assertThat(removeDue(0)).isEmpty();

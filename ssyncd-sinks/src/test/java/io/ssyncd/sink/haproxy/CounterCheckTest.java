@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks the warnings about summed tables against real HAProxy configurations. */
-@Tag("long")
+@Tag("haproxy")
 class CounterCheckTest extends HaproxyFixture {
   private static final String RATES =
       "type string len 32 size 1000 expire 90s peers ssyncd store http_req_rate(10s),gpc(2)";

@@ -32,7 +32,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests the handshake, reloads, stalls and concurrent traffic with real HAProxy processes. */
-@Tag("long")
+@Tag("haproxy")
 class HaproxyConnectionTest extends HaproxyFixture {
   private static void edit(HaproxyProcess haproxy, String from, String to) throws IOException {
     Files.writeString(

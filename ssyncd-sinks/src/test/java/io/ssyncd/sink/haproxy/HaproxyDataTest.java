@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * Copies entries between real HAProxy processes, and checks the result with clients or show table.
  */
-@Tag("long")
+@Tag("haproxy")
 class HaproxyDataTest extends HaproxyFixture {
   private static List<String> rows(Balancer balancer, String table) throws IOException {
     return balancer

@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * The peers protocol has no deletion, in either direction. These tests use real HAProxy processes.
  */
-@Tag("long")
+@Tag("haproxy")
 class HaproxyDeletionTest extends HaproxyFixture {
   @Test
   void replicatesClearTableOnTheLeaderEvenAfterADryRun() throws Exception {

@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks which entries survive reloads, handovers and smaller tables, with real HAProxys. */
-@Tag("long")
+@Tag("haproxy")
 class HaproxyReloadTest extends HaproxyFixture {
   private static final String CLEARED = CLIENTS.get(0);
 

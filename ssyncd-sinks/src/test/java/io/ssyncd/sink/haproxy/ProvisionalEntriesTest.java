@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A HAProxy that starts empty serves known clients before ssyncd has filled it. */
-@Tag("share-13")
+@Tag("haproxy")
 class ProvisionalEntriesTest extends HaproxyFixture {
   private static final String CONFIG = sticky(HaproxyProcess.DEFAULT_TABLE + " store gpc0,gpt0");
   private static final String BANNED_BEFORE = CLIENTS.get(0);

@@ -175,7 +175,7 @@ class ServerComparisonTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("haproxy")
   void inventoryOfTwentyThousandServersFitsIntoOneResponse() throws IOException {
     List<Server> servers =
         IntStream.range(0, 20_000)

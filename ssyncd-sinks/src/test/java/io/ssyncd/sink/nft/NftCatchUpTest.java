@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests the writes of a member that missed a purge or loaded its rules late. */
-@Tag("long")
+@Tag("nftables")
 class NftCatchUpTest extends NftSinkFixture {
   @Test
   void servingHostRemovesOnlyThePurgedElementsThatItRestored() throws Exception {

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
  * Tests that an nftables map element created by a real packet on the leader is replicated to the
  * follower's map.
  */
-@Tag("long")
+@Tag("nftables")
 class NftEndpointTest {
   private static final Scope MAP = new Scope(Kind.NFT, "inet shop clients");
   private static final NftConfig CONFIG =

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that the leader merges nftables elements forwarded by followers, using three network
  * namespaces and real packets. Each host gives new clients its own packet mark: 0xa, 0xb or 0xc.
  */
-@Tag("long")
+@Tag("nftables")
 class NftMergeTest {
   private static final String FIRST = "10.9.0.1";
   private static final String SECOND = "10.9.0.2";

@@ -41,7 +41,7 @@ import org.junit.jupiter.api.Test;
  * Tests the failover readiness check against the real kernel, with the rules from
  * deploy/examples/nftables-farm.nft.
  */
-@Tag("long")
+@Tag("nftables")
 class NftReadinessTest {
   private static final String RULES =
       Path.of("../deploy/examples/nftables-farm.nft").toAbsolutePath().toString();

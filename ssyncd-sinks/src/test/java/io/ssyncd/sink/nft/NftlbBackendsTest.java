@@ -47,7 +47,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests, with the real nftlb, that no client is restored to a backend that nftlb lacks. */
-@Tag("long")
+@Tag("nftables")
 class NftlbBackendsTest {
   private static final String MAP = "ip nftlb persist-shop";
   private static final String WEB1 = "0x80000200";

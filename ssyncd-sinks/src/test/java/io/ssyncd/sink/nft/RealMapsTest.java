@@ -40,12 +40,12 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests writes to real nftables maps, including maps that change during the write. */
-@Tag("long")
+@Tag("nftables")
 class RealMapsTest {
   private static final long TIMEOUT_MS = 120_000;
 
   private final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
-  private final long seed = System.nanoTime();
+  private final long seed = Long.getLong("ssyncd.seed", System.nanoTime());
   private final Random random = new Random(seed);
   private NetworkNamespace host;
   private NftMaps kernel;

@@ -48,7 +48,7 @@ import org.junit.jupiter.api.Test;
  * Tests the listener that replicates records to backups running the legacy C++ ssyncd. The backups
  * are simulated.
  */
-@Tag("long")
+@Tag("legacy")
 class BackupListenerTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final String HOST = "127.0.0.1";

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
  * Tests that services and backends disabled in the leader's Pound are also disabled on standbys. A
  * shell script simulates poundctl.
  */
-@Tag("long")
+@Tag("pound")
 class DisabledBackendReplicationTest extends PoundFixture {
   private static final String ACTIVE =
       """

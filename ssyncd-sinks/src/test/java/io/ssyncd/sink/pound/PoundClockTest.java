@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
  * Tests steps of the wall clock that the daemon and Pound share, while sessions with a TTL of 300
  * seconds are in use.
  */
-@Tag("long")
+@Tag("pound")
 class PoundClockTest extends PoundFixture {
   private static final long HOUR_S = 3600;
 

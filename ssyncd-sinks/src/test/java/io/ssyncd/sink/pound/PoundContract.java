@@ -200,7 +200,7 @@ abstract class PoundContract {
   }
 
   @Test
-  @Tag("long")
+  @Tag("pound")
   void controlSocketKeepsTimestampsAndTtlAcrossRestarts() throws Exception {
     if (pound instanceof PoundSimulatorProcess) {
       pound = PoundSimulatorProcess.start(directory.resolve("c"), farm(), "--moves-buffer", "true");

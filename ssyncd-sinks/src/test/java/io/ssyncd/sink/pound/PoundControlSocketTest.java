@@ -33,7 +33,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests writes through the control socket of a simulated Pound. */
-@Tag("long")
+@Tag("pound")
 class PoundControlSocketTest extends PoundFixture {
   private static final int COUNT = 200;
   private static final int AGE_S = 200;

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
  * Tests that the sink reports and rewrites sessions that Pound accepted but did not store, or still
  * maps to another backend.
  */
-@Tag("long")
+@Tag("pound")
 class PoundLostWritesTest extends PoundFixture {
   @Test
   void newLeaderWarnsAndRetriesWhenPoundDropsWrittenSessions() throws Exception {

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that the leader merges sticky sessions forwarded by followers. The three Pound proxies are
  * real if {@code SSYNCD_POUND} is set, and simulated otherwise.
  */
-@Tag("long")
+@Tag("pound")
 class PoundMergeTest {
   @TempDir Path directory;
   private final Map<String, PoundProcess> pounds = new HashMap<>();

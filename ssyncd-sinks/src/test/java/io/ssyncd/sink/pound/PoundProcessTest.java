@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
  * Tests behaviour that depends on Pound's process ID or user, with simulators that run as separate
  * processes.
  */
-@Tag("long")
+@Tag("pound")
 class PoundProcessTest extends PoundFixture {
   private SimulatedPoundProcess startPoundProcess(String... prefix) throws Exception {
     return closeAfterTest(new SimulatedPoundProcess(directory, cfg, nowS.get(), prefix));

@@ -145,7 +145,7 @@ class PoundSinkTest extends PoundFixture {
    * new session.
    */
   @Test
-  @Tag("long")
+  @Tag("pound")
   void standbyRewritesSessionOnlyIfLastAccessTimeAdvancedEnough() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();

@@ -358,7 +358,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  @Tag("long")
+  @Tag("pound")
   void keepsReadingWhileIngestQueueIsFullAndResyncsLater() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest(endpoint(config().withDeleteHold(Duration.ofSeconds(20))));
@@ -391,7 +391,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  @Tag("long")
+  @Tag("pound")
   void warnsUntilSessionIgnoredAtLimitIsReplicated() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest(endpoint(config().withMaxSessions(100)));

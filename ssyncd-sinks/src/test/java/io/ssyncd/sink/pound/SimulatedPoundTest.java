@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 
-@Tag("long")
+@Tag("pound")
 class SimulatedPoundTest extends PoundContract {
   @Override
   PoundProcess start(Path where, Farm farm) throws IOException {

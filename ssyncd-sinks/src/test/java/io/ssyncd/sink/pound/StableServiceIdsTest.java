@@ -28,7 +28,7 @@ import org.junit.jupiter.api.Test;
  * Tests replication between two Pound proxies when sessions identify their service and backend by
  * stable identifiers (labels) instead of by position in the configuration.
  */
-@Tag("long")
+@Tag("pound")
 class StableServiceIdsTest extends PoundFixture {
 
   private Map<HttpKey, HttpSession> replicatedSessions() {

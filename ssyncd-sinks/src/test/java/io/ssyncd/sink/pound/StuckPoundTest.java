@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
  * Tests that a write never blocks forever when Pound is absent, is stalled or sends no session
  * events.
  */
-@Tag("long")
+@Tag("pound")
 class StuckPoundTest extends PoundFixture {
   @Test
   void writeErrorNamesTheSocketWhenPoundIsNotRunning() {

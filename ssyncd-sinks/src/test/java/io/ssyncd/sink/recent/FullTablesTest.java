@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 class FullTablesTest extends RecentSinkFixture {
   @Test
-  @Tag("long")
+  @Tag("xt-recent")
   void writesAndVerifiesHundredThousandEntriesInBatches() throws Exception {
     int many = 100_000;
     Files.writeString(module.resolve("parameters/ip_list_tot"), many + "\n");

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
  * Tests xt_recent replication between two network namespaces with real tables, iptables rules and
  * packets.
  */
-@Tag("long")
+@Tag("xt-recent")
 class RealTablesTest extends RealTablesFixture {
   @Test
   void kernelTableIsEmptyUntilFirstRowIsWritten() throws Exception {

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that the leader merges xt_recent entries forwarded by followers, using three network
  * namespaces and real packets.
  */
-@Tag("long")
+@Tag("xt-recent")
 class RecentMergeTest {
   private static final List<String> CLIENTS = List.of("10.9.0.1", "10.9.0.2", "10.9.0.3");
 

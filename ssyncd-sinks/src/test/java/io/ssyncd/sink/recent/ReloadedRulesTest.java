@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests replication when operators or firewall tools delete rows from real xt_recent tables or
  * reload the iptables rules.
  */
-@Tag("long")
+@Tag("xt-recent")
 class ReloadedRulesTest extends RealTablesFixture {
   @Test
   void entriesSurviveIptablesFlushAndReload() throws Exception {

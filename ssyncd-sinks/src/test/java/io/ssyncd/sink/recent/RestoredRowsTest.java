@@ -27,7 +27,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests, on real kernel tables, what a restarted daemon knows about the rows that it restored. */
-@Tag("long")
+@Tag("xt-recent")
 class RestoredRowsTest extends RealTablesFixture {
   private static final String OLD_BACKEND = "_shop_0x1_sessions";
   private static final String NEW_BACKEND = "_shop_0x2_sessions";

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Exchanges and sums counters over a simulated network. */
-@Tag("long")
+@Tag("haproxy")
 class CounterExchangeTest {
   private static final TableLayout LAYOUT =
       TestEntries.layout(DataType.GPT0, DataType.HTTP_REQ_CNT, DataType.HTTP_REQ_RATE);

@@ -86,7 +86,7 @@ class PeerCodecTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("haproxy")
   void survivesRandomDamage() {
     long seed = Long.getLong("ssyncd.seed", 37);
     System.out.println("PeerCodecTest seed " + seed);

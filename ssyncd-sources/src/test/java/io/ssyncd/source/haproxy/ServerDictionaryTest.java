@@ -13,7 +13,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Drives the dictionary with a model of HAProxy's ring, which discards some of its messages. */
-@Tag("long")
+@Tag("haproxy")
 class ServerDictionaryTest {
   @Test
   void asksForAnotherReadIfAnInferredServerHasChangedItsAddress() {

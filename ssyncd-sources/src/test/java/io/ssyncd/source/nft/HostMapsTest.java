@@ -16,7 +16,7 @@ import org.junit.jupiter.api.condition.EnabledIf;
  * a missing CAP_NET_ADMIN.
  */
 @EnabledIf("io.ssyncd.testkit.NetworkNamespace#isRunningAsRoot")
-@Tag("long")
+@Tag("nftables")
 class HostMapsTest {
   /** Runs in a child JVM and prints how that process can access nftables. */
   static final class NftAccessProbe {

@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * kernel rejects.
  */
 @EnabledIf("io.ssyncd.testkit.NetworkNamespace#isRunningAsRoot")
-@Tag("long")
+@Tag("nftables")
 class KernelMapsTest {
   private static final String CLIENTS = "inet shop clients";
   private static final long MINUTE = 60_000;

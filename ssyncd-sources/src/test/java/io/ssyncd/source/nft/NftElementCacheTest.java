@@ -13,7 +13,7 @@ class NftElementCacheTest {
   /** Compares the cache with a {@code HashMap} while random operations grow and shrink both. */
   @Test
   void behavesLikeAHashMap() {
-    long seed = System.nanoTime();
+    long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     Random random = new Random(seed);
     NftElementCache table = new NftElementCache(4, 4);
     Map<Bytes, Integer> model = new HashMap<>();

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.condition.EnabledIf;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the nftables source against real kernel maps. */
-@Tag("long")
+@Tag("nftables")
 @EnabledIf("io.ssyncd.testkit.NetworkNamespace#isRunningAsRoot")
 class NftSourceKernelTest {
   private static final String MAP = "inet shop clients";

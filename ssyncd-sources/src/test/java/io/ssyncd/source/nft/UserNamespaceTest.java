@@ -14,7 +14,7 @@ import org.junit.jupiter.api.condition.EnabledIf;
 
 /** Root in an unprivileged container may use nftables, but may not force socket buffer sizes. */
 @EnabledIf("io.ssyncd.testkit.NetworkNamespace#isRunningAsRoot")
-@Tag("long")
+@Tag("nftables")
 class UserNamespaceTest {
   private static final int NFNLGRP_NFTABLES = 7;
 

@@ -230,7 +230,7 @@ class LegacyFrameImporterTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("legacy")
   void rejectsSessionWithAmbiguousServiceOrBackendId() throws Exception {
     config = farm(300, 1);
     receiveSession(44, "a", T0);

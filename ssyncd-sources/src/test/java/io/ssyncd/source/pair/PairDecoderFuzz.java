@@ -9,6 +9,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
@@ -16,6 +17,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * error, regardless of fragmentation. For a longer run, use {@code mvn test -Dssyncd.groups=jazzer
  * -Djazzer.max_duration=1h}.
  */
+@Tag("legacy")
 class PairDecoderFuzz {
   static Stream<byte[]> captures() {
     return Stream.of(

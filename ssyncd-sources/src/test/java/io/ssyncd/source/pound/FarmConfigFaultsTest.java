@@ -179,7 +179,7 @@ class FarmConfigFaultsTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("pound")
   void limitsFileSizeAndTotalIncludedSize() throws Exception {
     Path big = file("big.cfg", "#\n".repeat(PoundConfigLineReader.MAX_FILE_BYTES / 2) + "\n");
     file("part.inc", "#\n".repeat(PoundConfigLineReader.MAX_FILE_BYTES / 2));

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.AnnotatedElementContext;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.io.TempDir;
@@ -23,6 +24,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * and moving part of the input to an included file must not change the result. For a longer run,
  * use {@code mvn test -Dssyncd.groups=jazzer -Djazzer.max_duration=1h}.
  */
+@Tag("pound")
 class FarmConfigFuzz {
   /** The UTF-16 and UTF-8 byte-order marks, with one character per byte. */
   private static final List<String> MARKS =

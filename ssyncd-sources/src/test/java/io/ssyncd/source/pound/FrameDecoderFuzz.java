@@ -8,6 +8,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
@@ -15,6 +16,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * regardless of fragmentation. For a longer run, use {@code mvn test -Dssyncd.groups=jazzer
  * -Djazzer.max_duration=1h}.
  */
+@Tag("pound")
 class FrameDecoderFuzz {
   static Stream<byte[]> captures() {
     return ProtocolCaptures.NAMES.stream().map(ProtocolCaptures::readCapture);

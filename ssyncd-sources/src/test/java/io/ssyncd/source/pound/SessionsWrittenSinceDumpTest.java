@@ -28,7 +28,7 @@ class SessionsWrittenSinceDumpTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("pound")
   void forgetsExpiredSessionsEvenIfPoundSendsNoDump() {
     reported.put(session(-1, 0), 1);
     for (nowMs = 0; nowMs < 100_000; nowMs++) {

@@ -14,7 +14,7 @@ class ProcessTreeKillTest {
    */
   @Test
   @Timeout(60)
-  @Tag("long")
+  @Tag("xt-recent")
   void killsOrphanedProcessDuringItsExecCall() throws Exception {
     for (int round = 0; round < 100; round++) {
       Kin kin = new Kin();

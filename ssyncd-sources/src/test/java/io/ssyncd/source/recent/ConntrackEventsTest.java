@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("long")
+@Tag("xt-recent")
 class ConntrackEventsTest {
   private final SourceHealth health = new SourceHealth();
   private final AtomicInteger hints = new AtomicInteger();

@@ -4,11 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.code_intelligence.jazzer.junit.FuzzTest;
 import com.code_intelligence.jazzer.mutation.annotation.NotNull;
+import org.junit.jupiter.api.Tag;
 
 /**
  * Fuzzes the xt_recent parser. Any input must give the same rows and errors whether it is parsed in
  * chunks or at once, and every parsed row must parse again after formatting.
  */
+@Tag("xt-recent")
 class RecentTableParserFuzz {
   // Jazzer finds the seed inputs in a resource directory that has this method's name.
   @FuzzTest(maxDuration = "5s")

@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * starting daemons. The state digest covers all records, the file set's versions and the dataset's
  * catalogue. {@code ReleasedClusterTest} starts daemons on the same data.
  */
-@Tag("long")
+@Tag("compatibility")
 class ReleasedLogTest {
   private static final Map<String, ReleasedDataArchive> RELEASES = new HashMap<>();
 

@@ -36,7 +36,7 @@ import org.slf4j.LoggerFactory;
  * running and loses no sessions.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("commands")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class BadInputTest {
   private static final Logger log = LoggerFactory.getLogger(BadInputTest.class);

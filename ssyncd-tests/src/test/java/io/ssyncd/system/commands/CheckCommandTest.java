@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Tests {@code ssyncd --check} and daemon startup in a network namespace with its own hosts file.
  */
-@Tag("long")
+@Tag("commands")
 @EnabledIf("io.ssyncd.testkit.NetworkNamespace#isRunningAsRoot")
 class CheckCommandTest {
   private static final String HOSTS = "10.0.0.1 lb1\n10.0.0.2 lb2\n10.0.0.3 lb3\n";

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Runs the ssyncdctl commands against real daemons and checks their text and JSON output. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-@Tag("long")
+@Tag("commands")
 class ControlCommandsTest {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final String ROW =

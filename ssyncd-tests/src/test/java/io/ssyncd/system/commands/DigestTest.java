@@ -27,7 +27,7 @@ class DigestTest {
 
   @TempDir Path dir;
 
-  @Tag("long")
+  @Tag("commands")
   @Test
   void comparesMemberDigestsAndReportsUnreachableMembers() throws IOException {
     try (DaemonCluster cluster =

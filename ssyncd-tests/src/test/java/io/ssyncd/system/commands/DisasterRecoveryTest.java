@@ -38,7 +38,7 @@ class DisasterRecoveryTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("commands")
   void reportsTwoHistoriesOnEveryMemberAndRecoversTheSurvivorsState() throws IOException {
     try (DaemonCluster cluster = spec().build()) {
       TestClusterMember survivor = cluster.member("lb1");
@@ -67,7 +67,7 @@ class DisasterRecoveryTest {
   }
 
   @Test
-  @Tag("share-8")
+  @Tag("commands")
   void witnessRejectsTheOldHistoryAndSavesSnapshotsLikeARemovedMember() throws IOException {
     try (DaemonCluster cluster = spec().markAsWitness("lb2").build()) {
       TestClusterMember returned = cluster.member("lb3");
@@ -93,7 +93,7 @@ class DisasterRecoveryTest {
   }
 
   @Test
-  @Tag("share-8")
+  @Tag("commands")
   void survivorContinuesAloneAndRejectsAReturningHost() throws IOException {
     try (DaemonCluster cluster = spec().build()) {
       TestClusterMember survivor = cluster.member("lb1");

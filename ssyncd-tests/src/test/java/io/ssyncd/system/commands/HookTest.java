@@ -41,7 +41,7 @@ class HookTest {
     }
   }
 
-  @Tag("long")
+  @Tag("commands")
   @Test
   void hooksRunWhenMemberBecomesLeaderOrLosesQuorum() throws Exception {
     Path any = script("any", "echo \"$SSYNCD_EVENT\" >> " + dir + "/$SSYNCD_NODE.heard");

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Checks the keys and types in version 1 of the JSON output, on which scripts rely. */
-@Tag("long")
+@Tag("commands")
 @ExtendWith(ShowsLogsOnFailure.class)
 class JsonOutputSchemaTest {
   private static final ObjectMapper JSON = new ObjectMapper();

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Uses real daemons, HAProxy processes and kernel tables, and the Pound simulator. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-16")
+@Tag("commands")
 class LastingPurgeTest {
   private static final Set<OptionalReplicationFeature> FEATURES =
       Set.of(

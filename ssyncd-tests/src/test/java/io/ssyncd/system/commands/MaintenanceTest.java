@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests maintenance mode, in which a member keeps replicating but does not become leader. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("commands")
 class MaintenanceTest {
   @TempDir Path dir;
 

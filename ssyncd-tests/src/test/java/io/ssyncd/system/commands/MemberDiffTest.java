@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests {@code ssyncdctl diff} with a member whose replica has diverged. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-20")
+@Tag("commands")
 class MemberDiffTest {
   private static final ObjectMapper JSON = new ObjectMapper();
 

@@ -111,7 +111,7 @@ class MetricsPageTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("commands")
   void daemonExportsOnlyDocumentedMetrics() throws IOException, InterruptedException {
     List<Host> hosts = Host.createLoopbackHosts(1);
     String address = hosts.get(0).address() + ":7780";

@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * Runs every command of the maintenance and membership runbooks in order on the stated host, and
  * checks that no session is lost.
  */
-@Tag("share-16")
+@Tag("commands")
 @Timeout(600)
 @ExtendWith(ShowsLogsOnFailure.class)
 class OperationsTest {

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the everyday {@code ssyncdctl} commands against a running cluster. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-16")
+@Tag("commands")
 class OperatorTest {
   @TempDir static Path dir;
   private static DaemonCluster cluster;

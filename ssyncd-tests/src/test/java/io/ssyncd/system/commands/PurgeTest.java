@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Searches every member's data directory to check that a purged session key remains in no file. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-16")
+@Tag("commands")
 class PurgeTest {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final String KEY = "alice-0";

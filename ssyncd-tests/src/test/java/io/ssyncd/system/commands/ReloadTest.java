@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Checks that running daemons reload a changed configuration file without losing sessions. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("commands")
 class ReloadTest {
   private static final String FARM_2 = "      \"f2\" {";
 

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
  * with {@code ssyncdctl snapshot}.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-20")
+@Tag("commands")
 class SnapshotFileTest {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final int SESSIONS = 500;

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests with real daemons that {@code status} reports one member's fault on all members. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-17")
+@Tag("commands")
 class StatusFaultsTest {
   @TempDir static Path dir;
   private static DaemonCluster cluster;

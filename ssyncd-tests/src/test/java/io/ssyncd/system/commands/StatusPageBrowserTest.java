@@ -44,7 +44,7 @@ import org.junit.jupiter.api.io.TempDir;
  *     -Dsurefire.failIfNoSpecifiedTests=false
  * </pre>
  */
-@Tag("share-11")
+@Tag("commands")
 @ExtendWith(ShowsLogsOnFailure.class)
 class StatusPageBrowserTest {
   /** A farm name that attempts HTML injection. Any valid file name can be a farm name. */

@@ -10,7 +10,7 @@ import com.tngtech.archunit.junit.ArchTests;
  * than checking the rules.
  */
 @AnalyzeClasses(packages = "io.ssyncd", importOptions = ProductClasses.class)
-@ArchTag("long")
+@ArchTag("build")
 class ArchitectureRulesTest {
   @ArchTest static final ArchTests DEPENDENCIES = ArchTests.in(DependencyRules.class);
   @ArchTest static final ArchTests CODING = ArchTests.in(CodingRules.class);

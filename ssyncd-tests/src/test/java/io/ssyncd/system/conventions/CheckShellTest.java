@@ -16,7 +16,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests {@code scripts/check-shell}. Only the tiers that run {@code long} install ShellCheck. */
-@Tag("long")
+@Tag("build")
 class CheckShellTest {
   private static final Path SCRIPT = Path.of("../scripts/check-shell").toAbsolutePath();
   private static final String UNQUOTED_VARIABLE = "\nrm $1\n";

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs the dataset fault scenarios on the running kernel's btrfs. */
-@Tag("share-12")
+@Tag("datasets")
 class DataBtrfsTest extends DatasetFaultScenarios {
   @Override
   DatasetTestDisk disk(Path dir) {

@@ -4,7 +4,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 
 /** Runs the dataset fault scenarios on a user-space ZFS. */
-@Tag("share-6")
+@Tag("datasets")
 class DataZfsTest extends DatasetFaultScenarios {
   @Override
   DatasetTestDisk disk(Path dir) {

@@ -20,7 +20,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests a dataset in a cluster that was formed from a backup that is older than the data. */
-@Tag("share-9")
+@Tag("datasets")
 @ExtendWith(ShowsLogsOnFailure.class)
 @Timeout(value = 6, unit = TimeUnit.MINUTES)
 class DatasetRestoreTest {

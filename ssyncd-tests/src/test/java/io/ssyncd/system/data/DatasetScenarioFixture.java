@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  * each test must leave all members running and in sync. After a failed test, the next test gets a
  * new cluster.
  */
-@Tag("long")
+@Tag("datasets")
 @ExtendWith(ShowsLogsOnFailure.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 6, unit = TimeUnit.MINUTES)

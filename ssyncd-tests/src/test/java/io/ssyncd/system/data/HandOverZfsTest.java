@@ -4,7 +4,7 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 
 /** Runs the dataset handover scenarios on zfs-fuse. */
-@Tag("share-9")
+@Tag("datasets")
 class HandOverZfsTest extends DatasetHandoverScenarios {
   @Override
   DatasetTestDisk disk(Path dir) {

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests members that store no dataset: a daemon without a {@code data} section, and a witness. */
-@Tag("share-12")
+@Tag("datasets")
 @ExtendWith(ShowsLogsOnFailure.class)
 class MemberWithoutDatasetsTest {
   @TempDir Path dir;

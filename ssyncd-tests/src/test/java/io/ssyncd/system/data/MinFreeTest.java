@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("share-12")
+@Tag("datasets")
 @ExtendWith(ShowsLogsOnFailure.class)
 class MinFreeTest {
   private static final String LEAVE_A_THIRD =

@@ -52,7 +52,7 @@ import org.slf4j.LoggerFactory;
  * writes of a round with only planned handovers. The test needs root, runs with an election timeout
  * of 1 s and {@code cluster.durability = os}, and simulates no power loss.
  */
-@Tag("share-12")
+@Tag("datasets")
 @ExtendWith(ShowsLogsOnFailure.class)
 class RandomDatasetFaultsTest {
   private static final Logger log = LoggerFactory.getLogger(RandomDatasetFaultsTest.class);

@@ -50,7 +50,7 @@ import org.slf4j.LoggerFactory;
  * the faults, but not the timing of the daemons. The directory has default settings, except that
  * big files are smaller and settle sooner, and that the deletion brake is off.
  */
-@Tag("share-24")
+@Tag("directories")
 @ExtendWith(ShowsLogsOnFailure.class)
 class RandomDirectoryFaultsTest {
   private static final Logger log = LoggerFactory.getLogger(RandomDirectoryFaultsTest.class);

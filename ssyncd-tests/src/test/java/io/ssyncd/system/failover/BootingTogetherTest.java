@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** All hosts lose power, and their empty Pounds serve known clients before the daemons start. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-13")
+@Tag("failover")
 class BootingTogetherTest {
   private static final int CLIENTS = 200;
 

@@ -39,7 +39,7 @@ import org.junit.jupiter.api.io.TempDir;
  * farm. {@code scripts/pound-drill} runs the same cases with one farm for each change and real
  * clients.
  */
-@Tag("share-15")
+@Tag("pound")
 class ChangedFarmTest {
   private static final String FARM = "shop";
   private static final int CLIENTS = 6;

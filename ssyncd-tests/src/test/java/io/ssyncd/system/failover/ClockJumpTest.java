@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests the cluster under client traffic while a balancer's wall clock jumps by an hour in either
  * direction.
  */
-@Tag("share-15")
+@Tag("failover")
 @ExtendWith(ShowsLogsOnFailure.class)
 class ClockJumpTest {
   private static final Duration HOUR = Duration.ofHours(1);

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  * after another member has been elected. The deposed leader must stop writing.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("failover")
 class FencedWriteTest {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final int ENTRIES = 80;

@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  * all sessions.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("failover")
 class KilledLeaderTest {
   private static final Logger log = LoggerFactory.getLogger(KilledLeaderTest.class);
   private static final int SESSIONS = 10_000;

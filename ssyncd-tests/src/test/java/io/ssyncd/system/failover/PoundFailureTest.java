@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that a killed, restarted or emptied Pound never causes replicated sessions to be deleted.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("pound")
 class PoundFailureTest {
   private static final int SESSIONS = 1_000;
 

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that a Pound which accepts sessions but sends no session events does not stop the cluster
  * from replicating new sessions.
  */
-@Tag("share-15")
+@Tag("pound")
 @ExtendWith(ShowsLogsOnFailure.class)
 class PoundWithoutEventsTest {
   /**

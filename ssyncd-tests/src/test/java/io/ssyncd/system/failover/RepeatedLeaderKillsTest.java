@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Kills the leader repeatedly under client traffic and checks that no replicated session is lost.
  */
-@Tag("share-7")
+@Tag("failover")
 @ExtendWith(ShowsLogsOnFailure.class)
 class RepeatedLeaderKillsTest {
   private static final int ROUNDS = 8;

@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
  * distribution's default timeouts, durability and JVM options. Each daemon's Pound is killed too,
  * because a surviving Pound may stop sending session events; see {@link PoundWithoutEventsTest}.
  */
-@Tag("long")
+@Tag("failover")
 class RepeatedMemberKillsTest extends LoadedClusterFixture {
   private static final Logger log = LoggerFactory.getLogger(RepeatedMemberKillsTest.class);
   private static final int SESSIONS_PER_STEP = 50;
@@ -36,7 +36,6 @@ class RepeatedMemberKillsTest extends LoadedClusterFixture {
   }
 
   @Test
-  @Tag("share-7")
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void acknowledgedSessionsSurviveThreeRoundsOfKills() {
     runRounds(3);

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
  * sessions must be replicated later.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("failover")
 class ServingWithoutQuorumTest {
   private static final String VIP = "198.51.100.100";
   private static final int BEFORE = 100;

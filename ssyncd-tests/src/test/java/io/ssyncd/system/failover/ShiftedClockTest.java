@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  * seconds ahead.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-15")
+@Tag("failover")
 class ShiftedClockTest {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final Duration AHEAD = Duration.ofSeconds(30);

@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * Suspends a follower for so long that the leader's retry backoff could reach one minute, then
  * checks that the follower catches up.
  */
-@Tag("share-7")
+@Tag("failover")
 @ExtendWith(ShowsLogsOnFailure.class)
 class SuspendedFollowerTest {
   private static final Logger log = LoggerFactory.getLogger(SuspendedFollowerTest.class);

@@ -22,13 +22,13 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
   private static final int STALE = 20;
 
   @Test
-  @Tag("long")
+  @Tag("failover")
   void deposedLeaderCommitsNoStaleSessionsAfterResuming() {
     runRounds(1);
   }
 
   @Test
-  @Tag("share-7")
+  @Tag("failover")
   void deposedLeaderCommitsNoStaleSessionsAfterThreeSuspensions() {
     runRounds(3);
   }

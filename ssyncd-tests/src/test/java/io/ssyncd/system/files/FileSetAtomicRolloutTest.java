@@ -23,7 +23,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that a file set version takes effect either on all reachable members or on none. */
-@Tag("share-14")
+@Tag("files")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FileSetAtomicRolloutTest {
   private static final int REFUSED = 65;

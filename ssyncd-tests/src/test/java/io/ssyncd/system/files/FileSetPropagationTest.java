@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests which changes in a file set's directory are replicated to the other members, and which are
  * ignored or rejected.
  */
-@Tag("share-14")
+@Tag("files")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FileSetPropagationTest {
   private static final int REFUSED = 65;

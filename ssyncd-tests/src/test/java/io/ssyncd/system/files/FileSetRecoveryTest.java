@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests that file sets recover from common operating mistakes without losing an edit or leaving
  * members on different versions.
  */
-@Tag("share-14")
+@Tag("files")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FileSetRecoveryTest {
   private static final int REFUSED = 65;

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests file sets in a cluster that was formed from a backup. */
-@Tag("share-10")
+@Tag("files")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FileSetRestoreTest {
   @TempDir Path dir;

@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests that all reachable members converge on the same files, without losing an edit, after
  * crashes and partitions.
  */
-@Tag("share-10")
+@Tag("files")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FilesFaultTest {
   private static final int MANY = 500;

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests the operator's {@code files} commands on a file set that is published manually ({@code
  * collect = by-hand}).
  */
-@Tag("share-14")
+@Tag("files")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FilesOperatorTest {
   private static final String SET = FileSetTestCluster.SET;

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that private files stay out of logs and off witnesses. Also covers a witness's
  * configuration reload and the transfer of a large file set.
  */
-@Tag("long")
+@Tag("files")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FilesSecretTest {
   private static final String SECRET = "-----BEGIN PRIVATE KEY----- of the shop";
@@ -108,7 +108,6 @@ class FilesSecretTest {
 
   /** The 100 MB are transferred in chunks, so that Raft heartbeats still get through. */
   @Test
-  @Tag("share-8")
   @Timeout(value = 6, unit = TimeUnit.MINUTES)
   void transferringLargeFileSetToAMemberCausesNoElection() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes network namespaces");

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("long")
+@Tag("files")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FilesWithheldTest {
   private static final int TRY_AGAIN = 75;

@@ -59,7 +59,7 @@ import org.slf4j.LoggerFactory;
  *       failed reload, the test first clears the warning with {@code files dismiss}.
  * </ol>
  */
-@Tag("share-20")
+@Tag("files")
 @ExtendWith(ShowsLogsOnFailure.class)
 class RandomFilesTest {
   private static final Logger log = LoggerFactory.getLogger(RandomFilesTest.class);

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Three balancers that all serve. Each prefers another server, so a missing entry always shows. The
  * tests share one cluster, and use different clients.
  */
-@Tag("share-22")
+@Tag("haproxy")
 @ExtendWith(ShowsLogsOnFailure.class)
 class ActiveActiveTest {
   private static final String RATES =

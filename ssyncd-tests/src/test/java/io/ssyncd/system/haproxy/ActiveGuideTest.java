@@ -54,7 +54,7 @@ import org.slf4j.LoggerFactory;
  * Checks the promises of docs/guides/active-active.md, as clients and an operator see them. The
  * tests share one cluster, because starting it takes longer than most of them.
  */
-@Tag("share-22")
+@Tag("haproxy")
 @Timeout(180)
 @ExtendWith(ShowsLogsOnFailure.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Changes the HAProxys of a running cluster as operators do, and checks readiness and leadership.
  * The tests share one cluster, and each leaves it healthy.
  */
-@Tag("share-16")
+@Tag("haproxy")
 @ExtendWith(ShowsLogsOnFailure.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class HaproxyChangesTest {

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Operates three daemons with real HAProxy processes through ssyncdctl. */
-@Tag("long")
+@Tag("haproxy")
 @ExtendWith(ShowsLogsOnFailure.class)
 class HaproxyClusterTest {
   private static final String STICKY =
@@ -156,7 +156,6 @@ class HaproxyClusterTest {
   }
 
   @Test
-  @Tag("share-22")
   void activeDemoSharesTheLimitAndSettlesConflicts() {
     List<String> demo =
         List.of(UnpackedDistribution.currentBuild().ssyncdPath().toString(), "demo", "active");

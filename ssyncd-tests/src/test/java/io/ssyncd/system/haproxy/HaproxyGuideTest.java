@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
  * Checks that clients keep their servers in the setup of docs/guides/haproxy.md. The clients retry
  * during each outage, so they would reach an HAProxy that serves before its table is filled.
  */
-@Tag("share-21")
+@Tag("haproxy")
 @ExtendWith(ShowsLogsOnFailure.class)
 class HaproxyGuideTest {
   private static final Logger log = LoggerFactory.getLogger(HaproxyGuideTest.class);

@@ -40,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
  * adds a client's entry only after the client has arrived, so only a held client finds it. The
  * hold's time limit exceeds the test's timeout, so a hold that fails to end fails the test.
  */
-@Tag("long")
+@Tag("haproxy")
 @Timeout(120)
 class HaproxyHoldTest {
   private static final Path EXAMPLES = Path.of("..", "deploy", "examples");

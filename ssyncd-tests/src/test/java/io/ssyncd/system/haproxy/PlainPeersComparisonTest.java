@@ -28,7 +28,7 @@ class PlainPeersComparisonTest {
       List.of("rate-limit", "tracked-ban-list", "shared-table-other-names");
 
   @Test
-  @Tag("share-21")
+  @Tag("haproxy")
   @Timeout(360)
   void treatsNoClientWorseThanPlainPeers(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
       throws IOException {
@@ -36,7 +36,7 @@ class PlainPeersComparisonTest {
   }
 
   @Test
-  @Tag("share-22")
+  @Tag("haproxy")
   @Timeout(360)
   void treatsNoClientWorseThanPlainPeersWhileAllBalancersServe(
       @TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory) throws IOException {

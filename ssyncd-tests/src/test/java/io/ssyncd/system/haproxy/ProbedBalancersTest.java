@@ -28,7 +28,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Checks that probes find the faults of the clients' path in the setup of the HAProxy guide. */
-@Tag("share-17")
+@Tag("haproxy")
 @ExtendWith(ShowsLogsOnFailure.class)
 class ProbedBalancersTest {
   private static final String PROBES =

@@ -46,7 +46,7 @@ import org.slf4j.LoggerFactory;
  * <p>{@code -Dssyncd.rounds} and {@code -Dssyncd.seed} select the run. A seed repeats the steps,
  * but not the timing, so a command may pick another entry.
  */
-@Tag("share-23")
+@Tag("haproxy")
 @ExtendWith(ShowsLogsOnFailure.class)
 class RandomOverridesTest {
   private static final Logger log = LoggerFactory.getLogger(RandomOverridesTest.class);

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the current daemon with the example files of 1.1.0, which use no admin socket. */
-@Tag("long")
+@Tag("compatibility")
 @ExtendWith(ShowsLogsOnFailure.class)
 class ReleasedHaproxyGuideTest {
   private static final Path EXAMPLES = Path.of("src", "test", "resources", "haproxy-1.1.0");

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests {@code drill} and the verification of planned handovers with real keepalived processes. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
-@Tag("share-17")
+@Tag("keepalived")
 class DrillTest {
   private static final int PORT = 8080;
 

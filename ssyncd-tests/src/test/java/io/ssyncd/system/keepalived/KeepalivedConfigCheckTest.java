@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Makes mistakes in the configuration of a standby's real keepalived. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Timeout(value = 5, unit = TimeUnit.MINUTES)
-@Tag("share-13")
+@Tag("keepalived")
 class KeepalivedConfigCheckTest {
   @TempDir Path dir;
   private VipCluster balancers;

@@ -28,7 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Runs a real keepalived with the examples from deploy/keepalived and deploy/systemd, on a host
  * without an ssyncd daemon.
  */
-@Tag("long")
+@Tag("keepalived")
 class KeepalivedExamplesTest {
   private static final String FOLLOWS_LEADER = "vip-follows-leader.conf";
 

@@ -26,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * Pound works.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-21")
+@Tag("keepalived")
 class KeepalivedPoundTest {
   private static final Logger log = LoggerFactory.getLogger(KeepalivedPoundTest.class);
   private static final int SESSIONS = 300;

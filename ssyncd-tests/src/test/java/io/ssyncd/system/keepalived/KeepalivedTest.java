@@ -91,13 +91,13 @@ class KeepalivedTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("keepalived")
   void strictPromotionGateMovesVipOnlyAfterSessionsAreRestored() throws Exception {
     runStrictGateFailovers(1);
   }
 
   @Test
-  @Tag("share-13")
+  @Tag("keepalived")
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void vipMovesOnlyAfterSessionsAreRestoredInRepeatedFailovers() throws Exception {
     runStrictGateFailovers(20);
@@ -178,7 +178,7 @@ class KeepalivedTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("keepalived")
   void leadershipFollowsVipButIgnoresFlapping() throws Exception {
     // The first VIP holder is normally lb1, which has the highest priority, but another member may
     // be faster on a busy machine.
@@ -250,7 +250,7 @@ class KeepalivedTest {
    * the track file.
    */
   @Test
-  @Tag("long")
+  @Tag("keepalived")
   void killedDaemonLosesVipDespiteStaleTrackFile() throws Exception {
     TestClusterMember master = start("vip-follows-leader.conf", "promotion.gate = strict");
     master.kill();
@@ -263,7 +263,7 @@ class KeepalivedTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("keepalived")
   void vipMovesToNextLeaderAfterDaemonIsKilled() throws Exception {
     TestClusterMember master = start("vip-follows-leader.conf", "promotion.gate = strict");
     master.kill();

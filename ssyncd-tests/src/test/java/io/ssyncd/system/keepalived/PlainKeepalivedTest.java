@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Runs ssyncd with only {@code promotion.vip}, beside a keepalived that knows nothing of it. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-13")
+@Tag("keepalived")
 class PlainKeepalivedTest {
   private static final String CONFIG =
       """

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Runs an unmodified promotion script written for the C++ ssyncd after the master of a two-host
  * pair is killed. The daemons start with the legacy flags plus {@code --key-file}.
  */
-@Tag("share-8")
+@Tag("keepalived")
 class PromotionScriptTest {
   private static final int SESSIONS = 50;
   private static final String ENTRY = "203.0.113.7";

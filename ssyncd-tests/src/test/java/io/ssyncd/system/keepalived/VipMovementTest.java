@@ -163,7 +163,7 @@ class VipMovementTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("keepalived")
   void vipMovesDirectlyToNewLeaderOnLeadershipTransferOrShutdown() throws Exception {
     start("priority", true);
     assertVipMovesDirectly("switch", leader -> switchTo(lowestPriorityStandby(leader)));
@@ -172,7 +172,7 @@ class VipMovementTest {
 
   @ParameterizedTest
   @CsvSource({"priority, true", "strict, true", "priority, false", "strict, false"})
-  @Tag("share-13")
+  @Tag("keepalived")
   void everyKindOfHandoverMovesVipDirectlyToNewLeader(String gate, boolean heartbeat)
       throws Exception {
     start(gate, heartbeat);
@@ -188,7 +188,7 @@ class VipMovementTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"priority", "strict", FOLLOW_VIP})
-  @Tag("share-13")
+  @Tag("keepalived")
   void hungDaemonLosesTheVipButBrieflyPausedDaemonKeepsIt(String gate) throws Exception {
     start(gate, true);
     for (int round = 0; round < ROUNDS; round++) {
@@ -213,7 +213,7 @@ class VipMovementTest {
   }
 
   @Test
-  @Tag("share-13")
+  @Tag("keepalived")
   void leaderKeepsVipIfAllDaemonsHang() throws Exception {
     start("strict", true);
     TestClusterMember leader = awaitStableVipHolder();
@@ -233,7 +233,7 @@ class VipMovementTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"priority", "strict"})
-  @Tag("share-13")
+  @Tag("keepalived")
   void vipAndLeadershipConvergeOnOneMemberAfterACrash(String gate) throws Exception {
     start(gate, true);
     for (int round = 0; round < ROUNDS; round++) {
@@ -245,7 +245,7 @@ class VipMovementTest {
   }
 
   @Test
-  @Tag("share-13")
+  @Tag("keepalived")
   void standbyWarnsIfKeepalivedOrNetworkInterfaceIsDown() throws Exception {
     start("strict", true);
     TestClusterMember standby = lowestPriorityStandby(awaitStableVipHolder());

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests a record kind that a plug-in adds. The two balancers load the plug-in, and the witness runs
  * the unmodified daemon.
  */
-@Tag("share-20")
+@Tag("library")
 @ExtendWith(ShowsLogsOnFailure.class)
 class NewKindTest {
   private static final String SMALL_FILES =

@@ -40,7 +40,7 @@ import org.slf4j.LoggerFactory;
  * operations. A failed run keeps its histories and logs. The test simulates no power loss, lost
  * directory or restore.
  */
-@Tag("share-23")
+@Tag("library")
 class RandomLeaseFaultsTest {
   private static final Logger log = LoggerFactory.getLogger(RandomLeaseFaultsTest.class);
   private static final long OPERATIONS = Long.getLong("ssyncd.operations", 5_000);
@@ -62,7 +62,7 @@ class RandomLeaseFaultsTest {
   @TempDir(cleanup = CleanupMode.ON_SUCCESS)
   Path dir;
 
-  private final long seed = Long.getLong("ssyncd.seed", new Random().nextLong());
+  private final long seed = Long.getLong("ssyncd.seed", System.nanoTime());
   private final Random random = new Random(seed);
   private final Map<Fault, Integer> faults = new EnumMap<>(Fault.class);
   private final List<Grant> paused = new ArrayList<>();

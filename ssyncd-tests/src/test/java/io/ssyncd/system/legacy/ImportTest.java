@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
  * simulated C++ ssyncd master.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-18")
+@Tag("legacy")
 class ImportTest {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final int SESSIONS = 10_000;

@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * session, and expects identical standard output. Also checks the comparison table in
  * docs/migration/legacy-commands.md.
  */
-@Tag("share-18")
+@Tag("legacy")
 class LegacyCommandsTest {
   private static final Pattern LINE =
       Pattern.compile("(\\S.*?)\\s+req=.* resp='.*' rc=(\\d+) stdout='(.*)'");

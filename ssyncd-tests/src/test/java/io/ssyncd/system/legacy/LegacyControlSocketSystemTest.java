@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
  * control tool, in order, and expecting the captured responses.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("legacy")
 class LegacyControlSocketSystemTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final String BACKEND = "10.0.0.1";

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Runs every command of docs/migration/from-cpp-ssyncd.md on its host. Test doubles replace the C++
  * daemon, systemd and keepalived. An unknown command fails the test.
  */
-@Tag("share-8")
+@Tag("legacy")
 @TestMethodOrder(MethodOrderer.MethodName.class)
 @ExtendWith(ShowsLogsOnFailure.class)
 class MigrationTest {

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the nft commands of Zevenet's later scripts on a pair without a configuration file. */
-@Tag("share-18")
+@Tag("legacy")
 class PairNftTest {
   private static final String MAP = "ip nftlb persist-shop";
   private static final String RULES =

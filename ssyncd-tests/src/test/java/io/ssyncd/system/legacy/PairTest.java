@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests pair mode over loopback: two daemons started with legacy flags instead of a configuration
  * file. Also tests failed starts.
  */
-@Tag("share-18")
+@Tag("legacy")
 class PairTest {
   @TempDir Path dir;
 

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests adding, removing and replacing members while the cluster is running. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("cluster")
 class ChangingMembersTest {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final String[] FIRST = {"lb1", "lb2", "lb3"};

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that a leader whose followers all hang stops ingesting, reports the lost quorum, and loses
  * no session.
  */
-@Tag("share-19")
+@Tag("cluster")
 @ExtendWith(ShowsLogsOnFailure.class)
 class LostMajorityTest {
   @TempDir Path dir;

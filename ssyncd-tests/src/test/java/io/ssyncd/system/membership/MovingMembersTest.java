@@ -17,7 +17,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-19")
+@Tag("cluster")
 class MovingMembersTest {
   @TempDir Path dir;
 

@@ -69,7 +69,7 @@ class OneWayFaultTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("cluster")
   void followerWithBlockedInboundPortWarnsAndDoesNotDeposeTheLeader() throws Exception {
     block(follower, "input", "tcp dport " + port + " drop");
 
@@ -86,7 +86,7 @@ class OneWayFaultTest {
   }
 
   @Test
-  @Tag("share-7")
+  @Tag("cluster")
   void clusterHasALeaderUnderEveryOneWayFirewallFault() throws Exception {
     String toPort = "tcp dport " + port;
     String fromLeader = "ip saddr " + leader.host().address();

@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * traffic.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-19")
+@Tag("cluster")
 class PartitionTest {
   private static final Logger log = LoggerFactory.getLogger(PartitionTest.class);
   private static final int CLIENTS_PER_SECOND = 100;

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * a quorum.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-19")
+@Tag("cluster")
 class QuorumTest {
   private static final ObjectMapper JSON = new ObjectMapper();
 

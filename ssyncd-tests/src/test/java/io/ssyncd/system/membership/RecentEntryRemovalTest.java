@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * Tests that an address removed from an xt_recent table stays removed on all members, even if the
  * table becomes empty. The scenarios are a fail2ban unban and port knocking.
  */
-@Tag("long")
+@Tag("xt-recent")
 @ExtendWith(ShowsLogsOnFailure.class)
 class RecentEntryRemovalTest {
   private static final String CLIENT = "198.51.100.7";
@@ -96,7 +96,6 @@ class RecentEntryRemovalTest {
   }
 
   @Test
-  @Tag("share-8")
   void deletedFirewallEntriesDoNotReappearWithinOneMinute() throws Exception {
     assertUnbanPersists(Duration.ofMinutes(1));
     assertClosedPortPersists(Duration.ofMinutes(1));

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests clusters of two balancers, with and without a witness. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-19")
+@Tag("cluster")
 class SmallClustersTest {
   private static final ObjectMapper JSON = new ObjectMapper();
 

@@ -23,7 +23,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Tests the recovery of a member that has lost its data directory or its Raft log. */
-@Tag("long")
+@Tag("cluster")
 @ExtendWith(ShowsLogsOnFailure.class)
 class WipedMemberTest {
   private static final Logger log = LoggerFactory.getLogger(WipedMemberTest.class);
@@ -34,7 +34,6 @@ class WipedMemberTest {
   @TempDir Path dir;
 
   @Test
-  @Tag("share-8")
   void wipedMemberCatchesUpWithHundredThousandSessions() {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir)

@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * Compares the expiry times of nftables map elements in the old and the new leader's kernels after
  * a failover.
  */
-@Tag("share-18")
+@Tag("nftables")
 @ExtendWith(ShowsLogsOnFailure.class)
 class NftExpiryFailoverTest {
   private static final Logger log = LoggerFactory.getLogger(NftExpiryFailoverTest.class);
@@ -53,7 +53,7 @@ class NftExpiryFailoverTest {
    */
   private static final int BUSY_MS = 1_000 + 6_000;
 
-  private final long seed = System.nanoTime();
+  private final long seed = Long.getLong("ssyncd.seed", System.nanoTime());
   private final Random random = new Random(seed);
 
   @TempDir Path dir;

@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * Sends clients through balancers that forward by nftables rules, and checks that the clients keep
  * their backends after the leader's daemon is killed and the VIP moves.
  */
-@Tag("long")
+@Tag("nftables")
 @ExtendWith(ShowsLogsOnFailure.class)
 class NftFarmTest {
   private static final Logger log = LoggerFactory.getLogger(NftFarmTest.class);
@@ -43,7 +43,7 @@ class NftFarmTest {
   /** A long hold-down, so that its expiry cannot be what moves leadership to the VIP holder. */
   private static final String LONG_HOLD_DOWN = "promotion.hold-down = 10 m";
 
-  private final long seed = System.nanoTime();
+  private final long seed = Long.getLong("ssyncd.seed", System.nanoTime());
   private final Random random = new Random(seed);
   private final List<String> clients = L4Farm.clientAddresses(1000, 200);
 

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the {@code ssyncdctl} commands for nftables maps against the real kernel. */
-@Tag("share-18")
+@Tag("nftables")
 @ExtendWith(ShowsLogsOnFailure.class)
 class NftOperatorTest {
   private static final ObjectMapper JSON = new ObjectMapper();

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests that the launchers use matching class data sharing (CDS) archives, and still work if the
  * archives are missing or corrupt.
  */
-@Tag("share-5")
+@Tag("packaging")
 class ClassArchiveTest {
   @TempDir Path dir;
   private Path home;

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
  * A daemon runs on a private copy of the JDK, which is then deleted. That is stricter than a
  * package update: it exposes the spawn helper and every library or file that the JVM loads lazily.
  */
-@Tag("long")
+@Tag("packaging")
 @ExtendWith(ShowsLogsOnFailure.class)
 class JavaUpdateTest {
   private static final List<String> PROGRAMS = List.of("hook", "check", "reload", "zfs");

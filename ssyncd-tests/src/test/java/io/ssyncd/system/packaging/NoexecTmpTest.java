@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Starts the daemon with its temporary directory on a file system that is mounted noexec. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("packaging")
 @Timeout(120)
 class NoexecTmpTest {
   @TempDir Path dir;

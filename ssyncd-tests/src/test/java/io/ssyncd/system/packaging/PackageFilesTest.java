@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Checks the contents of the Debian packages without installing them. {@link PackageTest} tests the
  * installation.
  */
-@Tag("long")
+@Tag("packaging")
 class PackageFilesTest {
   private static final String DOC = "usr/share/doc/";
 

@@ -23,7 +23,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Installs and tests the Debian packages on freshly bootstrapped Debian hosts. */
-@Tag("share-5")
+@Tag("packaging")
 @Timeout(1800)
 class PackageTest {
   private static final Logger log = LoggerFactory.getLogger(PackageTest.class);

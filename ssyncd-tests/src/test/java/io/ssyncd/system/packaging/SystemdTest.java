@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the sd_notify messages that the daemon sends to systemd. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("packaging")
 @Timeout(180)
 class SystemdTest {
   @TempDir Path dir;

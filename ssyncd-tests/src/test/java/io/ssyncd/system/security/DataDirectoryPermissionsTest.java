@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
  * directory's initial mode.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("security")
 class DataDirectoryPermissionsTest {
   private static final List<String> UMASK = List.of("sh", "-c", "umask 000; exec \"$@\"", "sh");
 

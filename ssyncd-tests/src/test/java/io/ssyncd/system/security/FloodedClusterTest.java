@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Kills and restarts a member while every member receives 200 connections a second from a
  * non-member address. The time to catch up is reported but not asserted.
  */
-@Tag("long")
+@Tag("security")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FloodedClusterTest {
   private static final String ELSEWHERE = "127.0.0.9";
@@ -42,7 +42,6 @@ class FloodedClusterTest {
    */
   @ParameterizedTest(name = "TLS {0}, from an allowed address {1}")
   @CsvSource({"false, false", "false, true", "true, false", "true, true"})
-  @Tag("share-8")
   void restartedMemberCatchesUpDuringConnectionFlood(
       boolean tls, boolean allowed, TestReporter reporter) {
     ClusterSpec spec = ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE);

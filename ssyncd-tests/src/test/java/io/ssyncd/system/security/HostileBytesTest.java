@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * must keep working with the same leader.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("security")
 class HostileBytesTest {
   private static final Logger log = LoggerFactory.getLogger(HostileBytesTest.class);
   private static final long SEED = Long.getLong("ssyncd.seed", System.nanoTime());

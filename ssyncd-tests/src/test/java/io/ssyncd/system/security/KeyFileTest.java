@@ -21,7 +21,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the manual's procedure for adding a shared key to a running plain-text cluster. */
-@Tag("share-8")
+@Tag("security")
 @ExtendWith(ShowsLogsOnFailure.class)
 class KeyFileTest {
   private static final int SESSIONS = 1000;

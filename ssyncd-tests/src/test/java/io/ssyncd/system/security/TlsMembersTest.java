@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Tests adding and replacing members in a TLS cluster, with certificates issued on the CA's host.
  */
-@Tag("share-20")
+@Tag("security")
 @ExtendWith(ShowsLogsOnFailure.class)
 class TlsMembersTest {
   private static final String[] FIRST = {"lb1", "lb2", "lb3"};

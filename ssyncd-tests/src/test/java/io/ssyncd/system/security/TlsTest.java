@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests real daemons that use TLS, with certificates created by {@code ssyncd tls}. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-20")
+@Tag("security")
 class TlsTest {
   private static final int CONFIGURATION = 78;
   private static final int SESSIONS = 1000;

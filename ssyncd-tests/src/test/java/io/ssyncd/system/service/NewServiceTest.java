@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("long")
+@Tag("library")
 @ExtendWith(ShowsLogsOnFailure.class)
 class NewServiceTest {
   @TempDir Path dir;

@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * so it must install a snapshot (Raft paper, section 7). Small log segments make compaction happen
  * within seconds.
  */
-@Tag("long")
+@Tag("failover")
 @ExtendWith(ShowsLogsOnFailure.class)
 class FollowerSnapshotInstallTest {
   private static final Logger log = LoggerFactory.getLogger(FollowerSnapshotInstallTest.class);
@@ -134,7 +134,6 @@ class FollowerSnapshotInstallTest {
   }
 
   @Test
-  @Tag("share-7")
   void memberRecoversAfterKillDuringSnapshotInstall() {
     for (int kill = 1; kill <= KILLS; kill++) {
       awaitSnapshotSince(System.currentTimeMillis());
@@ -153,7 +152,6 @@ class FollowerSnapshotInstallTest {
   }
 
   @Test
-  @Tag("share-7")
   void memberCatchesUpAfterLeaderIsKilledWhileSendingSnapshot() {
     awaitSnapshotSince(System.currentTimeMillis());
     leader.kill();

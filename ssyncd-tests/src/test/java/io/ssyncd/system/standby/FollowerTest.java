@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Pound.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("failover")
 class FollowerTest {
   private static final int SESSIONS = 10_000;
 

@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests the replication of real xt_recent tables on an unpatched kernel, with three balancers in
  * separate network namespaces.
  */
-@Tag("long")
+@Tag("xt-recent")
 @ExtendWith(ShowsLogsOnFailure.class)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class KernelTablesTest {

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
  * the replicated sessions, whether or not they serve clients themselves.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("pound")
 class PoundStandbySyncSystemTest {
   private static final int FIRST = 500;
   private static final int MORE = 50;

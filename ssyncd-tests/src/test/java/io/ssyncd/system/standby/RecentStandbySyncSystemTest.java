@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests standby sync for xt_recent ({@code recent.materialise = continuous}): followers' kernel
  * tables are updated automatically.
  */
-@Tag("long")
+@Tag("xt-recent")
 @ExtendWith(ShowsLogsOnFailure.class)
 class RecentStandbySyncSystemTest {
   private static final int MANY = 60;

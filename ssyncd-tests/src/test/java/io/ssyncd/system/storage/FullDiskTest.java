@@ -24,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * freed, and report the reason.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("cluster")
 class FullDiskTest {
   private static final int NO_QUORUM = 2;
   private static final int EXIT_SIGTERM = 143;

@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  * Tests that a daemon with a large enough heap holds as many sessions as {@code http.max-sessions}
  * allows by default.
  */
-@Tag("share-8")
+@Tag("cluster")
 @ExtendWith(ShowsLogsOnFailure.class)
 class ManySessionsTest {
   private static final Logger log = LoggerFactory.getLogger(ManySessionsTest.class);

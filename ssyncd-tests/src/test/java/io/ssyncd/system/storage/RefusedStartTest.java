@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * with 78, or with 75 if the condition may be temporary.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("long")
+@Tag("cluster")
 class RefusedStartTest {
   private static final int CONFIGURATION = 78;
   private static final int TRY_AGAIN = 75;

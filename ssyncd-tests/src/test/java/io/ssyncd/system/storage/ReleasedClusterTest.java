@@ -47,7 +47,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Starts the current build on the data directories that an earlier release wrote. The Raft logs
  * contain the members' addresses, so the members run in network namespaces with those addresses.
  */
-@Tag("long")
+@Tag("compatibility")
 @ExtendWith(ShowsLogsOnFailure.class)
 class ReleasedClusterTest {
   private static final int FIRST_PORT = 27710;
@@ -90,7 +90,6 @@ class ReleasedClusterTest {
   /** {@code ReleasedLogTest} decodes the data of these releases in every run. */
   @ParameterizedTest
   @MethodSource("olderReleases")
-  @Tag("share-10")
   @Timeout(value = 6, unit = TimeUnit.MINUTES)
   void currentBuildServesAllDataStoredByAnOlderRelease(String release) throws Exception {
     assertServesAllDataStoredBy(release);

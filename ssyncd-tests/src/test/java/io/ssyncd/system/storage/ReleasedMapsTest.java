@@ -36,7 +36,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Runs this build's library on the maps that an earlier release stored, and beside that release.
  */
-@Tag("long")
+@Tag("compatibility")
 class ReleasedMapsTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final Duration TIME_TO_LIVE = Duration.ofMinutes(1);

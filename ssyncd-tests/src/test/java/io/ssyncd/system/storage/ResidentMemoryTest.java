@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-@Tag("share-8")
+@Tag("cluster")
 @ExtendWith(ShowsLogsOnFailure.class)
 class ResidentMemoryTest {
   private static final Logger log = LoggerFactory.getLogger(ResidentMemoryTest.class);

@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests real daemons with the default timers, while a preloaded library delays every flush. */
 @ExtendWith(ShowsLogsOnFailure.class)
-@Tag("share-17")
+@Tag("cluster")
 class SlowFlushesTest {
   /** Delays each flush by one millisecond for each byte in the file that the variable names. */
   private static final String LIBRARY =

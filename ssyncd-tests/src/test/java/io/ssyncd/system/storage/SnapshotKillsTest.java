@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * Kills a daemon while {@code ssyncdctl snapshot} saves or restores. A partial file must never
  * replace a valid file, and the replicated state must never be left empty.
  */
-@Tag("share-7")
+@Tag("cluster")
 @ExtendWith(ShowsLogsOnFailure.class)
 class SnapshotKillsTest {
   private static final Logger log = LoggerFactory.getLogger(SnapshotKillsTest.class);

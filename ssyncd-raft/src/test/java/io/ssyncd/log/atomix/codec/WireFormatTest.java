@@ -153,7 +153,7 @@ class WireFormatTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("raft")
   void corruptLengthFieldDoesNotCauseLargeAllocation() {
     for (Object message : messages()) {
       byte[] good = serializer.encode(message);

@@ -43,7 +43,7 @@ class VoteAndAckFilesTest {
   /** Each vote is written to both slots of the file, so one intact slot is enough. */
   @Test
   void voteSurvivesCorruptionOfOneOfItsTwoCopies() throws Exception {
-    long seed = new Random().nextLong();
+    long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     Random random = new Random(seed);
     for (int slot = 0; slot < 2; slot++) {
       for (int round = 0; round < 20; round++) {

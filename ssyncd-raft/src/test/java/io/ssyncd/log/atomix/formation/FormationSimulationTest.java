@@ -143,7 +143,7 @@ class FormationSimulationTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("raft")
   void crashesAndLostMessagesNeverSplitTheFounders() {
     long first = RandomRecords.seedOfThisRun();
     for (long seed = first; seed < first + RUNS; seed++) {
@@ -169,7 +169,7 @@ class FormationSimulationTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("raft")
   void noLeaderLacksACommittedEntryOfAnyDirectoryWithItsIdentity() {
     long first = RandomRecords.seedOfThisRun();
     long commits = 0;

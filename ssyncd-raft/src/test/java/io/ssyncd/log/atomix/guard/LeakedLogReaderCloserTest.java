@@ -25,7 +25,7 @@ class LeakedLogReaderCloserTest {
    * when two elections happen between two cleanup runs.
    */
   @Test
-  @Tag("long")
+  @Tag("raft")
   void electionsLeaveNoFilesOpen() throws Exception {
     try (LogCluster cluster =
         new LogCluster(

@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Tests that a member can connect while another process with the same IP address opens 200
  * connections per second and leaves them open.
  */
-@Tag("long")
+@Tag("security")
 class ConnectionFloodTest {
   private static final int EVERY_MILLIS = 5;
   private static final int OPEN = 2 * InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE;

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests which connection is evicted when there are too many unauthenticated connections. */
-@Tag("long")
+@Tag("security")
 class InboundConnectionLimiterTest {
   private static final int FLOOD = 100 * InboundConnectionLimiter.MAX_UNAUTHENTICATED_PER_STAGE;
 

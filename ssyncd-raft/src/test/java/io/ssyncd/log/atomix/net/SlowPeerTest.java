@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * Tests that a slow TLS handshake is logged as a timeout, not as an unknown peer or a certificate
  * problem.
  */
-@Tag("long")
+@Tag("raft")
 class SlowPeerTest {
   private static final String CAUSE = "TLS handshake did not complete within 3000 ms";
 
@@ -73,7 +73,6 @@ class SlowPeerTest {
     }
   }
 
-  @Tag("long")
   @Test
   void logsInboundTlsHandshakeTimeout() throws Exception {
     Transport b = start("b");

@@ -35,7 +35,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests which TLS certificates are accepted, and how both sides report a rejection. */
-@Tag("long")
+@Tag("security")
 class TlsTransportTest {
   @TempDir Path dir;
 

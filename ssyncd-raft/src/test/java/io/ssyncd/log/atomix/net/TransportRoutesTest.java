@@ -101,7 +101,7 @@ class TransportRoutesTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("raft")
   void listenerFollowsItsOwnRecord() throws Exception {
     publish(network.address(1) + " a.test");
     Transport a = start("a", Map.of("a", named("a.test")), null);

@@ -28,7 +28,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("long")
+@Tag("raft")
 class TransportTest {
   private static final Duration SECOND = Duration.ofSeconds(1);
   private static final byte[] HI = "hi".getBytes(StandardCharsets.UTF_8);

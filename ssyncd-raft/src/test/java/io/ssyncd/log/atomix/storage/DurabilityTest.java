@@ -100,7 +100,7 @@ public class DurabilityTest {
   }
 
   @Test
-  @Tag("share-17")
+  @Tag("raft")
   void leaderWithHangingDiskIsReplaced() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node leader = cluster.leader();
@@ -166,7 +166,7 @@ public class DurabilityTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("raft")
   void idleClusterNoticesHangingDisks() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node leader = cluster.leader();

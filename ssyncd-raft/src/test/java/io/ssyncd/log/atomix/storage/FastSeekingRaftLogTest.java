@@ -65,7 +65,7 @@ class FastSeekingRaftLogTest {
   }
 
   @Test
-  @Tag("long")
+  @Tag("raft")
   void readerPositionsMatchAtomixAfterTruncationCompactionAndRestart() {
     try (RaftLog log = open(8 << 10)) {
       assertSamePositions(log);

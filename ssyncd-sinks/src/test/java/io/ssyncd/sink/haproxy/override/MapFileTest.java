@@ -99,7 +99,7 @@ class MapFileTest {
 
   /** A second balancer receives only the keys that each step has changed. */
   @Test
-  @Tag("long")
+  @Tag("haproxy")
   void theChangedKeysReproduceAnyList() {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     SplittableRandom random = new SplittableRandom(seed);

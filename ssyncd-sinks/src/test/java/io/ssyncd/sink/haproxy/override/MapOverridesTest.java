@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("long")
+@Tag("haproxy")
 class MapOverridesTest extends OverrideFixture {
   private static final String RULES =
       """

@@ -15,7 +15,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-@Tag("long")
+@Tag("haproxy")
 class ServerOverridesTest extends OverrideFixture {
   private static final String BACKEND =
       """
