@@ -150,7 +150,7 @@ class FileSetTextTest {
         json(
             "{'against': '1042', 'more': 0, 'files': [{'path': 'haproxy.cfg', 'change': 'changed',"
                 + " 'what': ['content', 'mode'], 'before': {'mode': '0644'},"
-                + " 'after': {'mode': '0640'}, 'lines': ['Long.getLong("ssyncd.seed", System.nanoTime()) line 7', '-a\\u001b[2J', '+\\tb']},"
+                + " 'after': {'mode': '0640'}, 'lines': ['@@ line 7', '-a\\u001b[2J', '+\\tb']},"
                 + " {'path': 'certs/shop.pem', 'change': 'changed', 'what': ['content'],"
                 + " 'before': {}, 'after': {}, 'hidden': 'private'}]}");
     assertThat(FilesDiffText.format(new FilesDiffResponse(diff)))
@@ -160,7 +160,7 @@ class FileSetTextTest {
             + this host
 
             haproxy.cfg: changed: content, mode 0644 -> 0640
-            Long.getLong("ssyncd.seed", System.nanoTime()) line 7
+            @@ line 7
             -a\\x1b[2J
             +    b
 

@@ -262,7 +262,7 @@ class FileSetCommandsTest {
     assertThat(files.findValuesAsText("hidden")).containsExactly("binary", "large", "binary");
     assertThat(files.findValuesAsText("change"))
         .containsExactly("added", "removed", "added", "added");
-    assertThat(files.path(1).path("lines").toString()).isEqualTo("[\"Long.getLong("ssyncd.seed", System.nanoTime()) line 1\",\"-x\"]");
+    assertThat(files.path(1).path("lines").toString()).isEqualTo("[\"@@ line 1\",\"-x\"]");
   }
 
   /** Unpublished edits belong to no version, so their content is not in any member's blob store. */
@@ -280,7 +280,7 @@ class FileSetCommandsTest {
     JsonNode files = sendRequest(ROOT, "files-diff", request()).result.path("files");
 
     assertThat(files.path(0).path("lines").toString())
-        .isEqualTo("[\"Long.getLong("ssyncd.seed", System.nanoTime()) line 1\",\"-old\",\"+new\"]");
+        .isEqualTo("[\"@@ line 1\",\"-old\",\"+new\"]");
     assertThat(files.path(1).path("hidden").asText()).isEqualTo("elsewhere");
   }
 

@@ -17,11 +17,11 @@ class LineDiffTest {
   @Test
   void showsThreeContextLinesAroundAChange() {
     assertThat(LineDiff.diff(lines(1, 20), lines(1, 9) + "ten\n" + lines(11, 20)))
-        .containsExactly("Long.getLong("ssyncd.seed", System.nanoTime()) line 7", " 7", " 8", " 9", "-10", "+ten", " 11", " 12", " 13");
+        .containsExactly("@@ line 7", " 7", " 8", " 9", "-10", "+ten", " 11", " 12", " 13");
     assertThat(LineDiff.diff(lines(1, 3), lines(1, 3))).isEmpty();
-    assertThat(LineDiff.diff("", "a\n")).containsExactly("Long.getLong("ssyncd.seed", System.nanoTime()) line 1", "+a");
+    assertThat(LineDiff.diff("", "a\n")).containsExactly("@@ line 1", "+a");
     assertThat(LineDiff.diff("a\n", "a"))
-        .containsExactly("Long.getLong("ssyncd.seed", System.nanoTime()) line 1", "-a", "+a (no newline at the end)");
+        .containsExactly("@@ line 1", "-a", "+a (no newline at the end)");
   }
 
   @Test
@@ -29,7 +29,7 @@ class LineDiffTest {
     String after = "zero\n" + lines(1, 20).replace("20\n", "");
     assertThat(LineDiff.diff(lines(1, 20), after))
         .containsExactly(
-            "Long.getLong("ssyncd.seed", System.nanoTime()) line 1", "+zero", " 1", " 2", " 3", "Long.getLong("ssyncd.seed", System.nanoTime()) line 18", " 17", " 18", " 19", "-20");
+            "@@ line 1", "+zero", " 1", " 2", " 3", "@@ line 18", " 17", " 18", " 19", "-20");
   }
 
   @Test
@@ -58,7 +58,7 @@ class LineDiffTest {
     List<String> after = new ArrayList<>();
     int at = 0;
     for (String line : diff) {
-      if (line.startsWith("Long.getLong("ssyncd.seed", System.nanoTime()) line ")) {
+      if (line.startsWith("@@ line ")) {
         while (after.size() < Integer.parseInt(line.substring(8)) - 1) {
           after.add(before.get(at++));
         }
