@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * and keeps the reading that is closest to the start of a tick. Later readings verify and refine
  * the offset.
  *
- * <p>Calibration takes 20 to 350 ms. It runs on the first call, and again one minute after a clock
+ * <p>Calibration takes 20 to 400 ms. It runs on the first call, and again one minute after a clock
  * jump. Other calls take up to 0.2 ms.
  *
  * @deprecated Internal to ssyncd. It stays public for compatibility.
@@ -52,6 +52,9 @@ public final class JiffiesClock {
    * observed in a virtual machine on a busy host.
    */
   private static final long STALL_TIMEOUT_NANOS = 500_000_000;
+
+  /** The number of pairs of readings from which the tick rate is measured. */
+  private static final int RATE_READINGS = 15;
 
   private static final int CONFIRM_READINGS = 3;
 
@@ -211,7 +214,7 @@ public final class JiffiesClock {
   private Calibration calibrate(JiffiesReader reader) throws IOException, InterruptedException {
     JiffiesReader.Reading first = reader.read();
     OptionalLong sinceBoot = JiffyLengthEstimator.estimateTickNanosFromUptime(first, width);
-    long tick = sinceBoot.isPresent() ? sinceBoot.getAsLong() : measureTickNanos(reader, first);
+    long tick = sinceBoot.isPresent() ? sinceBoot.getAsLong() : measureTickNanos(reader);
     Calibration result = new Calibration(reader, tick, first);
     // Calibration looks for the instant at which a tick starts. Spread the readings of the jiffies
     // counter over two ticks, so that some of them fall just after the start of a tick.
@@ -261,10 +264,21 @@ public final class JiffiesClock {
     }
   }
 
-  private long measureTickNanos(JiffiesReader reader, JiffiesReader.Reading first)
+  private long measureTickNanos(JiffiesReader reader) throws IOException, InterruptedException {
+    List<JiffiesReader.Reading> earlier = readSeries(reader);
+    Thread.sleep(JiffyLengthEstimator.MIN_SAMPLE_GAP_NANOS / 1_000_000);
+    return JiffyLengthEstimator.measureTickNanosBetween(earlier, readSeries(reader), width);
+  }
+
+  /** Pauses between the readings, so that a brief stall of the counter affects only a few. */
+  private static List<JiffiesReader.Reading> readSeries(JiffiesReader reader)
       throws IOException, InterruptedException {
-    Thread.sleep(JiffyLengthEstimator.MIN_SAMPLE_GAP_NANOS / 1_000_000 + 10);
-    return JiffyLengthEstimator.measureTickNanosBetween(first, reader.read(), width);
+    List<JiffiesReader.Reading> readings = new ArrayList<>();
+    for (int i = 0; i < RATE_READINGS; i++) {
+      readings.add(reader.read());
+      Thread.sleep(2);
+    }
+    return readings;
   }
 
   /** The measured offset between the jiffies counter and {@link System#nanoTime()}. */

@@ -1,6 +1,8 @@
 package io.ssyncd.source.recent;
 
 import java.io.IOException;
+import java.util.Arrays;
+import java.util.List;
 import java.util.OptionalLong;
 
 /**
@@ -54,17 +56,24 @@ final class JiffyLengthEstimator {
   }
 
   /**
-   * Computes the tick length from two readings that are at least {@link #MIN_SAMPLE_GAP_NANOS}
-   * apart.
+   * Computes the tick length from two equally long series of readings that are at least {@link
+   * #MIN_SAMPLE_GAP_NANOS} apart. It uses the median rate of the pairs, because a reading is late
+   * if its thread was descheduled. With a single pair, a delay of 50 ms turns 250 Hz into 300 Hz.
    *
    * @throws IOException if the result matches no tick rate that Linux supports
    */
   static long measureTickNanosBetween(
-      JiffiesReader.Reading first, JiffiesReader.Reading second, JiffiesWidth width)
+      List<JiffiesReader.Reading> earlier, List<JiffiesReader.Reading> later, JiffiesWidth width)
       throws IOException {
-    double seconds = (second.sampledAtNanos() - first.sampledAtNanos()) / 1e9;
-    double measured = width.since(second.jiffies(), first.jiffies()) / seconds;
-    return matchStandardTickLengthNanos(measured, 1.5 / seconds)
+    double[] rates = new double[earlier.size()];
+    for (int i = 0; i < rates.length; i++) {
+      double seconds = (later.get(i).sampledAtNanos() - earlier.get(i).sampledAtNanos()) / 1e9;
+      rates[i] = width.since(later.get(i).jiffies(), earlier.get(i).jiffies()) / seconds;
+    }
+    Arrays.sort(rates);
+    double measured = rates[rates.length / 2];
+    // Counting whole ticks can add or lose one, so allow 1.5 ticks per gap.
+    return matchStandardTickLengthNanos(measured, 1.5e9 / MIN_SAMPLE_GAP_NANOS)
         .orElseThrow(
             () ->
                 new IOException(

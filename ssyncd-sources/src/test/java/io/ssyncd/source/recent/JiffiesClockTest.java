@@ -97,7 +97,9 @@ class JiffiesClockTest {
     JiffiesReader.Reading second =
         new JiffiesReader.Reading(9_000_000_000L + 311_000_000, 1000 + hz * 311L / 1000);
 
-    assertThat(JiffyLengthEstimator.measureTickNanosBetween(first, second, JiffiesWidth.BITS_64))
+    assertThat(
+            JiffyLengthEstimator.measureTickNanosBetween(
+                List.of(first), List.of(second), JiffiesWidth.BITS_64))
         .isEqualTo(1_000_000_000L / hz);
   }
 
@@ -113,13 +115,41 @@ class JiffiesClockTest {
         .isEmpty();
   }
 
+  /** From one pair of readings, these delays give the unknown rate 266 Hz and the wrong 300 Hz. */
+  @ParameterizedTest
+  @CsvSource({"20", "62"})
+  void measuresTheTickRateAlthoughTheFirstReadingsAreLate(long delayMs) throws Exception {
+    AtomicLong reads = new AtomicLong();
+    JiffiesReader reader =
+        new JiffiesReader() {
+          @Override
+          public Reading read() {
+            long now = System.nanoTime();
+            long countedAt = now - (reads.incrementAndGet() <= 3 ? delayMs * 1_000_000 : 0);
+            return new Reading(now, JiffiesWidth.BITS_32.wrap(countedAt / 4_000_000));
+          }
+
+          @Override
+          public String name() {
+            return "a counter of 250 Hz";
+          }
+        };
+
+    JiffiesMoment moment = new JiffiesClock(List.of(reader), JiffiesWidth.BITS_32).moment();
+
+    assertThat(moment.wallMs() - moment.toWallMs(moment.jiffies() - 2_500))
+        .isCloseTo(10_000, within(5L));
+  }
+
   @Test
   void rejectsAnImpossibleTickRate() {
     JiffiesReader.Reading first = new JiffiesReader.Reading(0, 1000);
     JiffiesReader.Reading second = new JiffiesReader.Reading(300_000_000, 1000);
 
     assertThatThrownBy(
-            () -> JiffyLengthEstimator.measureTickNanosBetween(first, second, JiffiesWidth.BITS_64))
+            () ->
+                JiffyLengthEstimator.measureTickNanosBetween(
+                    List.of(first), List.of(second), JiffiesWidth.BITS_64))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("0 Hz");
   }
