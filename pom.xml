@@ -38,16 +38,17 @@
     <!-- When this version was made, whenever it is built: archives of equal sources are equal. -->
     <project.build.outputTimestamp>2026-12-31T00:00:00Z</project.build.outputTimestamp>
 
-    <!-- The JUnit tag expression that selects the tests. The default is the everyday tier; the profiles
-         below select the others with -Dssyncd.tests=ci, all or soak. CONTRIBUTING.md describes the tiers. -->
+    <!-- The JUnit tag expression that selects the tests. The default is the everyday tests, which have no tag. -->
     <ssyncd.groups>none()</ssyncd.groups>
+    <!-- The subdirectory of surefire-reports. run-tests gives each of its steps one. -->
+    <ssyncd.reports>.</ssyncd.reports>
     <ssyncd.test.heap>768m</ssyncd.test.heap>
     <!-- The number of JVMs that run a module's test classes. Each one must warm up, so only the modules
          whose tests mostly wait raise it above the number of cores. -->
     <ssyncd.test.forks>2</ssyncd.test.forks>
     <!-- JVMs of a minute: the second compiler tier and a collector with threads cost half of their time. -->
     <ssyncd.test.short>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</ssyncd.test.short>
-    <!-- The fuzz tests run only in the tier `all` and in share 5 of `ci`, each for this duration. -->
+    <!-- The fuzz tests run only with their areas, each for this duration. -->
     <ssyncd.fuzz.skip>true</ssyncd.fuzz.skip>
     <ssyncd.fuzz.duration>10s</ssyncd.fuzz.duration>
     <ssyncd.test.jvm/>
@@ -559,6 +560,7 @@
             <!-- The same order everywhere. -->
             <runOrder>alphabetical</runOrder>
             <groups>${ssyncd.groups}</groups>
+            <reportsDirectory>${project.build.directory}/surefire-reports/${ssyncd.reports}</reportsDirectory>
             <trimStackTrace>false</trimStackTrace>
             <redirectTestOutputToFile>true</redirectTestOutputToFile>
             <systemPropertyVariables>
@@ -716,40 +718,43 @@
       </properties>
     </profile>
     <profile>
-      <!-- The everyday tests, those tagged `long`, and the share that -Dssyncd.share names. -->
-      <id>ci-tests</id>
+      <!-- For run-tests: runs the slow tests that ssyncd.groups selects on the previous build, and builds nothing. -->
+      <id>area-tests</id>
       <activation>
         <property>
           <name>ssyncd.tests</name>
-          <value>ci</value>
+          <value>area</value>
         </property>
       </activation>
       <properties>
-        <ssyncd.share>1</ssyncd.share>
-        <ssyncd.groups>!soak &amp; (share-${ssyncd.share} | !(${ssyncd.shares}))</ssyncd.groups>
-        <!-- Here and in `all`, a failed test runs once more. If it passes then, run-tests lists it as
-             flaky. Three flaky tests fail the module. -->
-        <surefire.rerunFailingTestsCount>1</surefire.rerunFailingTestsCount>
-        <surefire.failOnFlakeCount>3</surefire.failOnFlakeCount>
-      </properties>
-    </profile>
-    <profile>
-      <!-- Every test except those tagged `soak`. -->
-      <id>all-tests</id>
-      <activation>
-        <property>
-          <name>ssyncd.tests</name>
-          <value>all</value>
-        </property>
-      </activation>
-      <properties>
-        <ssyncd.groups>!soak</ssyncd.groups>
-        <surefire.rerunFailingTestsCount>1</surefire.rerunFailingTestsCount>
-        <surefire.failOnFlakeCount>3</surefire.failOnFlakeCount>
-        <errorprone.warnings/>
-        <ssyncd.test.short/>
+        <maven.resources.skip>true</maven.resources.skip>
+        <maven.clean.skip>true</maven.clean.skip>
+        <assembly.skipAssembly>true</assembly.skipAssembly>
         <ssyncd.fuzz.skip>false</ssyncd.fuzz.skip>
       </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <skipMain>true</skipMain>
+              <skip>true</skip>
+            </configuration>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <configuration>
+              <!-- Activates the test kit's DeadlineCondition, also in the modules that the test kit depends on. -->
+              <additionalClasspathElements>${maven.multiModuleProjectDirectory}/ssyncd-testkit/target/classes</additionalClasspathElements>
+              <systemPropertyVariables>
+                <junit.jupiter.extensions.autodetection.enabled>true</junit.jupiter.extensions.autodetection.enabled>
+              </systemPropertyVariables>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
     <profile>
       <!-- Only the tests tagged `soak`. -->

@@ -14,6 +14,8 @@
   <properties>
     <ssyncd.module>ssyncd.sources</ssyncd.module>
     <ssyncd.test.forks>4</ssyncd.test.forks>
+    <!-- For the fuzz tests: with 0, libFuzzer chooses a seed. -->
+    <ssyncd.seed>0</ssyncd.seed>
   </properties>
 
   <dependencies>
@@ -91,6 +93,9 @@
                   <reuseForks>false</reuseForks>
                   <systemPropertyVariables>
                     <jazzer.max_duration>${ssyncd.fuzz.duration}</jazzer.max_duration>
+                    <!-- libFuzzer's command line. -->
+                    <jazzer.internal.arg.0>jazzer</jazzer.internal.arg.0>
+                    <jazzer.internal.arg.1>-seed=${ssyncd.seed}</jazzer.internal.arg.1>
                   </systemPropertyVariables>
                   <environmentVariables>
                     <JAZZER_FUZZ>1</JAZZER_FUZZ>

@@ -76,11 +76,11 @@
 
   <profiles>
     <profile>
-      <id>all-tests</id>
+      <id>area-tests</id>
       <activation>
         <property>
           <name>ssyncd.tests</name>
-          <value>all</value>
+          <value>area</value>
         </property>
       </activation>
       <build>
@@ -92,21 +92,23 @@
               <execution>
                 <id>default-test</id>
                 <configuration>
-                  <excludedGroups>datasets</excludedGroups>
+                  <!-- Surefire drops its default, which excludes nested classes, when it is given a file. -->
+                  <excludes>**/*$*</excludes>
+                  <excludesFile>../build/retried-tests.txt</excludesFile>
                 </configuration>
               </execution>
               <execution>
-                <!-- btrfs beside ZFS, and nothing else: six daemons and three zfs-fuse keep two processors busy. -->
-                <id>datasets</id>
+                <id>retried</id>
                 <phase>package</phase>
                 <goals>
                   <goal>test</goal>
                 </goals>
                 <configuration>
-                  <groups>datasets &amp; !soak</groups>
-                  <includes>**/data/*Test.java</includes>
-                  <forkCount>2</forkCount>
-                  <argLine>-Xmx${ssyncd.test.heap} ${ssyncd.test.jvm} -XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
+                  <includesFile>../build/retried-tests.txt</includesFile>
+                  <rerunFailingTestsCount>1</rerunFailingTestsCount>
+                  <environmentVariables>
+                    <SSYNCD_JAVA_OPTS>-XX:TieredStopAtLevel=1</SSYNCD_JAVA_OPTS>
+                  </environmentVariables>
                 </configuration>
               </execution>
             </executions>

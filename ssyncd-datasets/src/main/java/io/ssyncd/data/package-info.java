@@ -7,8 +7,8 @@
  * <p>Test coverage:
  *
  * <ul>
- *   <li>{@code ./run-tests all} covers failovers, killed daemons and full disks, with three daemons
- *       on btrfs and on {@code zfs-fuse}.
+ *   <li>{@code ./run-tests datasets} covers failovers, killed daemons and full disks, with three
+ *       daemons on btrfs and on {@code zfs-fuse}.
  *   <li>{@code scripts/openzfs-drill} runs the ZFS driver on OpenZFS 2.1.11 in a virtual machine.
  *       It covers resumed transfers, bookmarks, encryption, crashes, other tools' snapshots, both
  *       systemd drop-ins, and NFS clients.

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("library")
+@Tag("short")
 @Timeout(120)
 class LeaseTest {
   /** A lease with this time to live can end during a test only through a release. */

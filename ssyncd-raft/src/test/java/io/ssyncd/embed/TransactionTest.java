@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Timeout;
 
 /** Tests transactions and {@code watch} on a single member. */
 @Tag("library")
+@Tag("short")
 @Timeout(120)
 class TransactionTest {
   private final TestCluster cluster =

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
  * and kernel.
  */
 @Tag("node")
+@Tag("short")
 class StandbySyncTest {
   @TempDir Path directory;
   TestCluster cluster;

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledIf;
 
 /** Runs the conformance tests against the real Pound binary named by {@code SSYNCD_POUND}. */
-@EnabledIf("available")
+@EnabledIf(value = "available", disabledReason = "needs a real Pound")
 class RealPoundTest {
 
   static boolean available() {

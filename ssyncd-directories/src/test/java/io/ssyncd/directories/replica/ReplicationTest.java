@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @Tag("directories")
+@Tag("short")
 class ReplicationTest extends ClusterFixture {
   @Test
   void replicatesEveryMembersWritesWithTheirAttributes() throws Exception {

@@ -23,6 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
  * conflict copies.
  */
 @Tag("files")
+@Tag("short")
 class ConcurrentFileEditsTest {
   private static final List<String> HOLDERS = List.of("a", "b", "c");
   private static final List<String> ALL = List.of("a", "b", "c", "w");

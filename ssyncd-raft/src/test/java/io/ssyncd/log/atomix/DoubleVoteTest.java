@@ -19,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
  * its vote when it learns of a leader, and can vote again in the same term.
  */
 @Tag("raft")
+@Tag("short")
 class DoubleVoteTest {
   private static final Duration NEVER = Duration.ofMinutes(10);
 

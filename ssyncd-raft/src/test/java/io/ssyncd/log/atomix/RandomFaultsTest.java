@@ -20,7 +20,6 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Tag("raft")
 class RandomFaultsTest {
   private static final int KEYS = 60;
-  private static final long DEFAULT_SEED = 100;
 
   @TempDir Path directory;
 
@@ -28,12 +27,9 @@ class RandomFaultsTest {
       throws IOException {
     String replay =
         String.format(
-            "mvn -B -ntp -pl ssyncd-raft -Dtest=RandomFaultsTest#%s%s -Dssyncd.seed=%d"
-                + " -Dssyncd.random.steps=%d test",
-            test,
-            test.equals("invariantsHoldDuringShortRun") ? "" : " -Dssyncd.tests=all",
-            seed,
-            steps);
+            "mvn -B -ntp -pl ssyncd-raft -Dtest=RandomFaultsTest#%s -Dssyncd.groups=raft"
+                + " -Dssyncd.seed=%d -Dssyncd.random.steps=%d test",
+            test, seed, steps);
     try (RandomFaultRun run =
         new RandomFaultRun(
             directory, members, RandomRecords.withRepeatingKeys(KEYS, seed), replay)) {
@@ -45,18 +41,9 @@ class RandomFaultsTest {
     return Integer.getInteger("ssyncd.random.steps", usual);
   }
 
-  /**
-   * Uses a fixed seed so that the regular build is repeatable. Set {@code -Dssyncd.seed} to try
-   * another seed.
-   */
   @Test
   void invariantsHoldDuringShortRun() throws Exception {
-    run(
-        directory,
-        3,
-        steps(600),
-        Long.getLong("ssyncd.seed", DEFAULT_SEED),
-        "invariantsHoldDuringShortRun");
+    run(directory, 3, steps(600), RandomRecords.seedOfThisRun(), "invariantsHoldDuringShortRun");
   }
 
   @Test

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
  * its own.
  */
 @Tag("raft")
+@Tag("short")
 class SingleMemberClusterTest {
   @TempDir Path dir;
 

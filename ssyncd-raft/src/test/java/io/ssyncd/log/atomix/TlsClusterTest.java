@@ -16,6 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests a three-member cluster whose members connect over TLS. */
 @Tag("security")
+@Tag("short")
 class TlsClusterTest {
   @TempDir Path dir;
 

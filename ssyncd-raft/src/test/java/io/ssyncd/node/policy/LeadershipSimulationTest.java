@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  *       reachable member that has records and can serve.
  * </ul>
  *
- * <p>The everyday tests run 3,000 histories, and {@code -Dssyncd.rounds=100000 -Dssyncd.seed=N}
+ * <p>The area {@code node} runs 3,000 histories, and {@code -Dssyncd.rounds=100000 -Dssyncd.seed=N}
  * runs others. A failure prints its seed and its history, in the commands of the scenario files in
  * {@code ssyncd-raft/src/test/resources/scenarios}. The models omit the contents of the log,
  * members of older releases, a keepalived that fails, clusters of one or two members, and setups

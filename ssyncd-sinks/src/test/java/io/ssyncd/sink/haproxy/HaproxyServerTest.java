@@ -17,6 +17,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks with real HAProxy processes that every entry keeps its own server. */
 @Tag("haproxy")
+@Tag("short")
 class HaproxyServerTest extends HaproxyFixture {
   /** Returns a backend whose servers all respond with the name under which they were chosen. */
   private static String backend(String name, String stick, List<String> servers) {

@@ -30,6 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  * namespaces and real packets. Each host gives new clients its own packet mark: 0xa, 0xb or 0xc.
  */
 @Tag("nftables")
+@Tag("short")
 class NftMergeTest {
   private static final String FIRST = "10.9.0.1";
   private static final String SECOND = "10.9.0.2";

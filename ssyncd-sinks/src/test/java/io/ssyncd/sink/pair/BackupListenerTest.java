@@ -49,6 +49,7 @@ import org.junit.jupiter.api.Test;
  * are simulated.
  */
 @Tag("legacy")
+@Tag("short")
 class BackupListenerTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
   private static final String HOST = "127.0.0.1";

@@ -36,6 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
  * real if {@code SSYNCD_POUND} is set, and simulated otherwise.
  */
 @Tag("pound")
+@Tag("short")
 class PoundMergeTest {
   @TempDir Path directory;
   private final Map<String, PoundProcess> pounds = new HashMap<>();

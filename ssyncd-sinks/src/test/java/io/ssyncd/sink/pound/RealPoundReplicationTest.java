@@ -13,7 +13,7 @@ import org.junit.jupiter.api.condition.EnabledIf;
  * Runs the shared Pound tests against the real Pound binary named by the environment variable
  * {@code SSYNCD_POUND}.
  */
-@EnabledIf("available")
+@EnabledIf(value = "available", disabledReason = "needs a real Pound")
 class RealPoundReplicationTest extends PoundContract {
   static boolean available() {
     return RealPound.unavailableReason().isEmpty();

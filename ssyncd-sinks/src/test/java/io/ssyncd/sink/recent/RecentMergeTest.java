@@ -24,6 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
  * namespaces and real packets.
  */
 @Tag("xt-recent")
+@Tag("short")
 class RecentMergeTest {
   private static final List<String> CLIENTS = List.of("10.9.0.1", "10.9.0.2", "10.9.0.3");
 

@@ -42,6 +42,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * catalogue. {@code ReleasedClusterTest} starts daemons on the same data.
  */
 @Tag("compatibility")
+@Tag("short")
 class ReleasedLogTest {
   private static final Map<String, ReleasedDataArchive> RELEASES = new HashMap<>();
 

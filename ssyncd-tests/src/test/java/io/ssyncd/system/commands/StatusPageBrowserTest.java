@@ -40,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
  *
  * <pre>
  * SSYNCD_SCREENSHOTS=$PWD/docs/operations mvn package -pl ssyncd-tests -am \
- *     -Dtest=StatusPageBrowserTest -Dssyncd.groups=long -Dssyncd.lint.skip \
+ *     -Dtest=StatusPageBrowserTest -Dssyncd.groups=commands -Dssyncd.lint.skip \
  *     -Dsurefire.failIfNoSpecifiedTests=false
  * </pre>
  */

@@ -31,6 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests the report and exit code of {@code ssyncdctl write}. */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("commands")
+@Tag("short")
 class WriteTest {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final int GOOD = 9_990;

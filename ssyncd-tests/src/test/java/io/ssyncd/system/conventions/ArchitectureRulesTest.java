@@ -11,6 +11,7 @@ import com.tngtech.archunit.junit.ArchTests;
  */
 @AnalyzeClasses(packages = "io.ssyncd", importOptions = ProductClasses.class)
 @ArchTag("build")
+@ArchTag("short")
 class ArchitectureRulesTest {
   @ArchTest static final ArchTests DEPENDENCIES = ArchTests.in(DependencyRules.class);
   @ArchTest static final ArchTests CODING = ArchTests.in(CodingRules.class);

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Tests {@code scripts/check-shell}. Only the tiers that run {@code long} install ShellCheck. */
+/** Tests {@code scripts/check-shell}. The everyday tier does not install ShellCheck. */
 @Tag("build")
 class CheckShellTest {
   private static final Path SCRIPT = Path.of("../scripts/check-shell").toAbsolutePath();

@@ -4,14 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -24,8 +22,6 @@ class TestsCitedInManualTest {
   private static final Pattern NAMED =
       Pattern.compile("`([A-Z]\\w*(?:Test|Contract))?(?:#(\\w+)(\\*)?)?`");
 
-  private static final Path TOP = Path.of("").toAbsolutePath().getParent();
-
   @ParameterizedTest
   @ValueSource(strings = {"guarantees.md", "internals/threat-model.md", "internals/atomix.md"})
   void testsCitedInTheDocsExist(String page) throws IOException {
@@ -33,7 +29,7 @@ class TestsCitedInManualTest {
     List<String> missing = new ArrayList<>();
     int found = 0;
     String last = "";
-    Matcher named = NAMED.matcher(Files.readString(TOP.resolve("docs").resolve(page)));
+    Matcher named = NAMED.matcher(Files.readString(Checkout.TOP.resolve("docs").resolve(page)));
     while (named.find()) {
       last = named.group(1) == null ? last : named.group(1);
       String method = named.group(2) == null ? "" : named.group(2);
@@ -50,22 +46,8 @@ class TestsCitedInManualTest {
 
   private static Map<String, String> sources() throws IOException {
     Map<String, String> sources = new HashMap<>();
-    try (Stream<Path> modules = Files.list(TOP)) {
-      for (Path tests : modules.map(each -> each.resolve("src/test/java")).toList()) {
-        if (Files.isDirectory(tests)) {
-          addSourceFiles(tests, sources);
-        }
-      }
-    }
+    Checkout.testSources()
+        .forEach((file, text) -> sources.merge(Checkout.className(file), text, String::concat));
     return sources;
-  }
-
-  private static void addSourceFiles(Path tests, Map<String, String> to) throws IOException {
-    try (Stream<Path> files = Files.walk(tests)) {
-      for (Path file : files.filter(each -> each.toString().endsWith(".java")).toList()) {
-        String name = file.getFileName().toString().replace(".java", "");
-        to.merge(name, Files.readString(file), String::concat);
-      }
-    }
   }
 }

@@ -54,7 +54,7 @@ class ChangedFarmTest {
   }
 
   @Nested
-  @EnabledIf("available")
+  @EnabledIf(value = "available", disabledReason = "needs a real Pound")
   class Real extends Contract {
     static boolean available() {
       return RealPound.unavailableReason().isEmpty();

@@ -22,6 +22,7 @@ import org.slf4j.LoggerFactory;
  */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("failover")
+@Tag("short")
 class KilledLeaderTest {
   private static final Logger log = LoggerFactory.getLogger(KilledLeaderTest.class);
   private static final int SESSIONS = 10_000;

@@ -29,6 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * without an ssyncd daemon.
  */
 @Tag("keepalived")
+@Tag("short")
 class KeepalivedExamplesTest {
   private static final String FOLLOWS_LEADER = "vip-follows-leader.conf";
 

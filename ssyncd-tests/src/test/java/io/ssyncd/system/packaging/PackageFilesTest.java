@@ -23,6 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * installation.
  */
 @Tag("packaging")
+@Tag("short")
 class PackageFilesTest {
   private static final String DOC = "usr/share/doc/";
 

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("cluster")
+@Tag("short")
 class FullDiskTest {
   private static final int NO_QUORUM = 2;
   private static final int EXIT_SIGTERM = 143;

@@ -1,0 +1,22 @@
+package io.ssyncd.testkit.report;
+
+import java.time.Instant;
+import org.junit.jupiter.api.extension.ConditionEvaluationResult;
+import org.junit.jupiter.api.extension.ExecutionCondition;
+import org.junit.jupiter.api.extension.ExtensionContext;
+
+/**
+ * Starts no test after {@code -Dssyncd.deadline}, in seconds since the epoch. {@code ./run-tests
+ * ci} keeps its time limit this way, because a killed test would lose its result and leave its
+ * daemons and namespaces behind.
+ */
+public final class DeadlineCondition implements ExecutionCondition {
+  @Override
+  public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
+    long deadline =
+        context.getConfigurationParameter("ssyncd.deadline", Long::valueOf).orElse(Long.MAX_VALUE);
+    return Instant.now().getEpochSecond() < deadline
+        ? ConditionEvaluationResult.enabled("Time remains")
+        : ConditionEvaluationResult.disabled(TestSummary.LEFT_OUT);
+  }
+}
