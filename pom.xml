@@ -746,6 +746,9 @@
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-surefire-plugin</artifactId>
             <configuration>
+              <!-- If CI has no time for a whole area, each run leaves out different classes. -->
+              <runOrder>random</runOrder>
+              <runOrderRandomSeed>${ssyncd.seed}</runOrderRandomSeed>
               <!-- Activates the test kit's DeadlineCondition, also in the modules that the test kit depends on. -->
               <additionalClasspathElements>${maven.multiModuleProjectDirectory}/ssyncd-testkit/target/classes</additionalClasspathElements>
               <systemPropertyVariables>

@@ -255,7 +255,7 @@ product() {
   fi
   cluster_up "$1"
   holds "a machine as leader lb1" boot lb1 10.77.0.11
-  seed=$((RANDOM * 32768 + RANDOM))
+  seed=${SSYNCD_SEED:-$((RANDOM * 32768 + RANDOM))}
   note "seed $seed"
   hz=$(on lb1 '"$PROBE" hz')
   on lb1 "$(rules_of_tables)"

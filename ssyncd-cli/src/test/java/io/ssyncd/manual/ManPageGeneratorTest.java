@@ -104,11 +104,10 @@ class ManPageGeneratorTest {
   @Test
   void completionScriptsHaveValidShellSyntax() throws Exception {
     for (String shell : List.of("bash", "zsh")) {
-      if (isInstalled(shell)) {
-        for (String name : FILES.keySet()) {
-          if (name.startsWith(shell)) {
-            assertThat(run(shell, "-n", writeToTempFile(name).toString())).as(name).isEmpty();
-          }
+      assumeTrue(isInstalled(shell), shell + " is not installed");
+      for (String name : FILES.keySet()) {
+        if (name.startsWith(shell)) {
+          assertThat(run(shell, "-n", writeToTempFile(name).toString())).as(name).isEmpty();
         }
       }
     }

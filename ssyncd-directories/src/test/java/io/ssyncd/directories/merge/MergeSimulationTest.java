@@ -37,6 +37,7 @@ class MergeSimulationTest {
   @Test
   @Timeout(value = 1, unit = TimeUnit.DAYS)
   @Tag("directories")
+  @Tag("short")
   void membersConvergeAndLoseNothing() {
     Map<String, Long> counts = new TreeMap<>();
     for (int round = 0; round < ROUNDS; round++) {

@@ -101,7 +101,7 @@ class PoundProcessTest extends PoundFixture {
     assumeThat(Files.isExecutable(Path.of("/usr/bin/setpriv"))).isTrue();
     assumeThat(System.getProperty("user.name")).isEqualTo("root");
     String[] nobody = {"setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"};
-    assumeThat(canReadClasses(nobody)).as("nobody may read this checkout").isTrue();
+    assumeThat(canReadClasses(nobody)).as("needs a world-readable checkout").isTrue();
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxrwxrwx"));
     SimulatedPoundProcess untrustedPound = startPoundProcess(nobody);
     PoundEndpoint endpoint = endpoint();

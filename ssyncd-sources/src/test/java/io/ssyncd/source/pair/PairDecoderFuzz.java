@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Fuzzes the decoder of the legacy C++ ssyncd protocol. Any input must yield frames and at most one
  * error, regardless of fragmentation. For a longer run, use {@code mvn test -Dssyncd.groups=jazzer
- * -Djazzer.max_duration=1h}.
+ * -Dssyncd.fuzz.skip=false -Dssyncd.fuzz.duration=1h}.
  */
 @Tag("legacy")
 class PairDecoderFuzz {

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Fuzzes the pound.cfg parser. Any input must yield a configuration or an error that names a file,
  * and moving part of the input to an included file must not change the result. For a longer run,
- * use {@code mvn test -Dssyncd.groups=jazzer -Djazzer.max_duration=1h}.
+ * use {@code mvn test -Dssyncd.groups=jazzer -Dssyncd.fuzz.skip=false -Dssyncd.fuzz.duration=1h}.
  */
 @Tag("pound")
 class FarmConfigFuzz {

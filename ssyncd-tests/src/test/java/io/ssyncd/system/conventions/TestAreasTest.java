@@ -83,6 +83,17 @@ class TestAreasTest {
         });
   }
 
+  /** Surefire reports a failed assumption in neither of these, so the skip would go unnoticed. */
+  @Test
+  void noAssumptionHidesInATestFactoryOrInTheSetupOfANestedClass() {
+    Pattern hidden = Pattern.compile("(?ms)^( +(?=@TestFactory)| {4,}(?=@BeforeAll)).*?^\\1}");
+    sources.forEach(
+        (file, source) ->
+            assertThat(hidden.matcher(source).results())
+                .as("%s", file)
+                .noneMatch(method -> method.group().contains("assume")));
+  }
+
   @Test
   void everyAreaHasAShortSet() {
     Set<String> covered = new HashSet<>();

@@ -32,6 +32,7 @@ class PackageTest {
   private static List<Path> bare;
 
   @BeforeAll
+  @Timeout(600)
   static void bootstrapDebian() throws IOException {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "root makes a Debian");
     assumeTrue(ExternalCommand.findExecutable("mmdebstrap").isPresent(), "there is an mmdebstrap");
