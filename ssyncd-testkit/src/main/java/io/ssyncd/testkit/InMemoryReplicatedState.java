@@ -111,6 +111,13 @@ public final class InMemoryReplicatedState implements Intake {
     return List.copyOf(offered);
   }
 
+  /** Returns and clears the accepted mutations atomically, so that no concurrent one is lost. */
+  public synchronized List<Mutation> drainAcceptedMutations() {
+    List<Mutation> accepted = acceptedMutations();
+    offered.clear();
+    return accepted;
+  }
+
   /** The replicated state is not changed. */
   public synchronized void clearAcceptedMutations() {
     offered.clear();

@@ -93,7 +93,7 @@ class HaproxyDeletionTest extends HaproxyFixture {
   void periodicReadReplicatesEviction() throws Exception {
     Balancer leader = start(sticky("type string len 32 size 100 expire 30m")).lead();
     leader.readAll();
-    leader.haproxy.visit(CLIENTS);
+    leader.visitUntilStored(CLIENTS);
 
     await(() -> !replicatedData(CLIENTS.get(299)).isEmpty() && recordCount() <= 100);
     String kept = leader.haproxy.command("show table shop");

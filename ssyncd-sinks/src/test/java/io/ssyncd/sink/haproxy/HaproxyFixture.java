@@ -97,10 +97,38 @@ abstract class HaproxyFixture {
       }
     }
 
+    /**
+     * Sends each client until HAProxy has stored it. A full table serves a new client without
+     * storing it if the first few candidates for eviction were updated after their creation. A
+     * response that arrives a millisecond after its request is such an update.
+     */
+    void visitUntilStored(List<String> cookies) throws Exception {
+      for (String cookie : cookies) {
+        if (!visitAndCheckStored(cookie)) {
+          await(() -> visitAndCheckStored(cookie));
+        }
+      }
+    }
+
+    private boolean visitAndCheckStored(String cookie) throws IOException {
+      haproxy.visit(List.of(cookie));
+      return haproxy.command("show table shop key " + cookie).contains(cookie);
+    }
+
+    /**
+     * Waits until ssyncd can write to the new process. The old one may still transfer its entries
+     * afterwards, because ssyncd waits only 250 ms for a stalled transfer.
+     */
     void reload() throws Exception {
       LocalTables before = link().tables();
       haproxy.reload();
       await(() -> Stream.ofNullable(link().tables()).anyMatch(now -> now != before));
+    }
+
+    /** Like {@link #reload}, but also waits until the old process has sent all its entries. */
+    void reloadAndAwaitTransfer() throws Exception {
+      reload();
+      haproxy.awaitExitOfReplacedWorker();
     }
 
     void awaitWarning(String code, String text, Readiness.State expected) {
@@ -174,6 +202,12 @@ abstract class HaproxyFixture {
     List<String> servers = leader.haproxy.visit(CLIENTS);
     awaitRecords(CLIENTS.size());
     return servers;
+  }
+
+  /** Writes the mutations that the cluster has accepted since the last call. */
+  void writeChanges(Balancer standby) throws Exception {
+    standby.endpoint.sink().changed(cluster.drainAcceptedMutations());
+    standby.sync();
   }
 
   /** HAProxy transfers its entries at a reload only after its own resync has ended. */

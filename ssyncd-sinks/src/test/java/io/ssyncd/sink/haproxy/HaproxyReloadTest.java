@@ -42,7 +42,7 @@ class HaproxyReloadTest extends HaproxyFixture {
     Balancer leader = startFilledLeader();
     leader.haproxy.configure(STICKY.replace("expire 30m", options));
     leader.haproxy.command("clear table shop key " + CLEARED);
-    leader.reload();
+    leader.reloadAndAwaitTransfer();
 
     assertThat(leader.sync().complete()).isTrue();
     assertThat(recordCount()).isEqualTo(299);
@@ -70,18 +70,18 @@ class HaproxyReloadTest extends HaproxyFixture {
         // A process in a chroot cannot reach the peer socket of its successor.
         assumeTrue("root".equals(System.getProperty("user.name")), "chroot needs root");
         leader.haproxy.configure(STICKY + "global\nchroot $DIR");
-        leader.reload();
+        leader.reloadAndAwaitTransfer();
         leader.sync();
         leader.readAll();
         leader.reload();
       }
       case "smaller table" -> {
         leader.haproxy.configure(STICKY.replace("size 2m", "size 100"));
-        leader.reload();
+        leader.reloadAndAwaitTransfer();
       }
       default -> {
         leader.haproxy.configure(STICKY.replace("len 32", "len 40"));
-        leader.reload();
+        leader.reloadAndAwaitTransfer();
       }
     }
 
@@ -111,7 +111,7 @@ class HaproxyReloadTest extends HaproxyFixture {
     Balancer leader = startFilledLeader();
     leader.haproxy.configure(
         HaproxyProcess.stickyBackend(HaproxyProcess.DEFAULT_TABLE, "new", "a", "b", "c"));
-    leader.reload();
+    leader.reloadAndAwaitTransfer();
     leader.sync();
 
     assertThat(leader.haproxy.command("show table shop"))
@@ -145,7 +145,7 @@ class HaproxyReloadTest extends HaproxyFixture {
         awaitEndOfInitialResync(standby.haproxy);
       }
       standby.haproxy.configure(small);
-      standby.reload();
+      standby.reloadAndAwaitTransfer();
     }
 
     assertThat(standby.sync().reasons().get(Reason.TABLE_FULL)).isBetween(200L, 202L);
@@ -162,15 +162,12 @@ class HaproxyReloadTest extends HaproxyFixture {
     standby.sync();
     for (int from = 0; from < 300; from += 50) {
       List<String> group = CLIENTS.subList(from, from + 50);
-      leader.haproxy.visit(group);
+      leader.visitUntilStored(group);
       await(() -> !replicatedData(group.get(49)).isEmpty());
-      standby.endpoint.sink().changed(cluster.acceptedMutations());
-      cluster.clearAcceptedMutations();
-      standby.sync();
+      writeChanges(standby);
     }
     await(() -> recordCount() <= 100);
-    standby.endpoint.sink().changed(cluster.acceptedMutations());
-    standby.sync();
+    writeChanges(standby);
 
     // A full HAProxy drops a few updates from any peer, if it finds no entry to evict at once.
     String kept = standby.haproxy.command("show table shop");

@@ -168,7 +168,7 @@ class HaproxyServerTest extends HaproxyFixture {
     if (!admin) {
       awaitEndOfInitialResync(leader.haproxy);
     }
-    leader.reload();
+    leader.reloadAndAwaitTransfer();
     leader.sync();
 
     assertThat(leader.haproxy.visit(cookies)).isEqualTo(servers);
@@ -201,6 +201,7 @@ class HaproxyServerTest extends HaproxyFixture {
     } else {
       edit(haproxy, from, to);
       haproxy.reload();
+      haproxy.awaitExitOfReplacedWorker();
     }
     Balancer standby = new Balancer(haproxy);
     standby.sync();

@@ -77,7 +77,9 @@ class ProvisionalEntriesTest extends HaproxyFixture {
     booted.haproxy.command("set table shop key " + BANNED_BEFORE + " data.gpt0 0 data.gpc0 0");
     String unbanned = "gpt0=0 gpc0=0";
 
-    booted.reload();
+    booted.reloadAndAwaitTransfer();
+    // A slow transfer ends after the first reads of the new connection.
+    booted.readAll();
     booted.sync();
     assertThat(booted.haproxy.command("show table shop key " + BANNED_BEFORE)).contains(unbanned);
 
