@@ -19,6 +19,7 @@ import io.ssyncd.source.haproxy.TableLayout;
 import io.ssyncd.table.Staleness;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Iterator;
@@ -91,17 +92,30 @@ final class StickTableWrite {
   void writeChanged(List<OpaqueKey> keys, int recordCount)
       throws IOException, InterruptedException, FencedException {
     long present = 0;
+    List<OpaqueKey> deleted = new ArrayList<>();
     for (OpaqueKey key : keys) {
       step();
       SessionRecord record = state.get(key);
       if (record == null) {
-        eraseDeleted(key);
+        deleted.add(key);
       } else {
         present++;
         write(record, /* fits= */ true);
       }
     }
+    eraseAllDeleted(deleted);
     tally.unchanged(Math.max(0, recordCount - present));
+  }
+
+  /** Call after the records are written, so that the one check for evictions covers them too. */
+  private void eraseAllDeleted(List<OpaqueKey> keys)
+      throws IOException, InterruptedException, FencedException {
+    for (OpaqueKey key : keys) {
+      step();
+      if (state.get(key) == null) {
+        eraseDeleted(key);
+      }
+    }
   }
 
   /** Erases the local copy of a record that the cluster has deleted, unless it was used since. */
@@ -153,12 +167,7 @@ final class StickTableWrite {
         (i >= firstThatFits ? sent : skipped).set(index);
       }
     }
-    for (OpaqueKey key : changedKeys) {
-      step();
-      if (state.get(key) == null) {
-        eraseDeleted(key);
-      }
-    }
+    eraseAllDeleted(changedKeys);
     while (localKeys.hasNext()) {
       step();
       eraseIfStale(localKeys.next());

@@ -103,6 +103,32 @@ class HaproxyDeletionTest extends HaproxyFixture {
                 .allMatch(each -> kept.contains(each) != replicatedData(each).isEmpty()));
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void deletionOfJustEvictedEntriesDisplacesNoOthers(boolean evictedInSameWrite) throws Exception {
+    useAdminSocket = true;
+    Balancer leader = start(STICKY).lead();
+    Balancer standby = start(sticky("type string len 32 size 100 expire 30m"));
+    standby.sync();
+    for (int count = 50; count <= 100; count += 50) {
+      leader.haproxy.visit(CLIENTS.subList(count - 50, count));
+      awaitRecords(count);
+      writeChanges(standby);
+    }
+    leader.haproxy.visit(CLIENTS.subList(100, 150));
+    awaitRecords(150);
+    leader.endpoint.close();
+    standby.readAll();
+
+    if (!evictedInSameWrite) {
+      writeChanges(standby);
+    }
+    CLIENTS.subList(0, 50).forEach(each -> cluster.offer(new Mutation.Delete(key(each))));
+    writeChanges(standby);
+
+    assertThat(standby.haproxy.command("show table shop")).contains(CLIENTS.subList(50, 150));
+  }
+
   @Test
   void scanOfLargeTablesDeletesOnlyTheClearedEntriesOfEveryKeyType() throws Exception {
     useAdminSocket = true;

@@ -66,10 +66,16 @@ public final class PeerWriter implements AutoCloseable {
     return tables().mirror(scope).size();
   }
 
-  /** Returns whether a table may have evicted entries that ssyncd still believes it to have. */
+  /**
+   * Returns whether a table may have evicted entries that ssyncd still believes it to have. Shortly
+   * after a read, evictions of up to 1% of the table are ignored, so that a burst of small writes
+   * does not cause a full read each.
+   */
   public boolean mayHaveEvicted(Scope scope) {
-    return entryCount(scope) >= tables().sizeLimit(scope)
-        && session.nanosSinceLastRead(System.nanoTime()) > RECENT_READ_NANOS;
+    int limit = tables().sizeLimit(scope);
+    int excess = entryCount(scope) - limit;
+    return excess > limit / 100
+        || (excess >= 0 && session.nanosSinceLastRead(System.nanoTime()) > RECENT_READ_NANOS);
   }
 
   /** Returns whether this leader has queued the deletion of a record that HAProxy has lost. */
