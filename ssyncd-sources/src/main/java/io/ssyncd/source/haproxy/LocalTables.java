@@ -213,7 +213,9 @@ public final class LocalTables {
           && !missing.entry().isExpiredAt(connectedMs)
           && !(mayHaveSkipped && !missing.isLive() && missing.entry().hasServer())) {
         StickEntry converted = missing.entry().convertTo(current.definition.layout(), null);
-        put(current, new LocalEntry(converted, missing.origin()));
+        // A slow transfer may have delivered it since the last read, with the old server ID.
+        LocalEntry.Origin origin = missing.isLive() ? LocalEntry.Origin.READ : missing.origin();
+        put(current, new LocalEntry(converted, origin));
       }
     }
   }
