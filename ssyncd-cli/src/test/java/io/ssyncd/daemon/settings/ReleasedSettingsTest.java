@@ -8,6 +8,7 @@ import io.ssyncd.daemon.hooks.HookEvent;
 import io.ssyncd.data.Dataset;
 import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.SnapshotRetention;
+import io.ssyncd.directories.DirectoryConfig;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.AddressRange;
 import io.ssyncd.log.Durability;
@@ -133,7 +134,8 @@ class ReleasedSettingsTest {
       List<String> recorded =
           new ArrayList<>(Files.readAllLines(ReleasedConfigs.valuesFile(config)));
       for (String key : KEYS_WITH_CHANGEABLE_DEFAULTS) {
-        if (!ConfigFactory.parseFile(config.toFile()).resolve().hasPath("ssyncd." + key)) {
+        if (!EarlierReleases.releasesSince120().contains(release)
+            && !ConfigFactory.parseFile(config.toFile()).resolve().hasPath("ssyncd." + key)) {
           recorded.removeIf(line -> line.startsWith(key + " ="));
         }
       }
@@ -156,6 +158,10 @@ class ReleasedSettingsTest {
     }
     if (EarlierReleases.releasesWithStickTablesAndMaps().contains(release)) {
       feeds.add(STICK_TABLES);
+    }
+    if (EarlierReleases.releasesSince120().contains(release)) {
+      feeds.add(new Feed(Kind.HAPROXY_SERVER, Feed.ALL_TABLES));
+      feeds.add(new Feed(Kind.HAPROXY_MAP, Feed.ALL_TABLES));
     }
     assertThat(node.feeds()).containsExactlyInAnyOrderElementsOf(feeds);
     assertThat(node.limits().maxHttpSessions()).isEqualTo(12_345);
@@ -380,5 +386,40 @@ class ReleasedSettingsTest {
     assertThat(tables.policies()).map(TablePolicy::hits).containsExactly(Hits.REPLAY);
     assertThat(settings.files().orElseThrow()).map(FileSet::name).containsExactly("certs");
     assertThat(settings.data().orElseThrow().bytesPerSecond()).isZero();
+  }
+
+  @ParameterizedTest
+  @MethodSource(EarlierReleases.SINCE_1_2_0)
+  void readsSharedDirectoriesAndProbes(String release) throws Exception {
+    Settings settings = read(release);
+    assertThat(settings.directories())
+        .containsExactly(
+            new DirectoryConfig(
+                "uploads",
+                Path.of("/srv/uploads"),
+                List.of("lb1", "w1"),
+                List.of("w1"),
+                List.of("*.part"),
+                Duration.ofMillis(250),
+                17L << 20,
+                Duration.ofSeconds(34),
+                Duration.ofSeconds(35),
+                Duration.ofHours(2),
+                Duration.ofHours(36),
+                18,
+                19,
+                Duration.ofSeconds(37)));
+    assertThat(settings.node().promotion().probes().list())
+        .containsExactly(
+            new NodeConfig.Probe(
+                "shop",
+                NodeConfig.Probe.Type.HTTPS,
+                Optional.of(InetAddress.getByName("10.0.0.100")),
+                8443,
+                "shop.example",
+                "/health",
+                List.of(200, 401),
+                Duration.ofSeconds(3),
+                /* standbys= */ false));
   }
 }

@@ -41,6 +41,7 @@ final class LocalCluster implements AutoCloseable {
   long bigFileBytes = 128 << 20;
   Duration bigSettle = Duration.ofMinutes(1);
   Duration copyOpenAfter = Duration.ZERO;
+  Duration trash = Duration.ofDays(7);
   int maxDeletePercent = 10;
   int minFreePercent;
 
@@ -129,7 +130,7 @@ final class LocalCluster implements AutoCloseable {
               bigSettle,
               copyOpenAfter,
               Duration.ofHours(1),
-              Duration.ofDays(7),
+              trash,
               maxDeletePercent,
               minFreePercent,
               Duration.ofMinutes(1));

@@ -1,5 +1,7 @@
 package io.ssyncd.node.members;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.ssyncd.embed.internal.MapWireSamples;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.Entry.Operation;
@@ -7,9 +9,11 @@ import io.ssyncd.log.Entry.RestoreStep;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.StateMachine;
+import io.ssyncd.log.atomix.formation.FormationWireSamples;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.probe.ProbeWireSamples;
 import io.ssyncd.node.vip.KeepalivedReport;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
@@ -22,14 +26,19 @@ import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.Scope;
+import io.ssyncd.table.ClearOrPurgeWatermark;
 import io.ssyncd.table.MarkedScopes;
 import io.ssyncd.table.ScopeBuckets;
 import io.ssyncd.table.SessionTable;
+import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
@@ -60,25 +69,29 @@ public final class WireSamples {
   /** Release 1.1.0 added stick tables, replicated maps and three fields of the status message. */
   private final boolean since110;
 
+  /** Release 1.2.0 added overrides, leases, the cluster identity, probes and handover requests. */
+  private final boolean since120;
+
   /** Creates the samples that the given release supports. */
   WireSamples(String release) {
     firstRelease = release.equals(FIRST_RELEASE);
     since110 = !firstRelease && !release.equals("1.0.0");
+    since120 = since110 && !release.equals("1.1.0");
   }
 
   /**
-   * Prints {@code bytes.txt} for the named release. {@code scripts/record-baseline} runs this with
-   * the release's jars.
+   * Writes {@code bytes.txt}. The arguments are the release and the path. {@code
+   * scripts/record-baseline} runs this with the release's jars.
    */
-  public static void main(String[] args) throws IOException {
-    System.out.println("# How release " + args[0] + " encodes WireSamples, in hexadecimal.");
-    new WireSamples(args[0])
-        .encodings()
-        .forEach((name, hex) -> System.out.println(name + " = " + hex));
+  public static void main(String[] args) throws Exception {
+    List<String> lines = new ArrayList<>();
+    lines.add("# How release " + args[0] + " encodes WireSamples, in hexadecimal.");
+    new WireSamples(args[0]).encodings().forEach((name, hex) -> lines.add(name + " = " + hex));
+    Files.write(Path.of(args[1]), lines);
   }
 
   /** Returns each sample's encoding and the digests of the replicated state, in hexadecimal. */
-  Map<String, String> encodings() throws IOException {
+  Map<String, String> encodings() throws Exception {
     HexFormat hex = HexFormat.of();
     Map<String, String> encodings = new LinkedHashMap<>();
     entries()
@@ -94,11 +107,50 @@ public final class WireSamples {
       encodings.put("buckets-stick-table", buckets(table, STICK_TABLE));
       encodings.putAll(MapWireSamples.encodings());
     }
+    if (since120) {
+      encodings.putAll(MapWireSamples.leaseEncodings());
+      encodings.putAll(FormationWireSamples.encodings());
+      encodings.putAll(ProbeWireSamples.encodings());
+      encodings.putAll(RequestWireSamples.encodings());
+      encodings.putAll(encodingsWithClearTimes());
+    }
     encodings.put("snapshot", hex.formatHex(snapshot(table)));
     notices()
         .forEach(
             (name, notice) -> encodings.put(name, hex.formatHex(MemberStatusCodec.encode(notice))));
     return encodings;
+  }
+
+  /** Returns an entry that adds the times of clear commands to the state, and that state. */
+  private Map<String, String> encodingsWithClearTimes() throws IOException {
+    // The request ID carries the time and the table. Its random bits are cleared.
+    UUID random =
+        new ClearOrPurgeWatermark(
+                ClearOrPurgeWatermark.ClearOrPurgeTarget.of(Kind.HAPROXY, STICK_TABLE), AT_MS)
+            .encodeAsNewRequestId();
+    UUID request =
+        new UUID(
+            random.getMostSignificantBits(),
+            random.getLeastSignificantBits() & 0xC000_0000_FFFF_FFFFL);
+    byte[] entry =
+        EntryCodec.withForm(
+            EntryCodec.encode(
+                new Entry.Command(request, new Operation.Clear(Kind.HAPROXY, STICK_TABLE))),
+            EntryCodec.CLEAR_OR_PURGE_TIMES);
+    SessionTable table = table();
+    assertThat(table.apply(table.appliedIndex() + 1, AT_MS, entry)).isEqualTo(Outcome.APPLIED);
+    byte[] snapshot = snapshot(table);
+    SessionTable copy = new SessionTable(Map.of(SERVICE, new LastEntry()), () -> AT_MS);
+    copy.readSnapshot(new ByteArrayInputStream(snapshot));
+    assertThat(copy.clearedOrPurgedAtMs(STICK_TABLE)).hasValue(AT_MS);
+    return new TreeMap<>(
+        Map.of(
+            "clear-times-entry",
+            Bytes.of(entry).hex(),
+            "clear-times-snapshot",
+            Bytes.of(snapshot).hex(),
+            "clear-times-digest",
+            copy.digest()));
   }
 
   static SessionTable emptyTable() {
@@ -152,7 +204,37 @@ public final class WireSamples {
     if (since110) {
       notices.put("notice-readiness", noticeWithReadiness());
     }
+    if (since120) {
+      notices.put("notice-faults", noticeWithFaults());
+    }
     return notices;
+  }
+
+  /** Returns a status message with each field that release 1.2.0 added. */
+  private static MemberStatusMessage noticeWithFaults() {
+    return new MemberStatusMessage(
+        16,
+        NodeState.FOLLOWER,
+        false,
+        false,
+        AT_MS,
+        FarmHealth.GOOD,
+        new TreeMap<>(),
+        0,
+        null,
+        Set.of(
+            Kind.HAPROXY_SERVER.code(), Kind.HAPROXY_MAP.code(), EntryCodec.CLEAR_OR_PURGE_TIMES),
+        new TreeMap<>(),
+        new TreeMap<>(),
+        MemberReadiness.of(Map.of("haproxy", Readiness.READY)),
+        Bytes.utf8("probes"),
+        Set.of(),
+        new KeepalivedReport("summary", "unchecked", /* running= */ true),
+        "1.2.0",
+        new FaultReport(List.of(new FaultReport.Fault("not-ready", "lb2", "haproxy", "text")), 3),
+        /* hasRecords= */ true,
+        AT_MS - 1,
+        new MemberStatusMessage.ActiveActive(250, true));
   }
 
   /** Returns a status message with each failover impact, a host feature and a release. */
@@ -235,7 +317,8 @@ public final class WireSamples {
     entries.put("restore-abandon", restore(4, new RestoreStep.Abandon()));
     entries.put("restore-begin-second", restore(5, new RestoreStep.Begin(AT_MS)));
     entries.put("restore-part", restore(5, part()));
-    entries.put("restore-end", restore(5, new RestoreStep.End(1, 2, RESTORED)));
+    Set<Kind> included = since120 ? Set.of(Kind.HAPROXY_SERVER, Kind.HAPROXY_MAP) : Set.of();
+    entries.put("restore-end", restore(5, new RestoreStep.End(1, 2, RESTORED, included)));
     entries.put("clear-farms", command(6, new Operation.Clear(Kind.HTTP, null)));
     entries.put("clear-table", command(7, new Operation.Clear(Kind.RECENT, Scope.table("T1"))));
     entries.put("open", new Entry.Open("lb1", new UUID(-1, 8)));
@@ -254,6 +337,19 @@ public final class WireSamples {
       entries.put("start-stick-tables", command(13, new Operation.StartFeed(Feed.of(STICK_TABLE))));
       entries.put("clear-stick-table", command(14, new Operation.Clear(Kind.HAPROXY, STICK_TABLE)));
       entries.put("batch-stick-table", new Entry.Batch("lb1", 11, 3, stickTableMutations()));
+    }
+    if (since120) {
+      List<Mutation> overrides =
+          List.of(
+              new Mutation.Put(opaque(new Scope(Kind.HAPROXY_SERVER, "shop"), "web1")),
+              new Mutation.Put(opaque(new Scope(Kind.HAPROXY_MAP, "/routes.map"), "key")));
+      entries.put(
+          "start-server-overrides",
+          command(15, new Operation.StartFeed(new Feed(Kind.HAPROXY_SERVER, Feed.ALL_TABLES))));
+      entries.put(
+          "start-map-overrides",
+          command(16, new Operation.StartFeed(new Feed(Kind.HAPROXY_MAP, Feed.ALL_TABLES))));
+      entries.put("batch-overrides", new Entry.Batch("lb1", 11, 4, overrides));
     }
     return entries;
   }

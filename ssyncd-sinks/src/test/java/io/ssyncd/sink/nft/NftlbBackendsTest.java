@@ -1,5 +1,6 @@
 package io.ssyncd.sink.nft;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.entry;
 import static org.awaitility.Awaitility.await;
@@ -167,6 +168,10 @@ class NftlbBackendsTest {
     peers.responder = request -> CompletableFuture.completedFuture(leader.respond(request));
 
     poll(leader, leaderSets);
+    String backend = MAP + ": " + WEB2;
+    assertThat(leader.respond((MAP + ": unknown\n" + backend).getBytes(UTF_8)))
+        .as("the response to a request in the format of 1.2.0")
+        .isEqualTo(backend.getBytes(UTF_8));
     assertThat(pollStandby.call()).as("during the grace period").isEqualTo(Readiness.READY);
     Readiness unready = await().until(pollStandby, Readiness::isProblem);
     assertThat(unready.impact()).isEqualTo(Readiness.Impact.STATE_LOST);

@@ -10,6 +10,7 @@ import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * Sends control socket requests to a daemon that must be running. A missing response throws an
@@ -64,5 +65,24 @@ public final class ControlSocketRequests {
         .result()
         .path("sets")
         .path(0);
+  }
+
+  /** Returns the status of the testbed's shared directory, which must be healthy. */
+  public static JsonNode fetchDirectoryStatus(TestClusterMember member) {
+    return sendExpectingSuccess(member, newRequest("directories-status"))
+        .result()
+        .path("sets")
+        .path(0);
+  }
+
+  /**
+   * Returns the replicated overrides, without the fields that depend on the process or on the
+   * current time.
+   */
+  public static List<JsonNode> fetchOverrides(TestClusterMember member) {
+    return Stream.of("haproxy-server", "haproxy-map")
+        .flatMap(kind -> fetchReplicatedRecords(member, kind).stream())
+        .<JsonNode>map(item -> ((ObjectNode) item).remove(List.of("name", "text")))
+        .toList();
   }
 }

@@ -13,6 +13,10 @@ public final class EarlierReleases {
   /** The first release. It has no nftables maps, file sets or datasets. */
   public static final String FIRST = "fdf1d37";
 
+  /** Names {@link #releasesSince120} in a {@code MethodSource}. */
+  public static final String SINCE_1_2_0 =
+      "io.ssyncd.testkit.release.EarlierReleases#releasesSince120";
+
   private EarlierReleases() {}
 
   /**
@@ -24,7 +28,15 @@ public final class EarlierReleases {
 
   /** Returns the releases since 1.1.0, which added stick tables and replicated maps. */
   public static List<String> releasesWithStickTablesAndMaps() {
-    return List.of("1.1.0");
+    return Stream.concat(Stream.of("1.1.0"), releasesSince120().stream()).toList();
+  }
+
+  /**
+   * Returns the releases since 1.2.0, which added overrides, shared directories, the cluster
+   * identity, leases and the Ansible role.
+   */
+  public static List<String> releasesSince120() {
+    return List.of("1.2.0");
   }
 
   public static String latest() {
@@ -37,6 +49,10 @@ public final class EarlierReleases {
     Set<OptionalReplicationFeature> features = EnumSet.allOf(OptionalReplicationFeature.class);
     if (!releasesWithStickTablesAndMaps().contains(release)) {
       features.remove(OptionalReplicationFeature.STICK_TABLES);
+    }
+    if (!releasesSince120().contains(release)) {
+      features.remove(OptionalReplicationFeature.OVERRIDES);
+      features.remove(OptionalReplicationFeature.SHARED_DIRECTORY);
     }
     return features;
   }

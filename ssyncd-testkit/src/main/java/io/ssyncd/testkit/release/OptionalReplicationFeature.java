@@ -13,6 +13,9 @@ public enum OptionalReplicationFeature {
   RECENT("xt_recent tables", "ip", "iptables-legacy", "ip6tables-legacy"),
   NFT("nftables maps", "ip", "nft"),
   STICK_TABLES("stick tables", "ip"),
+  /** Needs {@link #STICK_TABLES}, which starts HAProxy. */
+  OVERRIDES("HAProxy overrides", "ip"),
+  SHARED_DIRECTORY("the shared directory"),
   FILE_SET("the file set"),
   DATASET("the dataset", "mkfs.btrfs", "btrfs", "btrfstune");
 
@@ -31,13 +34,13 @@ public enum OptionalReplicationFeature {
 
   /** Returns why this machine cannot test the feature, or empty if it can. */
   public Optional<String> findMissingPrerequisite() {
-    if (this != FILE_SET && !NetworkNamespace.isRunningAsRoot()) {
+    if (this != FILE_SET && this != SHARED_DIRECTORY && !NetworkNamespace.isRunningAsRoot()) {
       return Optional.of("root is required");
     }
     if (this == DATASET && !Files.exists(Path.of("/dev/loop-control"))) {
       return Optional.of("this machine has no loop devices");
     }
-    if (this == STICK_TABLES && !HaproxyProcess.isInstalled()) {
+    if ((this == STICK_TABLES || this == OVERRIDES) && !HaproxyProcess.isInstalled()) {
       return Optional.of("HAProxy is not installed (scripts/install-packages long-tests)");
     }
     return programs.stream()

@@ -1,6 +1,7 @@
 package io.ssyncd.testkit.release;
 
 import static io.ssyncd.testkit.ControlSocketClient.newRequest;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.testkit.BalancerNetwork;
@@ -11,6 +12,7 @@ import io.ssyncd.testkit.SimulatedDatasetHost;
 import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -22,7 +24,9 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
+import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,12 +35,14 @@ import org.jspecify.annotations.Nullable;
  * namespace per balancer, and the dataset on one btrfs loop device per balancer.
  *
  * <p>The data recorded from earlier releases contains the names of the cluster, members, farm, file
- * set and dataset, and the members' addresses. These values must therefore never change.
+ * set, shared directory and dataset, and the members' addresses. These values must therefore never
+ * change.
  */
 public final class ReleaseTestbed implements AutoCloseable {
   public static final String FARM = "f1";
   public static final String FILE_SET = "web";
   public static final String DATASET = "www";
+  public static final String SHARED_DIRECTORY = "uploads";
 
   /**
    * The TTL of sessions and nftables map elements. The TTL is long, so that records in the data
@@ -59,13 +65,14 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   /** Creates balancers with empty disks. Starts no daemon and no Pound. */
-  public static ReleaseTestbed create(Path directory, Set<OptionalReplicationFeature> features)
+  public static ReleaseTestbed create(
+      Path directory, Set<OptionalReplicationFeature> features, String... settings)
       throws IOException, InterruptedException {
     return create(
         directory,
         features,
-        member ->
-            SimulatedDatasetHost.createWithBtrfs(diskDirectory(directory, member), 128 << 20));
+        member -> SimulatedDatasetHost.createWithBtrfs(diskDirectory(directory, member), 128 << 20),
+        settings);
   }
 
   /**
@@ -87,6 +94,11 @@ public final class ReleaseTestbed implements AutoCloseable {
       Path memberDirectory = Files.createDirectories(directory.resolve(member));
       Files.move(savedStateDirectory.resolve(member), memberDirectory.resolve("data"));
       Files.move(savedStateDirectory.resolve(member + ".files"), memberDirectory.resolve(FILE_SET));
+      if (features.contains(OptionalReplicationFeature.SHARED_DIRECTORY)) {
+        Files.move(
+            savedStateDirectory.resolve(member + ".shared"),
+            memberDirectory.resolve(SHARED_DIRECTORY));
+      }
     }
     return create(
         directory,
@@ -134,9 +146,10 @@ public final class ReleaseTestbed implements AutoCloseable {
             .addConfigLine("promotion.deadline = 60 s")
             .addConfigLine("cluster.durability = fsync")
             .addFarm(FARM, "2x%1$d,3x%1$d".formatted(RECORD_LIFETIME.toSeconds()));
-    // File sets and datasets need TLS. Other tests leave TLS off, so that the plain-text transport
-    // is covered too.
+    // File sets, shared directories and datasets need TLS. Other tests leave TLS off, so that the
+    // plain-text transport is covered too.
     if (features.contains(OptionalReplicationFeature.FILE_SET)
+        || features.contains(OptionalReplicationFeature.SHARED_DIRECTORY)
         || features.contains(OptionalReplicationFeature.DATASET)) {
       spec.enableTls();
     }
@@ -148,6 +161,9 @@ public final class ReleaseTestbed implements AutoCloseable {
             : Host.createLoopbackHosts(MEMBERS.size());
     if (features.contains(OptionalReplicationFeature.FILE_SET)) {
       setUpFileSet(spec);
+    }
+    if (features.contains(OptionalReplicationFeature.SHARED_DIRECTORY)) {
+      setUpSharedDirectory(spec);
     }
     return spec.onHosts(
         features.contains(OptionalReplicationFeature.DATASET)
@@ -170,7 +186,8 @@ public final class ReleaseTestbed implements AutoCloseable {
           "nft { enabled = true, interval = 100 ms, maps = [\"" + NftMapRecordStore.MAPS + "\"] }");
     }
     if (features.contains(OptionalReplicationFeature.STICK_TABLES)) {
-      StickTableRecordStore tables = new StickTableRecordStore();
+      StickTableRecordStore tables =
+          new StickTableRecordStore(features.contains(OptionalReplicationFeature.OVERRIDES));
       stickTables = tables;
       stores.add(tables);
       for (int i = 0; i < MEMBERS.size(); i++) {
@@ -191,6 +208,15 @@ public final class ReleaseTestbed implements AutoCloseable {
     spec.addConfigLine(set + " { collect = by-hand, settle = 100 ms, keep = 100 }");
     for (String member : MEMBERS) {
       Path path = Files.createDirectories(directory.resolve(member).resolve(FILE_SET));
+      spec.addMemberConfigLine(member, set + ".path = \"" + path + "\"");
+    }
+  }
+
+  private void setUpSharedDirectory(ClusterSpec spec) throws IOException {
+    String set = "directories.sets." + SHARED_DIRECTORY;
+    spec.addConfigLine(set + " { settle = 50 ms, min-free = 0 % }");
+    for (String member : MEMBERS) {
+      Path path = Files.createDirectories(directory.resolve(member).resolve(SHARED_DIRECTORY));
       spec.addMemberConfigLine(member, set + ".path = \"" + path + "\"");
     }
   }
@@ -230,13 +256,14 @@ public final class ReleaseTestbed implements AutoCloseable {
   }
 
   /**
-   * Moves each member's data directory, file set and disk image into the target directory. All
-   * daemons must be stopped.
+   * Moves each member's data directory, file set, shared directory and disk image into the target
+   * directory. All daemons must be stopped.
    */
   void moveDataOfAllMembersTo(Path target) throws IOException {
     for (TestClusterMember member : cluster().members()) {
       Files.move(member.dataDirectory(), target.resolve(member.name()));
       Files.move(fileSetDirectory(member), target.resolve(member.name() + ".files"));
+      Files.move(sharedDirectory(member), target.resolve(member.name() + ".shared"));
       datasetHostOf(member).saveBtrfsImage(target.resolve(member.name() + ".btrfs"));
     }
   }
@@ -272,6 +299,36 @@ public final class ReleaseTestbed implements AutoCloseable {
                         .exitCode()
                     == 0);
     cluster().awaitThat(member.name() + " collects", () -> cluster().awaitLeader() == member);
+  }
+
+  public Path sharedDirectory(TestClusterMember member) {
+    return member.directory().resolve(SHARED_DIRECTORY);
+  }
+
+  /**
+   * Waits until every member has the given {@linkplain DirectoryTreeLister files} in the shared
+   * directory, and reports no fault and no conflict there.
+   */
+  public void awaitSharedFiles(Map<String, String> files) {
+    awaitOnAllMembers(
+        "the shared directory",
+        member -> {
+          assertThat(DirectoryTreeLister.describeFilesByPath(sharedDirectory(member)))
+              .isEqualTo(files);
+          JsonNode status = ControlSocketRequests.fetchDirectoryStatus(member);
+          assertThat(status.required("conflicts").asInt()).as("conflicts in %s", status).isZero();
+        });
+  }
+
+  /** Repeats assertions for each member until they pass. A file may vanish while they read it. */
+  public void awaitOnAllMembers(String subject, Consumer<TestClusterMember> assertions) {
+    for (TestClusterMember member : cluster().members()) {
+      Awaitility.await(subject + " of " + member.name())
+          .atMost(DaemonCluster.TIMEOUT)
+          .pollDelay(Duration.ZERO)
+          .ignoreExceptionsMatching(error -> error.getCause() instanceof NoSuchFileException)
+          .untilAsserted(() -> assertions.accept(member));
+    }
   }
 
   public Path fileSetDirectory(TestClusterMember member) {

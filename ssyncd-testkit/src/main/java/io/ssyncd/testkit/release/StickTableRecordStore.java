@@ -32,7 +32,7 @@ import java.util.regex.Pattern;
 
 /**
  * A real HAProxy on each balancer, with the {@code haproxy.cfg} and the {@code haproxy} section of
- * the 1.1.0 guide. An entry is represented as the string {@code TABLE KEY SERVER}.
+ * a release's guide. An entry is represented as the string {@code TABLE KEY SERVER}.
  *
  * <p>HAProxy limits {@code expire} to 24 days, so the recorded entries of the guide's table have
  * expired when a later test loads them. Further tables therefore have no {@code expire}. They cover
@@ -50,6 +50,7 @@ public final class StickTableRecordStore implements LocalRecordStore, AutoClosea
   private static final List<String> PERMANENT_TABLES =
       List.of(STRING_TABLE, BINARY_TABLE, IP_TABLE, IPV6_TABLE, INTEGER_TABLE);
 
+  private static final String LUA_FILE = "ssyncd-wait.lua";
   private static final String GUIDE_DIRECTORY = "/var/lib/haproxy";
 
   /** The addresses of the guide's servers. Each HAProxy also acts as these servers. */
@@ -101,12 +102,16 @@ public final class StickTableRecordStore implements LocalRecordStore, AutoClosea
   private static final Pattern COUNTER =
       Pattern.compile(" (?:gpt0|gpc0|http_req_cnt|bytes_out_cnt)=\\d+");
 
+  private final boolean withOverrides;
   private final Map<String, HaproxyProcess> proxies = new HashMap<>();
   private final Map<Client, String> serverOfClient = new HashMap<>();
 
   private record Client(String backend, String cookie) {}
 
-  StickTableRecordStore() {}
+  /** Uses the guide of 1.2.0 if overrides are replicated, and otherwise that of 1.1.0. */
+  StickTableRecordStore(boolean withOverrides) {
+    this.withOverrides = withOverrides;
+  }
 
   /** Starts the member's HAProxy, and adds the guide's section to the member's configuration. */
   void startHaproxy(ClusterSpec spec, String member, NetworkNamespace namespace, Path directory)
@@ -115,7 +120,6 @@ public final class StickTableRecordStore implements LocalRecordStore, AutoClosea
         new StringBuilder(
             readGuideFile("haproxy.cfg")
                 .replace("log /dev/log local0", "log stderr local0 notice")
-                .replace("/run/haproxy/admin.sock", GUIDE_DIRECTORY + "/stats.sock")
                 .replace("bind :80\n", "bind " + GUIDE_DIRECTORY + "/shop.sock\n"));
     config.append(PERMANENT_SECTIONS);
     for (Map.Entry<String, String> server : SERVERS.entrySet()) {
@@ -124,18 +128,27 @@ public final class StickTableRecordStore implements LocalRecordStore, AutoClosea
     }
     HaproxyProcess haproxy = new HaproxyProcess(directory);
     proxies.put(member, haproxy);
-    Files.writeString(
-        haproxy.configFile(), config.toString().replace(GUIDE_DIRECTORY, directory.toString()));
+    String text = config.toString();
+    if (withOverrides) {
+      Files.writeString(directory.resolve(LUA_FILE), readGuideFile(LUA_FILE));
+      // This guide's unix-bind prefix already names the directory.
+      text =
+          (text + OverrideWorkload.setUp(spec, member))
+              .replace("bind " + GUIDE_DIRECTORY, "bind ")
+              .replace("/etc/haproxy", GUIDE_DIRECTORY);
+    }
+    Files.writeString(haproxy.configFile(), text.replace(GUIDE_DIRECTORY, directory.toString()));
     HaproxyProcess unused = namespace.callInNamespace(haproxy::start);
 
     String section = find(SECTION, readGuideFile("haproxy-tables.conf")).group();
     spec.addMemberConfigLine(member, section.replace(GUIDE_DIRECTORY, "\"" + directory + "\""));
   }
 
-  private static String readGuideFile(String name) throws IOException {
-    try (InputStream file =
-        StickTableRecordStore.class.getResourceAsStream("/released/1.1.0/" + name)) {
-      return new String(Objects.requireNonNull(file, name).readAllBytes(), UTF_8);
+  private String readGuideFile(String name) throws IOException {
+    String guide = withOverrides ? "/released/1.2.0/" : "/released/1.1.0/";
+    try (InputStream file = StickTableRecordStore.class.getResourceAsStream(guide + name)) {
+      return new String(Objects.requireNonNull(file, name).readAllBytes(), UTF_8)
+          .replace("/run/haproxy/admin.sock", GUIDE_DIRECTORY + "/stats.sock");
     }
   }
 
@@ -231,7 +244,7 @@ public final class StickTableRecordStore implements LocalRecordStore, AutoClosea
     return String.join(" ", table, canonicalKey, server).strip();
   }
 
-  private String runCommand(TestClusterMember member, String command) {
+  String runCommand(TestClusterMember member, String command) {
     try {
       return haproxyOf(member).command(command);
     } catch (IOException e) {

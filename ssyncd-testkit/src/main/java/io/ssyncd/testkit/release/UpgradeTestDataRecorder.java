@@ -45,6 +45,7 @@ public final class UpgradeTestDataRecorder {
   private final DaemonCluster cluster;
   private final FileSetWorkload fileSet;
   private final DatasetWorkload dataset;
+  private final SharedDirectoryWorkload sharedDirectory;
   private final List<Workload> workloads = new ArrayList<>();
   private int round;
 
@@ -54,7 +55,8 @@ public final class UpgradeTestDataRecorder {
     fileSet = new FileSetWorkload(testbed);
     dataset = new DatasetWorkload(testbed);
     testbed.recordStores().forEach(store -> workloads.add(new RecordWorkload(cluster, store)));
-    workloads.addAll(List.of(fileSet, dataset));
+    sharedDirectory = new SharedDirectoryWorkload(testbed);
+    workloads.addAll(List.of(sharedDirectory, new OverrideWorkload(testbed), fileSet, dataset));
   }
 
   /**
@@ -81,7 +83,11 @@ public final class UpgradeTestDataRecorder {
       Files.writeString(output.resolve("expected.json"), expected.toPrettyString() + "\n");
     }
     String archive = output.resolve("stored.tgz").toString();
-    ExternalCommand.run(List.of("tar", "--sparse", "-czf", archive, "-C", stored.toString(), "."))
+    // The POSIX format keeps the nanoseconds of modification times, which a directory's index
+    // holds.
+    ExternalCommand.run(
+            List.of(
+                "tar", "--format=posix", "--sparse", "-czf", archive, "-C", stored.toString(), "."))
         .assertSuccess();
     ExternalCommand.run(List.of("rm", "-r", directory.toString())).assertSuccess();
   }
@@ -95,6 +101,8 @@ public final class UpgradeTestDataRecorder {
     addXtRecentEntryToBePurged(leader);
     awaitEqualStickTables(leader);
     expected.set("savedRecords", fetchRecordsWithoutVolatileFields(leader));
+    expected.set("savedOverrides", describeOverrides(leader));
+    expected.set("savedFileVersions", ControlSocketRequests.fetchFileSetVersions(leader));
     leader.runCtl("snapshot", "save", snapshotFile.toString()).assertSuccess();
     // Purge an entry to force log compaction: the purge command makes every member take a Raft
     // snapshot and discard the earlier log entries.
@@ -105,6 +113,8 @@ public final class UpgradeTestDataRecorder {
 
     expected.set("stickTables", JSON.valueToTree(awaitEqualStickTables(leader)));
     expected.set("records", fetchRecordsWithoutVolatileFields(leader));
+    expected.set("overrides", describeOverrides(leader));
+    expected.set("sharedFiles", JSON.valueToTree(sharedDirectory.expectedFiles()));
     expected.set("fileVersions", ControlSocketRequests.fetchFileSetVersions(leader));
     expected.set("fileTrees", JSON.valueToTree(fileSet.expectedTreesByVersion()));
     expected.set(
@@ -114,12 +124,20 @@ public final class UpgradeTestDataRecorder {
     // so every member's Raft log then contains all earlier changes.
     ControlSocketRequests.sendExpectingSuccess(leader, newRequest("digest"));
     JsonNode status = cluster.awaitReplicatedStateConvergence();
+    expected.set("clusterIdentity", status.required("clusterIdentity"));
     expected.set("digest", status.path("digest"));
     expected.set("sessions", status.path("sessions"));
     // Kill the daemons, because a graceful stop would hand over leadership and the dataset, and so
     // change the recorded state.
     cluster.killAll();
     return expected;
+  }
+
+  private JsonNode describeOverrides(TestClusterMember member) {
+    ObjectNode overrides = JSON.createObjectNode();
+    overrides.putArray("items").addAll(ControlSocketRequests.fetchOverrides(member));
+    return overrides.set(
+        "haproxy", JSON.valueToTree(OverrideWorkload.readFromHaproxy(testbed, member)));
   }
 
   private TestClusterMember transferLeadershipAndRunWorkloads(String leaderName) {

@@ -39,7 +39,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Decodes the snapshots, logs and exported snapshot files that each release stored, without
  * starting daemons. The state digest covers all records, the file set's versions and the dataset's
- * catalogue. {@code ReleasedClusterTest} starts daemons on the same data.
+ * catalogue. {@code ReleasedClusterTest} starts daemons on the same data, and also compares the
+ * fields of overrides.
  */
 @Tag("compatibility")
 @Tag("short")
@@ -77,6 +78,7 @@ class ReleasedLogTest {
       assertThat(counts(table)).isEqualTo(expected.required("sessions"));
       if (!release.equals(EarlierReleases.FIRST)) {
         assertThat(table.counts().keySet())
+            .filteredOn(scope -> !scope.kind().isOverride())
             .flatMap(table::records)
             .map(RecordLines::of)
             .containsExactlyInAnyOrderElementsOf(RecordLines.ofItems(expected.required("records")));
@@ -89,6 +91,7 @@ class ReleasedLogTest {
   void readsExpectedRecordsFromSnapshotFileOfEarlierRelease(String release) throws IOException {
     ReleasedDataArchive released = RELEASES.get(release);
     assertThat(savedRecords(released))
+        .filteredOn(record -> !record.key().kind().isOverride())
         .map(RecordLines::of)
         .containsExactlyInAnyOrderElementsOf(
             RecordLines.ofItems(released.expected().required("savedRecords")));

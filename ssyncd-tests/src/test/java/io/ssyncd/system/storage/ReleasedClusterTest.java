@@ -20,6 +20,7 @@ import io.ssyncd.testkit.release.DirectoryTreeLister;
 import io.ssyncd.testkit.release.EarlierReleases;
 import io.ssyncd.testkit.release.LocalRecordStore;
 import io.ssyncd.testkit.release.OptionalReplicationFeature;
+import io.ssyncd.testkit.release.OverrideWorkload;
 import io.ssyncd.testkit.release.ReleaseTestbed;
 import io.ssyncd.testkit.release.StickTableRecordStore;
 import java.io.IOException;
@@ -56,6 +57,8 @@ class ReleasedClusterTest {
    * No member holds this VIP, so no leader ingests and the stored records keep their timestamps.
    */
   private static final String WITHOUT_TRAFFIC = "promotion.vip = [\"192.0.2.1\"]";
+
+  private static final String DELETED_FILE = "lb1/main.cfg";
 
   private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -101,22 +104,44 @@ class ReleasedClusterTest {
         .toList();
   }
 
-  private void assertServesAllDataStoredBy(String release) throws Exception {
+  private static Set<OptionalReplicationFeature> assumeRecordedFeatures(String release) {
     Set<OptionalReplicationFeature> features = EarlierReleases.recordedFeatures(release);
     for (OptionalReplicationFeature feature : features) {
       Optional<String> obstacle = feature.findMissingPrerequisite();
       assumeTrue(obstacle.isEmpty(), () -> feature + ": " + obstacle.orElseThrow());
     }
+    return features;
+  }
+
+  private void assertServesAllDataStoredBy(String release) throws Exception {
+    Set<OptionalReplicationFeature> features = assumeRecordedFeatures(release);
     ReleasedDataArchive released = ReleasedDataArchive.unpack(release, dir);
     JsonNode expected = released.expected();
     try (ReleaseTestbed testbed =
         ReleaseTestbed.createFromSavedState(dir, released.directory(), features, WITHOUT_TRAFFIC)) {
+      boolean since120 = EarlierReleases.releasesSince120().contains(release);
+      if (since120) {
+        // Only the stored index shows that this is a deletion. Without it, lb2 fetches the file
+        // again.
+        Files.delete(
+            testbed.sharedDirectory(testbed.cluster().member("lb2")).resolve(DELETED_FILE));
+      }
       DaemonCluster cluster = testbed.cluster().startPounds().start();
       TestClusterMember leader = awaitPromotion(cluster);
 
       assertRecords(testbed, expected.required("records"));
       assertWrittenToPoundAndKernel(testbed, leader, expected.required("records"));
       assertStickTablesOfAllMembers(testbed, expected.path("stickTables"));
+      if (since120) {
+        assertThat(cluster.statuses())
+            .map(status -> status.required("clusterIdentity"))
+            .containsOnly(expected.required("clusterIdentity"));
+        assertOverrides(testbed, expected.required("overrides"));
+        Map<String, String> files =
+            JSON.convertValue(expected.required("sharedFiles"), new TypeReference<>() {});
+        files.remove(DELETED_FILE);
+        testbed.awaitSharedFiles(files);
+      }
       assertDataset(testbed, leader, expected);
       assertFileHistory(testbed, leader, expected);
       ControlSocketRequests.sendExpectingSuccess(leader, newRequest("digest"));
@@ -132,6 +157,50 @@ class ReleasedClusterTest {
           .assertSuccess();
       assertRecords(testbed, expected.required("savedRecords"));
     }
+  }
+
+  @ParameterizedTest
+  @MethodSource(EarlierReleases.SINCE_1_2_0)
+  @Timeout(value = 6, unit = TimeUnit.MINUTES)
+  void formsANewClusterFromTheBackupOfAnEarlierRelease(String release) throws Exception {
+    Set<OptionalReplicationFeature> features = assumeRecordedFeatures(release);
+    ReleasedDataArchive released = ReleasedDataArchive.unpack(release, dir);
+    JsonNode expected = released.expected();
+    try (ReleaseTestbed testbed = ReleaseTestbed.create(dir, features, WITHOUT_TRAFFIC)) {
+      DaemonCluster cluster = testbed.cluster();
+      for (TestClusterMember member : cluster.members()) {
+        String backup = released.savedTable().toString();
+        String config = member.configFile().toString();
+        member.runCtl("snapshot", "restore", backup, "--new-cluster", "-c", config).assertSuccess();
+      }
+      TestClusterMember leader = awaitPromotion(cluster.startPounds().start());
+
+      assertRecords(testbed, expected.required("savedRecords"));
+      assertOverrides(testbed, expected.required("savedOverrides"));
+      assertThat(ControlSocketRequests.fetchFileSetVersions(leader).findValues("note"))
+          .isNotEmpty()
+          .isEqualTo(expected.required("savedFileVersions").findValues("note"));
+      assertThat(cluster.statuses())
+          .map(status -> status.required("clusterIdentity"))
+          .allMatch(JsonNode::isTextual)
+          .doesNotContain(expected.required("clusterIdentity"));
+    }
+  }
+
+  /** Waits until every member lists the recorded overrides, and has written them to its HAProxy. */
+  private static void assertOverrides(ReleaseTestbed testbed, JsonNode expected) {
+    List<JsonNode> items = list(expected.required("items"));
+    Map<String, String> values =
+        JSON.convertValue(expected.required("haproxy"), new TypeReference<>() {});
+    testbed.awaitOnAllMembers(
+        "the overrides",
+        member -> {
+          assertThat(OverrideWorkload.readFromHaproxy(testbed, member)).isEqualTo(values);
+          assertThat(ControlSocketRequests.fetchOverrides(member))
+              .isNotEmpty()
+              .map(item -> withFieldsOf(items, item))
+              .containsExactlyInAnyOrderElementsOf(items);
+        });
   }
 
   /**

@@ -7,13 +7,16 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.core.type.TypeReference;
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.ssyncd.embed.ClusterMember;
 import io.ssyncd.embed.Lease;
 import io.ssyncd.embed.NotAppliedException;
+import io.ssyncd.embed.TestCluster;
 import io.ssyncd.embed.Transaction;
 import io.ssyncd.testkit.DaemonProcess;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.release.EarlierReleases;
 import io.ssyncd.testkit.release.EmbeddedMapCluster;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -61,6 +64,59 @@ class ReleasedMapsTest {
       expected.get("flags").put("snapshot-n1-absent", "upgraded");
       cluster.awaitAllMembersCaughtUp();
       assertAllMembersHold(cluster, expected);
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource(EarlierReleases.SINCE_1_2_0)
+  void keepsTheIdentityAndLeasesStoredByAnEarlierRelease(String release) throws Exception {
+    ReleasedDataArchive.extract(release, "maps.tgz", dir);
+    JsonNode leases = readLeases(release);
+    try (EmbeddedMapCluster cluster = EmbeddedMapCluster.start(dir)) {
+      for (ClusterMember member : cluster.members()) {
+        assertThat(member.node().clusterIdentity())
+            .contains(leases.required("clusterIdentity").asText());
+        assertThat(leases.required("held"))
+            .isNotEmpty()
+            .allSatisfy(
+                name ->
+                    assertThat(member.tryAcquire(name.asText(), TIME_TO_LIVE).join()).isEmpty());
+      }
+      assertGrantsWithHigherTokens(cluster.members().get(0), leases, "released");
+    }
+  }
+
+  @ParameterizedTest
+  @MethodSource(EarlierReleases.SINCE_1_2_0)
+  void restoresTheBackupOfAnEarlierRelease(String release) throws Exception {
+    Path backup = ReleasedDataArchive.resource(release, "maps.backup");
+    try (TestCluster cluster =
+        TestCluster.start(
+            1, (name, builder) -> builder.restoreFrom(backup).requestTimeout(TIMEOUT))) {
+      ClusterMember member = cluster.awaitLeader();
+      assertThat(readMaps(ReleasedDataArchive.resource(release, "maps.json")))
+          .isNotEmpty()
+          .allSatisfy(
+              (name, entries) ->
+                  assertThat(textMap(member, name))
+                      .containsExactlyInAnyOrderElementsOf(entries.entrySet()));
+      // A restore drops all leases.
+      assertGrantsWithHigherTokens(member, readLeases(release), "held");
+    }
+  }
+
+  private static JsonNode readLeases(String release) throws IOException {
+    return new ObjectMapper()
+        .readTree(ReleasedDataArchive.resource(release, "leases.json").toFile());
+  }
+
+  private static void assertGrantsWithHigherTokens(
+      ClusterMember member, JsonNode leases, String list) {
+    assertThat(leases.required(list)).isNotEmpty();
+    for (JsonNode name : leases.required(list)) {
+      try (Lease lease = member.tryAcquire(name.asText(), TIME_TO_LIVE).join().orElseThrow()) {
+        assertThat(lease.token()).isGreaterThan(leases.required("lastToken").asLong());
+      }
     }
   }
 

@@ -1,0 +1,104 @@
+package io.ssyncd.directories.replica;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.directories.replica.LocalCluster.Member;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.release.EarlierReleases;
+import io.ssyncd.testkit.release.RecordedBytes;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/**
+ * Runs this build on the shared directory that {@link DirectoryRecorder} recorded from an earlier
+ * release.
+ */
+@Tag("compatibility")
+class ReleasedDirectoryTest extends ClusterFixture {
+  private void unpack(String release) {
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "the recorded files belong to root");
+    Path archive = Path.of("src/test/resources/released", release, DirectoryRecorder.ARCHIVE);
+    ExternalCommand.run(List.of("tar", "-xzf", archive.toString(), "-C", base.toString()))
+        .assertSuccess();
+    cluster.trash = Duration.ofDays(50 * 365);
+  }
+
+  @ParameterizedTest
+  @MethodSource(EarlierReleases.SINCE_1_2_0)
+  void continuesFromTheStoredIndexes(String release) throws Exception {
+    unpack(release);
+    // Only its index tells a member that these are new changes.
+    Files.delete(b.root.resolve("renamed"));
+    b.write("conflict", "edited", 2_000_001);
+    cluster.start();
+
+    for (Member member : cluster.members) {
+      assertThat(member.tree())
+          .containsOnlyKeys("conflict", "empty/", "img/", "img/kept", "img/replaced", "link");
+      assertThat(member.read("link")).isEqualTo("first kept");
+      assertThat(member.read("img/replaced")).isEqualTo("second");
+      assertThat(member.read("conflict")).isEqualTo("edited");
+    }
+    assertThat(kept(true)).containsOnly("loser");
+  }
+
+  @ParameterizedTest
+  @MethodSource(EarlierReleases.SINCE_1_2_0)
+  void restoresFromTheStoredTrash(String release) throws Exception {
+    unpack(release);
+    cluster.start();
+    assertRestoresKeptFiles();
+  }
+
+  @ParameterizedTest
+  @MethodSource(EarlierReleases.SINCE_1_2_0)
+  void readsTheCataloguesOfTheTrashIfTheIndexesAreLost(String release) throws Exception {
+    unpack(release);
+    for (Member member : cluster.members) {
+      Files.move(member.data, member.data.resolveSibling("lost"));
+    }
+    cluster.start();
+    assertRestoresKeptFiles();
+  }
+
+  private void assertRestoresKeptFiles() throws IOException {
+    LocalCluster.until(
+        () ->
+            kept(true).contains("loser")
+                && kept(false)
+                    .containsAll(List.of("first deleted", "first replaced", "first missed")));
+    assertThat(c.directory.restore("img/deleted", "", Instant.EPOCH).count()).isEqualTo(1);
+    cluster.awaitEqual();
+    assertThat(a.read("img/deleted")).isEqualTo("first deleted");
+  }
+
+  @ParameterizedTest
+  @MethodSource(EarlierReleases.SINCE_1_2_0)
+  void answersEachRequestAsTheReleaseDid(String release) throws Exception {
+    unpack(release);
+    cluster.start();
+    Map<String, Bytes> recorded = RecordedBytes.read(release, DirectoryRecorder.PROTOCOL);
+    List<String> requests =
+        recorded.keySet().stream()
+            .filter(name -> !name.endsWith(DirectoryRecorder.RESPONSE))
+            .toList();
+    assertThat(requests).isNotEmpty();
+    for (String name : requests) {
+      byte[] response = DirectoryRecorder.respond(a, recorded.get(name));
+      assertThat(DirectoryRecorder.toComparable(name, response).hex())
+          .as(name)
+          .isEqualTo(recorded.get(name + DirectoryRecorder.RESPONSE).hex());
+    }
+  }
+}
