@@ -57,6 +57,7 @@ public final class UpgradeDrill implements AutoCloseable {
   private final CommittedSessionKeyCollector sessions = new CommittedSessionKeyCollector();
   private final List<Workload> workloads = new ArrayList<>();
   private final Optional<FileSetWorkload> fileSet;
+  private final Optional<SharedDirectoryWorkload> sharedDirectory;
   private final Map<TestClusterMember, UnpackedDistribution> installed = new HashMap<>();
   private int round;
 
@@ -70,6 +71,15 @@ public final class UpgradeDrill implements AutoCloseable {
     this.testbed = testbed;
     cluster = testbed.cluster();
     clients = new SteadyClientTraffic(cluster, ReleaseTestbed.FARM, CLIENTS_PER_SECOND);
+    sharedDirectory =
+        features.contains(OptionalReplicationFeature.SHARED_DIRECTORY)
+            ? Optional.of(new SharedDirectoryWorkload(testbed))
+            : Optional.empty();
+    // This workload comes first, so that its files are replicated while the others wait.
+    sharedDirectory.ifPresent(workloads::add);
+    if (features.contains(OptionalReplicationFeature.OVERRIDES)) {
+      workloads.add(new OverrideWorkload(testbed));
+    }
     testbed.recordStores().forEach(store -> workloads.add(new RecordWorkload(cluster, store)));
     if (features.contains(OptionalReplicationFeature.DATASET)) {
       workloads.add(new DatasetWorkload(testbed));
@@ -97,7 +107,7 @@ public final class UpgradeDrill implements AutoCloseable {
       Set<OptionalReplicationFeature> supported = EnumSet.of(OptionalReplicationFeature.RECENT);
       List<String> programs = new ArrayList<>(List.of(ApiCompatibilityCheck.EMBEDDING));
       List<String> unknownSections = findUnknownSections(old, directory);
-      // Release 1.0.0 added the section nft, and release 1.1.0 added the section haproxy.
+      // Release 1.0.0 added the section nft, 1.1.0 added haproxy, and 1.2.0 added directories.
       if (!unknownSections.contains("nft")) {
         supported.add(OptionalReplicationFeature.NFT);
         supported.add(OptionalReplicationFeature.FILE_SET);
@@ -107,6 +117,10 @@ public final class UpgradeDrill implements AutoCloseable {
       if (!unknownSections.contains("haproxy")) {
         supported.add(OptionalReplicationFeature.STICK_TABLES);
         programs.add(ApiCompatibilityCheck.MAPS);
+      }
+      if (!unknownSections.contains("directories")) {
+        supported.add(OptionalReplicationFeature.OVERRIDES);
+        supported.add(OptionalReplicationFeature.SHARED_DIRECTORY);
       }
       ApiCompatibilityCheck.checkSampleProgramsRunOnNewRelease(directory, old, next, programs);
       Set<OptionalReplicationFeature> features = findTestableFeatures(supported);
@@ -123,17 +137,19 @@ public final class UpgradeDrill implements AutoCloseable {
   }
 
   /**
-   * Returns which of the configuration sections {@code nft} and {@code haproxy} a release rejects.
+   * Returns which of the configuration sections {@code nft}, {@code haproxy} and {@code
+   * directories} a release rejects.
    */
   private static List<String> findUnknownSections(UnpackedDistribution release, Path directory)
       throws IOException {
     Path config =
-        Files.writeString(directory.resolve("probe.conf"), "ssyncd { nft {}, haproxy {} }");
+        Files.writeString(
+            directory.resolve("probe.conf"), "ssyncd { nft {}, haproxy {}, directories {} }");
     ExternalCommand.ExitCodeAndOutput check =
         ExternalCommand.run(
             List.of(release.ssyncdPath().toString(), "--check", "--config", config.toString()));
     String output = check.stdout() + check.stderr();
-    return Stream.of("nft", "haproxy")
+    return Stream.of("nft", "haproxy", "directories")
         .filter(section -> output.contains("ssyncd." + section + " is unknown"))
         .toList();
   }
@@ -179,6 +195,7 @@ public final class UpgradeDrill implements AutoCloseable {
     restartWithRelease(followers.get(1), next);
 
     restoreBackupsFromOldRelease(snapshotFile);
+    sharedDirectory.ifPresent(workload -> workload.restoreDeletedFile(first));
     System.out.println("upgrade-drill: all members run the new release, and nothing was lost");
   }
 
