@@ -153,6 +153,8 @@ class DeadPoundTest {
     startWithStrictGate("a", "b");
     // Member b's low priority above comes from its own track file, which holds keepalived in FAULT.
     sendKeepalivedState("b", "BACKUP_PRIORITY", 1);
+    cluster.awaitPublishedReadiness(
+        "b", readiness -> readiness.readinessFor(MemberReadiness.VIP).isProblem());
     sendKeepalivedState("a", "BACKUP", 103);
     cluster.log.elect("a");
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));

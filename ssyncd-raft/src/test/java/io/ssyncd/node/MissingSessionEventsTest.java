@@ -107,8 +107,6 @@ class MissingSessionEventsTest {
     cluster.startAll();
     cluster.endpoint("b", F2).sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
-    // A Pound that the member has never seen running would count as stopped on purpose.
-    await().atMost(AWAIT_TIMEOUT).until(() -> Readiness.READY.equals(secondFarmAsSeenByA("c")));
     cluster.endpoint("c", F2).unreachable = true;
     for (String standby : List.of("b", "c")) {
       await()
@@ -201,8 +199,8 @@ class MissingSessionEventsTest {
   void stoppedPoundDoesNotBlockHandoverIfVipIsUnmanaged() throws Exception {
     cluster = new TestCluster(directory, "a", "b");
     cluster.usesTrackFile = false;
+    cluster.hosts.get("b").prepare(F1).unreachable = true;
     cluster.startAll();
-    cluster.farmEndpoint("b").unreachable = true;
     cluster.electAndAwaitIngest("a");
     awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.AWAY));
     cluster.node("a").transfer(null).get();

@@ -8,8 +8,10 @@ import io.ssyncd.log.LoopbackLog;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.vip.VipWatch;
+import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;
@@ -26,6 +28,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /** A cluster of nodes on a {@link LoopbackCluster}, with fake proxies and fake IP addresses. */
 public final class TestCluster implements AutoCloseable {
@@ -240,16 +243,36 @@ public final class TestCluster implements AutoCloseable {
     return node;
   }
 
+  /**
+   * Starts all members, and waits until each has checked its feeds and published the result. A
+   * Pound that the test stops afterwards therefore counts as failed, not as stopped on purpose.
+   */
   public TestCluster startAll() throws LogRefusedException {
     for (String name : hosts.keySet().stream().sorted().toList()) {
       start(name);
     }
     for (String name : hosts.keySet()) {
-      if (!name.startsWith("w")) {
-        feeds.forEach(feed -> endpoint(name, feed));
-      }
+      List<String> expected =
+          name.startsWith("w")
+              ? List.of()
+              : feeds.stream().map(WarningSubjectNames::subjectForFeed).toList();
+      awaitPublishedReadiness(
+          name, readiness -> readiness.subjects().keySet().containsAll(expected));
     }
     return this;
+  }
+
+  /** Waits for the status message by which the other members judge the named one. */
+  void awaitPublishedReadiness(String name, Predicate<MemberReadiness> condition) {
+    await("the published readiness of " + name)
+        .atMost(AWAIT_TIMEOUT)
+        .pollInterval(Duration.ofMillis(2))
+        .until(
+            () ->
+                logs.get(name).members().stream()
+                    .filter(member -> member.name().equals(name))
+                    .map(member -> MemberStatusCodec.decode(member.notice()))
+                    .anyMatch(message -> message != null && condition.test(message.readiness())));
   }
 
   public SyncNode node(String name) {
