@@ -377,6 +377,10 @@ public abstract class ReplicatedLogContract {
               .filter(node -> !node.equals(first) && !node.equals(second))
               .findFirst()
               .get();
+      // The quorum did not need this member, so it may still take the first one for the leader.
+      await()
+          .atMost(LogCluster.TIMEOUT)
+          .until(() -> second.name().equals(third.log().status().leader()));
       third.log().transfer(first.name()).get(10, TimeUnit.SECONDS);
       assertThat(third.log().status().leader()).isEqualTo(first.name());
       first.propose("two");

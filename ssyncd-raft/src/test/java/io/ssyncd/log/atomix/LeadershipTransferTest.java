@@ -15,6 +15,8 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -47,15 +49,7 @@ class LeadershipTransferTest {
   @Test
   void leaderKeepsLeadershipIfTransferTargetIsUnreachable() throws Exception {
     FaultyNetwork network = new FaultyNetwork();
-    try (LogCluster cluster =
-        new LogCluster(
-                directory,
-                3,
-                config ->
-                    new AtomixLog(
-                        withLongElectionTimeout(config), AtomixLogTest.SMALL, network, null),
-                log -> ((AtomixLog) log).abort())
-            .startAll()) {
+    try (LogCluster cluster = threeMembersOn(network)) {
       Node leader = cluster.leader();
       Node successor = cluster.followers().get(0);
       network.cutOneWay(leader.name(), successor.name());
@@ -70,6 +64,52 @@ class LeadershipTransferTest {
       assertThat(successor.log().status().term()).isBetween(term + 1, term + 2);
       cluster.awaitConvergence();
     }
+  }
+
+  /**
+   * Regression test: the leader committed further entries with the third member while it waited for
+   * the successor, which then lost the election.
+   */
+  @Test
+  void slowSuccessorWinsFirstElectionDuringWrites() throws Exception {
+    FaultyNetwork network = new FaultyNetwork();
+    try (LogCluster cluster = threeMembersOn(network)) {
+      Node leader = cluster.leader();
+      Node successor = cluster.followers().get(0);
+      Node writer = cluster.followers().get(1);
+      network.addRandomDelay(leader.name(), successor.name(), 60);
+      network.addRandomDelay(successor.name(), leader.name(), 60);
+      AtomicBoolean stop = new AtomicBoolean();
+      CompletableFuture<Integer> written = writeUntil(stop, writer, 0);
+      await().atMost(LogCluster.TIMEOUT).until(() -> successor.machine().size() >= 20);
+      long term = leader.log().status().term();
+      successor.log().transfer(successor.name()).get(10, TimeUnit.SECONDS);
+      assertThat(successor.log().status().term()).isEqualTo(term + 1);
+      stop.set(true);
+      List<String> expected =
+          IntStream.range(0, written.get(10, TimeUnit.SECONDS)).mapToObj(String::valueOf).toList();
+      cluster.awaitConvergence();
+      assertThat(successor.machine().entries()).isEqualTo(expected);
+    }
+  }
+
+  /** Proposes consecutive numbers, and completes with the first one that it did not propose. */
+  private static CompletableFuture<Integer> writeUntil(AtomicBoolean stop, Node writer, int next) {
+    return stop.get()
+        ? CompletableFuture.completedFuture(next)
+        : writer
+            .proposeAsync(String.valueOf(next))
+            .thenCompose(committed -> writeUntil(stop, writer, next + 1));
+  }
+
+  private LogCluster threeMembersOn(FaultyNetwork network) throws Exception {
+    return new LogCluster(
+            directory,
+            3,
+            config ->
+                new AtomixLog(withLongElectionTimeout(config), AtomixLogTest.SMALL, network, null),
+            log -> ((AtomixLog) log).abort())
+        .startAll();
   }
 
   /** Lengthens the election timeout so that a busy test machine causes no unplanned elections. */

@@ -12,9 +12,12 @@ import io.atomix.protocols.raft.protocol.ConfigureRequest;
 import io.atomix.protocols.raft.protocol.ConfigureResponse;
 import io.atomix.protocols.raft.protocol.InstallRequest;
 import io.atomix.protocols.raft.protocol.InstallResponse;
+import io.atomix.protocols.raft.protocol.KeepAliveRequest;
 import io.atomix.protocols.raft.protocol.PollRequest;
 import io.atomix.protocols.raft.protocol.PollResponse;
+import io.atomix.protocols.raft.protocol.RaftResponse;
 import io.atomix.protocols.raft.protocol.RaftServerProtocol;
+import io.atomix.protocols.raft.protocol.TransferRequest;
 import io.atomix.protocols.raft.protocol.VoteRequest;
 import io.atomix.protocols.raft.protocol.VoteResponse;
 import io.atomix.protocols.raft.storage.RaftStorage;
@@ -275,6 +278,28 @@ public final class StandaloneRaftServer implements AutoCloseable {
 
   private Object invokeHandler(String handler, Object request) throws Exception {
     return handlers.get(handler).apply(request).get(5, TimeUnit.SECONDS);
+  }
+
+  /** Asks this server to step down for the successor. */
+  public CompletableFuture<RaftResponse> requestTransfer(String successor) {
+    return handlers
+        .get("registerTransferHandler")
+        .apply(TransferRequest.builder().withMember(MemberId.from(successor)).build())
+        .thenApply(RaftResponse.class::cast);
+  }
+
+  /** Sends a client's keep-alive, for which a leader appends a log entry. */
+  public CompletableFuture<RaftResponse> keepAlive() {
+    long[] none = {};
+    return handlers
+        .get("registerKeepAliveHandler")
+        .apply(
+            KeepAliveRequest.builder()
+                .withSessionIds(none)
+                .withCommandSequences(none)
+                .withEventIndexes(none)
+                .build())
+        .thenApply(RaftResponse.class::cast);
   }
 
   public boolean grantsVote(String candidate, long term) throws Exception {

@@ -174,11 +174,11 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     }
   }
 
-  private CompletableFuture<Boolean> awaitSuccessor(MemberId successor) {
+  private CompletableFuture<SuccessorCatchUpWaiter.Result> stepDownFor(MemberId successor) {
     pacer.exempt(successor, System.nanoTime());
     return requireElectionEligibility()
         .successorCatchUpWaiter()
-        .awaitCatchUp(successor, flushes.timers().allowance());
+        .stepDownAfterCatchUp(successor, flushes.timers().allowance());
   }
 
   private CompletableFuture<CommandResponse> expediteFollowerProposal(
@@ -381,15 +381,37 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     super.registerTransferHandler(
         rejectRequestsUntilClusterJoined(
             request ->
-                awaitSuccessor(request.member())
+                stepDownFor(request.member())
                     .thenCompose(
-                        allowed ->
-                            allowed
-                                ? handler.apply(request)
-                                : errorResponse(
-                                    TransferResponse.builder(),
-                                    "the member chosen as the next leader has not caught up with"
-                                        + " the leader's log"))));
+                        result ->
+                            switch (result) {
+                              case STEPPED_DOWN ->
+                                  CompletableFuture.completedFuture(
+                                      TransferResponse.builder()
+                                          .withStatus(RaftResponse.Status.OK)
+                                          .build());
+                              case TIMED_OUT ->
+                                  errorResponse(
+                                      TransferResponse.builder(),
+                                      "the member chosen as the next leader has not caught up with"
+                                          + " the leader's log");
+                              case NOT_APPLICABLE -> handler.apply(request);
+                            })));
+  }
+
+  /**
+   * Keeps the log from growing at the end of a leadership transfer. Atomix uses the same error type
+   * for a request that it has not appended, so the clients of all releases retry.
+   */
+  private <Q, A extends RaftResponse> Function<Q, CompletableFuture<A>> rejectDuringTransfer(
+      Function<Q, CompletableFuture<A>> handler, Supplier<RaftResponse.Builder<?, A>> response) {
+    return request -> {
+      ElectionEligibility currentEligibility = eligibility;
+      return currentEligibility != null
+              && currentEligibility.successorCatchUpWaiter().rejectsClientRequests()
+          ? errorResponse(response.get(), "a leadership transfer is in progress")
+          : handler.apply(request);
+    };
   }
 
   private CompletableFuture<AppendResponse> processAppendResponse(
@@ -471,11 +493,11 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
   @Override
   public void registerOpenSessionHandler(
       Function<OpenSessionRequest, CompletableFuture<OpenSessionResponse>> handler) {
-    local.open = handler;
+    local.open = rejectDuringTransfer(handler, OpenSessionResponse::builder);
     super.registerOpenSessionHandler(
         request ->
             StateMachineServiceType.isValidAtomixOpenSessionRequest(request)
-                ? handler.apply(request)
+                ? local.open.apply(request)
                 : errorResponse(
                     OpenSessionResponse.builder(), "the requested Raft service does not exist"));
   }
@@ -483,22 +505,24 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
   @Override
   public void registerCloseSessionHandler(
       Function<CloseSessionRequest, CompletableFuture<CloseSessionResponse>> handler) {
-    local.close = handler;
-    super.registerCloseSessionHandler(handler);
+    local.close = rejectDuringTransfer(handler, CloseSessionResponse::builder);
+    super.registerCloseSessionHandler(local.close);
   }
 
   @Override
   public void registerKeepAliveHandler(
       Function<KeepAliveRequest, CompletableFuture<KeepAliveResponse>> handler) {
-    local.keepAlive = handler;
-    super.registerKeepAliveHandler(handler);
+    local.keepAlive = rejectDuringTransfer(handler, KeepAliveResponse::builder);
+    super.registerKeepAliveHandler(local.keepAlive);
   }
 
   @Override
   public void registerCommandHandler(
       Function<CommandRequest, CompletableFuture<CommandResponse>> handler) {
     Function<CommandRequest, CompletableFuture<CommandResponse>> guarded =
-        request -> handler.apply(request).thenCompose(this::awaitLogSyncIfSoleVoter);
+        rejectDuringTransfer(
+            request -> handler.apply(request).thenCompose(this::awaitLogSyncIfSoleVoter),
+            CommandResponse::builder);
     local.command = guarded;
     super.registerCommandHandler(
         rejectRequestsUntilClusterJoined(

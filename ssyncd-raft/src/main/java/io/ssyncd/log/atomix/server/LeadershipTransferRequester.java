@@ -20,9 +20,9 @@ import org.jspecify.annotations.Nullable;
  * This member waits until a leader is known, asks that leader to step down, and then immediately
  * stands for election. The outgoing leader is never mistaken for the election's winner.
  *
- * <p>An attempt can fail because of a late log entry, a lost connection or a competing election.
- * Attempts are retried until the timeout, or until a third member is elected after the leader
- * stepped down.
+ * <p>An attempt can fail because of a replication backlog, a lost connection or a competing
+ * election. Attempts are retried until the timeout, or until a third member is elected after the
+ * leader stepped down.
  *
  * <p>Atomix's own takeover method, {@code anoint}, is not used, because it can cause endless
  * elections. If no leader is known, {@code anoint} starts an election at once. The candidate can

@@ -1,9 +1,14 @@
 package io.ssyncd.log.atomix.guard;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.atomix.cluster.MemberId;
+import io.atomix.protocols.raft.RaftError;
 import io.atomix.protocols.raft.RaftServer;
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.protocol.RaftResponse;
+import io.atomix.protocols.raft.protocol.RaftResponse.Status;
 import io.ssyncd.log.atomix.StandaloneRaftServer;
 import io.ssyncd.log.atomix.base.RaftRequestTimeout;
 import io.ssyncd.log.atomix.base.RaftThreadExecutor;
@@ -11,6 +16,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -19,22 +26,62 @@ class SuccessorCatchUpWaiterTest {
 
   @TempDir Path directory;
 
-  private static void runOnRaftThread(StandaloneRaftServer server, Runnable task) throws Exception {
-    new RaftThreadExecutor(server.context).runAndWait(task, Duration.ofSeconds(10));
-  }
+  private StandaloneRaftServer server;
 
-  /** Makes the server the leader. The followers never respond and never start an election. */
-  private static void forceLeaderRole(StandaloneRaftServer server) throws Exception {
+  /** Starts a leader whose only entry is committed. The followers never respond. */
+  @BeforeEach
+  void startLeader() throws Exception {
+    server = StandaloneRaftServer.openGuarded(directory, Duration.ofMinutes(10));
     runOnRaftThread(
-        server,
         () -> {
           server.context.setTerm(1);
           server.context.transition(RaftServer.Role.LEADER);
+          server.context.setCommitIndex(1);
+          server.context.getServiceManager().applyAll(1);
         });
+    await().until(() -> server.context.getState() == RaftContext.State.READY);
   }
 
-  private static boolean awaitResult(CompletableFuture<Boolean> transferAllowed) throws Exception {
-    return transferAllowed.get(10, TimeUnit.SECONDS);
+  @AfterEach
+  void closeServer() {
+    server.close();
+  }
+
+  private void runOnRaftThread(Runnable task) throws Exception {
+    new RaftThreadExecutor(server.context).runAndWait(task, Duration.ofSeconds(10));
+  }
+
+  /** Sets the progress of replication, and returns when a waiting transfer has polled it. */
+  private void replicate(long successorIndex, long commitIndex) throws Exception {
+    CompletableFuture<Void> polled = new CompletableFuture<>();
+    runOnRaftThread(
+        () -> {
+          server.context.getCluster().getMemberState(A).setMatchIndex(successorIndex);
+          server.context.setCommitIndex(commitIndex);
+          // The Raft thread runs timers in the order in which they are due.
+          var unused =
+              server
+                  .context
+                  .getThreadContext()
+                  .schedule(Duration.ofMillis(20), () -> polled.complete(null));
+        });
+    polled.get(10, TimeUnit.SECONDS);
+  }
+
+  private void appendKeepAliveAt(long index) throws Exception {
+    var unused = server.keepAlive();
+    runOnRaftThread(
+        () -> assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(index));
+  }
+
+  private void assertSteppedDown(CompletableFuture<RaftResponse> transfer) throws Exception {
+    assertThat(transfer.get(10, TimeUnit.SECONDS).status()).isEqualTo(Status.OK);
+    assertThat(server.context.getRole()).isEqualTo(RaftServer.Role.FOLLOWER);
+  }
+
+  private void assertRefused(CompletableFuture<RaftResponse> transfer) throws Exception {
+    assertThat(transfer.get(10, TimeUnit.SECONDS).status()).isEqualTo(Status.ERROR);
+    assertThat(server.context.getRole()).isEqualTo(RaftServer.Role.LEADER);
   }
 
   /**
@@ -52,45 +99,61 @@ class SuccessorCatchUpWaiterTest {
 
   @Test
   void nonLeaderDoesNotWaitForSuccessorToCatchUp() throws Exception {
-    try (StandaloneRaftServer server =
-        new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
-      assertThat(
-              awaitResult(
-                  new SuccessorCatchUpWaiter(server.context).awaitCatchUp(A, Duration.ZERO)))
-          .isTrue();
-    }
+    runOnRaftThread(() -> server.context.transition(RaftServer.Role.FOLLOWER));
+    assertThat(server.requestTransfer("A").get(10, TimeUnit.SECONDS).status())
+        .isEqualTo(Status.ERROR);
+  }
+
+  @Test
+  void rejectsHandoverToUnknownMember() throws Exception {
+    assertRefused(server.requestTransfer("D"));
   }
 
   @Test
   void allowsHandoverOnceSuccessorHasCaughtUp() throws Exception {
-    try (StandaloneRaftServer server =
-        new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
-      SuccessorCatchUpWaiter handover = new SuccessorCatchUpWaiter(server.context);
-      forceLeaderRole(server);
-      CompletableFuture<Boolean> transferAllowed = handover.awaitCatchUp(A, Duration.ZERO);
-      runOnRaftThread(server, () -> assertThat(transferAllowed).as("A holds nothing").isNotDone());
-      runOnRaftThread(
-          server,
-          () ->
-              server
-                  .context
-                  .getCluster()
-                  .getMemberState(A)
-                  .setMatchIndex(server.context.getLogWriter().getLastIndex()));
-      assertThat(awaitResult(transferAllowed)).isTrue();
-    }
+    CompletableFuture<RaftResponse> transfer = server.requestTransfer("A");
+    replicate(0, 1);
+    assertThat(transfer).isNotDone();
+    replicate(1, 1);
+    assertSteppedDown(transfer);
+  }
+
+  /** Regression test: the successor lacked the late entry, so a third member won the election. */
+  @Test
+  void waitsForEntryAppendedAfterTransferRequest() throws Exception {
+    CompletableFuture<RaftResponse> transfer = server.requestTransfer("A");
+    appendKeepAliveAt(2);
+    replicate(1, 2);
+    assertThat(transfer).isNotDone();
+    replicate(2, 2);
+    assertSteppedDown(transfer);
+  }
+
+  @Test
+  void rejectsClientRequestsWhileLastEntriesAreCommitted() throws Exception {
+    appendKeepAliveAt(2);
+    CompletableFuture<RaftResponse> transfer = server.requestTransfer("A");
+    replicate(2, 1);
+    assertThat(transfer).isNotDone();
+    assertThat(server.keepAlive())
+        .isCompletedWithValueMatching(
+            response -> response.error().type() == RaftError.Type.ILLEGAL_MEMBER_STATE);
+    replicate(2, 2);
+    assertSteppedDown(transfer);
   }
 
   @Test
   void rejectsHandoverIfSuccessorDoesNotCatchUpInTime() throws Exception {
-    try (StandaloneRaftServer server =
-        new StandaloneRaftServer(directory, Duration.ofMinutes(10))) {
-      forceLeaderRole(server);
-      server.context.setElectionTimeout(Duration.ofMillis(20));
-      assertThat(
-              awaitResult(
-                  new SuccessorCatchUpWaiter(server.context).awaitCatchUp(A, Duration.ZERO)))
-          .isFalse();
-    }
+    server.context.setElectionTimeout(Duration.ofMillis(20));
+    assertRefused(server.requestTransfer("A"));
+  }
+
+  @Test
+  void acceptsClientRequestsAgainAfterTimeout() throws Exception {
+    appendKeepAliveAt(2);
+    replicate(2, 1);
+    server.context.setElectionTimeout(Duration.ofMillis(20));
+    assertRefused(server.requestTransfer("A"));
+    appendKeepAliveAt(3);
   }
 }
