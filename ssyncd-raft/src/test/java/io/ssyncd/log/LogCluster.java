@@ -32,6 +32,7 @@ public final class LogCluster implements AutoCloseable {
   private final SortedMap<String, LogConfig.MemberAddress> addresses = new TreeMap<>();
   private final Map<String, LogConfig.MemberAddress> newcomers = new HashMap<>();
   private final Map<String, Node> nodes = new LinkedHashMap<>();
+  private Duration electionTimeout = Duration.ofMillis(500);
 
   /** A running cluster member, with its log, state machine and listener. */
   public record Node(
@@ -83,6 +84,16 @@ public final class LogCluster implements AutoCloseable {
     }
   }
 
+  /**
+   * Lengthens the election timeout, for tests that assert who wins a leadership transfer. Any
+   * member may win if a busy host stalls the successor for that long. Call before the members
+   * start.
+   */
+  public LogCluster withLongElectionTimeout() {
+    electionTimeout = Duration.ofMillis(1500);
+    return this;
+  }
+
   public LogConfig config(String name) {
     return config(name, "contract");
   }
@@ -93,7 +104,7 @@ public final class LogCluster implements AutoCloseable {
         directory.resolve(name),
         cluster,
         addresses,
-        Duration.ofMillis(500),
+        electionTimeout,
         Duration.ofMillis(100),
         Durability.OS);
   }

@@ -61,7 +61,7 @@ public abstract class MembersContract {
 
   @Test
   void newMemberThatKnowsOnlyOnePeerCatchesUpAndBecomesVoter() throws Exception {
-    try (LogCluster cluster = cluster(3).startAll()) {
+    try (LogCluster cluster = cluster(3).withLongElectionTimeout().startAll()) {
       proposeMany(cluster, "before ", 50);
       LogConfig newcomer = cluster.newMemberConfig("m4", "m2");
       add(cluster.followers().get(0), newcomer);

@@ -365,7 +365,7 @@ public abstract class ReplicatedLogContract {
 
   @Test
   void leaderAndFollowerCanBothRequestLeadershipTransfer() throws Exception {
-    try (LogCluster cluster = cluster(3).startAll()) {
+    try (LogCluster cluster = cluster(3).withLongElectionTimeout().startAll()) {
       Node first = cluster.leader();
       Node second = cluster.followers().get(0);
       first.log().transfer(second.name()).get(10, TimeUnit.SECONDS);

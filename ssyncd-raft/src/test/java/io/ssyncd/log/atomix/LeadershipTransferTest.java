@@ -5,12 +5,10 @@ import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
-import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.RecordingListener;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -38,6 +36,7 @@ class LeadershipTransferTest {
             4,
             config -> new AtomixLog(config, AtomixLogTest.SMALL),
             log -> ((AtomixLog) log).abort())
+        .withLongElectionTimeout()
         .startAll();
   }
 
@@ -106,22 +105,10 @@ class LeadershipTransferTest {
     return new LogCluster(
             directory,
             3,
-            config ->
-                new AtomixLog(withLongElectionTimeout(config), AtomixLogTest.SMALL, network, null),
+            config -> new AtomixLog(config, AtomixLogTest.SMALL, network, null),
             log -> ((AtomixLog) log).abort())
+        .withLongElectionTimeout()
         .startAll();
-  }
-
-  /** Lengthens the election timeout so that a busy test machine causes no unplanned elections. */
-  private static LogConfig withLongElectionTimeout(LogConfig config) {
-    return new LogConfig(
-        config.member(),
-        config.directory(),
-        config.cluster(),
-        config.members(),
-        Duration.ofMillis(1500),
-        config.heartbeat(),
-        config.durability());
   }
 
   /**
