@@ -12,6 +12,7 @@ import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -206,19 +207,32 @@ final class DatasetTestbed {
 
   /**
    * Returns the blocked member, or empty if the operation finishes without running that command.
+   * The result is also empty if the daemon kills the command before it blocks, because a leader
+   * change cancels the transfers in progress.
    */
   Optional<TestClusterMember> awaitBlockedCommand(BooleanSupplier finished) throws IOException {
     cluster()
         .awaitThat(
             "a command is blocked",
             () -> findMemberWithBlockedCommand().isPresent() || finished.getAsBoolean());
-    return Files.deleteIfExists(dir.resolve("trap"))
-        ? Optional.empty()
-        : Optional.of(
-            cluster()
-                .await(
-                    "the command that took the trap is blocked",
-                    this::findMemberWithBlockedCommand));
+    if (Files.deleteIfExists(dir.resolve("trap"))) {
+      return Optional.empty();
+    }
+    long pid = removeTakenTrap();
+    cluster()
+        .awaitThat(
+            "the command that took the trap is blocked or has ended",
+            () -> findMemberWithBlockedCommand().isPresent() || ProcessHandle.of(pid).isEmpty());
+    return findMemberWithBlockedCommand();
+  }
+
+  /** Deletes the file {@code trap.PID}, and returns the pid of the command that took the trap. */
+  private long removeTakenTrap() throws IOException {
+    try (DirectoryStream<Path> traps = Files.newDirectoryStream(dir, "trap.*")) {
+      Path taken = traps.iterator().next();
+      Files.delete(taken);
+      return Long.parseLong(taken.getFileName().toString().substring("trap.".length()));
+    }
   }
 
   private Optional<TestClusterMember> findMemberWithBlockedCommand() {

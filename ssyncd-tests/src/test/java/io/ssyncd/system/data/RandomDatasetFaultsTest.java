@@ -59,6 +59,7 @@ class RandomDatasetFaultsTest {
   private static final long SEED = Long.getLong("ssyncd.seed", System.nanoTime());
   private static final int ROUNDS = Integer.getInteger("ssyncd.rounds", 6);
   private static final String GENERATION_PREFIX = DatasetTestDisk.SET + "@ssyncd-";
+  private static final String PRESERVED_PREFIX = DatasetTestDisk.SET + ".lost-";
 
   private final WriteLedger ledger = new WriteLedger();
   private final List<String> history = new ArrayList<>();
@@ -226,6 +227,12 @@ class RandomDatasetFaultsTest {
             .await(
                 "only retained generations remain",
                 () -> findLeaderIfConverged().filter(this::allPruned));
+    // A standby updates this list at the end of a cycle, after it has reported its new generation.
+    testbed
+        .cluster()
+        .awaitThat(
+            "all members report their preserved copies",
+            () -> testbed.cluster().members().stream().allMatch(this::reportsAllPreservedCopies));
     JsonNode origin = DatasetTestCluster.status(leader).path("origin");
     try {
       Contents contents = read(leader, generation);
@@ -250,6 +257,13 @@ class RandomDatasetFaultsTest {
         DatasetTestCluster.status(leader).path("generations").findValuesAsText("name");
     return testbed.cluster().members().stream()
         .allMatch(member -> retained.containsAll(generationsOn(member)));
+  }
+
+  private boolean reportsAllPreservedCopies(TestClusterMember member) {
+    return testbed.copyNames(member).stream()
+        .filter(name -> name.startsWith(PRESERVED_PREFIX))
+        .map(name -> name.split("@", -1)[0])
+        .allMatch(DatasetTestCluster.preservedCopyNames(member)::contains);
   }
 
   private Contents read(TestClusterMember leader, String generation) throws IOException {
