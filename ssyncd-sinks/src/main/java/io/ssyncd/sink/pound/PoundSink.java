@@ -270,6 +270,12 @@ public final class PoundSink implements SessionSink {
         }
         if (afterClockStep) {
           link.timestampConverter().resetClockStepDetection(clockErrorMs);
+          if (order.allowsConcurrentClientTraffic()) {
+            // The rewrite skipped the local sessions that are not committed yet. Pound expires them
+            // early, and sends no event for that during a write. Without a dump, they would count
+            // as up to date when they are committed.
+            var unused = pound.request();
+          }
         }
       } finally {
         if (!done) {

@@ -3,11 +3,16 @@ package io.ssyncd.sink.pound;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.HostClock;
+import io.ssyncd.node.StandbyIntake;
+import io.ssyncd.node.WriteOrder;
 import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.pound.PoundSource;
+import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -221,6 +226,63 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
+  void leaderReplicatesTrueAgeOfSessionThatItReadsAfterForwardClockStep() throws Exception {
+    ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
+    PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
+    HttpSession createdBeforeStep = session(0, 0, 0, "a", 2);
+
+    stepClock(endpoint, HOUR_S);
+    awaitWithTimeout().until(() -> intake.replacements.get() == 1);
+    pound.add(createdBeforeStep);
+    write(endpoint);
+    startIngest(endpoint);
+
+    awaitWithTimeout().until(() -> table.size() == 1);
+    assertThat(lastAccessMs("a")).isEqualTo(createdBeforeStep.lastAccessMs());
+  }
+
+  @Test
+  void standbyForwardsTrueAgeOfSessionsThatItReadsAfterForwardClockStep() throws Exception {
+    ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
+    PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
+    forwardSessionsToTable(endpoint);
+    advanceTime(10);
+    HttpSession fromEvent = session(0, 0, 0, "event", 2);
+    HttpSession fromDump = session(0, 0, 0, "dump", 3);
+    pound.put(fromDump);
+    pound.put(session(0, 0, 0, "expired", 400));
+
+    stepClock(endpoint, HOUR_S);
+    pound.add(fromEvent);
+    awaitWithTimeout().until(() -> table.size() == 1);
+    endpoint.link().connection().dump(/* prove= */ true);
+
+    assertThat(table.asMap().values()).containsExactlyInAnyOrder(fromEvent, fromDump);
+  }
+
+  @Test
+  void standbyRewritesItsOwnSessionThatIsCommittedAfterForwardClockStep() throws Exception {
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
+    endpoint.source().stop();
+    write(endpoint);
+    HttpSession uncommitted = session(0, 0, 1, "a", 0);
+    pound.addSession(0, 0, key("a"), 1);
+    awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 1);
+    WriteOrder sync = WriteOrder.ofStandbySyncToLiveProxy(table, Set.of(), WriteOrder.Fence.NONE);
+
+    stepClock(endpoint, HOUR_S);
+    endpoint.sink().write(sync);
+    commit(endpoint, uncommitted);
+    endpoint.sink().write(sync);
+
+    // Pound completes a dump only after it has stored the written sessions.
+    endpoint.link().connection().dump(/* prove= */ true);
+    pound.expireSessions();
+    assertThat(sessionsIn(pound).values()).containsExactly(session(0, 0, 1, "a", 0));
+  }
+
+  @Test
   void onlyLargeClockJumpCausesSessionsToBeRewritten() throws Exception {
     startPound();
     PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
@@ -260,6 +322,28 @@ class PoundClockTest extends PoundFixture {
 
     awaitWithTimeout().until(() -> table.size() == 1);
     assertThat(lastAccessMs("a")).isEqualTo(nowS.get() * 1000);
+  }
+
+  /** Makes the endpoint a standby whose forwarded sessions are committed at once. */
+  private void forwardSessionsToTable(PoundEndpoint endpoint) {
+    StandbyIntake leader =
+        new StandbyIntake() {
+          @Override
+          public void offer(SessionRecord record) {
+            commit(endpoint, (HttpSession) record);
+          }
+
+          @Override
+          public TableView replicatedState() {
+            return table;
+          }
+
+          @Override
+          public boolean allMembersSupportPoundServiceLabels() {
+            return false;
+          }
+        };
+    source(endpoint).startReportingLocalChangesAsFollower(leader, nowS.get() * 1000);
   }
 
   private long lastAccessMs(String text) {

@@ -867,9 +867,10 @@ public final class PoundSource implements SessionSource {
 
   private void publishSession(Mirrored session) {
     HttpSession now = session.session();
+    PoundTimestampConverter time = link.timestampConverter();
     HttpSession replicatedForm =
         publishedKeyScheme
-            .toReplicatedSession(link.timestampConverter().capLastAccessAtCurrentTime(now))
+            .toReplicatedSession(time.capLastAccessAtCurrentTime(time.undoExpiryByClockStep(now)))
             .orElse(null);
     if (replicatedForm == null) {
       // Skip and count the session, because its service or backend is not in pound.cfg.

@@ -98,6 +98,24 @@ public final class PoundTimestampConverter {
     return aheadMs > TOLERANCE_MS ? shiftLastAccess(session, -aheadMs) : session;
   }
 
+  /**
+   * Corrects a session that Pound timestamped before a forward step of the wall clock, but that
+   * ssyncd read after the step. {@link #toClusterTime} makes such a session older by the size of
+   * the step. If it were replicated as expired, no member would write it to its Pound.
+   *
+   * <p>Call this only for a session that is about to be replicated. The {@link Mirror} must keep
+   * the older time, because that time shows that Pound's own copy needs a rewrite.
+   */
+  HttpSession undoExpiryByClockStep(HttpSession session) {
+    long ttlMs = farm.ttlMs(session.key());
+    long ageMs = clock.clusterTimeMillis() / 1000 * 1000 - session.lastAccessMs();
+    if (ttlMs == 0 || ageMs < ttlMs) {
+      return session;
+    }
+    long stepMs = Math.round(clock.sumRecentForwardClockStepsMs(ttlMs) / 1000.0) * 1000;
+    return shiftLastAccess(session, Math.min(stepMs, ageMs));
+  }
+
   /** Converts a session's timestamp from cluster time to Pound's clock. */
   public HttpSession toPoundTime(HttpSession session) {
     return shiftLastAccess(session, clockOffsetMs());

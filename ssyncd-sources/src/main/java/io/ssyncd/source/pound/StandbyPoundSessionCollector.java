@@ -51,23 +51,25 @@ final class StandbyPoundSessionCollector {
 
   void onSessionReportedByPound(Mirrored mirrored, boolean duringSessionDump) {
     HttpSession session = mirrored.session();
-    if (duringSessionDump
-        && (isRedundantSessionUpdate(session, mirrored.previousSessionVersion())
-            || !wasUsedSinceBecomingStandby(session))) {
+    if (duringSessionDump && isRedundantSessionUpdate(session, mirrored.previousSessionVersion())) {
+      return;
+    }
+    HttpSession corrected = link.timestampConverter().undoExpiryByClockStep(session);
+    if (duringSessionDump && !wasUsedSinceBecomingStandby(corrected)) {
       return;
     }
     HttpSession sent = link.sessionsSentSinceLastDump().get(session.key());
-    HttpSession replicatedForm = keyScheme.toReplicatedSession(session).orElse(null);
+    HttpSession replicatedForm = keyScheme.toReplicatedSession(corrected).orElse(null);
     if (replicatedForm == null || (duringSessionDump && isRedundantSessionUpdate(session, sent))) {
       return;
     }
     if (mirrored.previousSessionVersion() == null && sent == null) {
-      created.onRecordCreatedLocally(replicatedForm.key(), session.lastAccessMs());
+      created.onRecordCreatedLocally(replicatedForm.key(), corrected.lastAccessMs());
     }
     // Submit every update of a session that a client recently created on this standby. Throttling
     // those updates could leave the replicated last-access time behind the time in this standby's
     // Pound.
-    if (created.wasRecordNewAt(replicatedForm.key(), session.lastAccessMs())
+    if (created.wasRecordNewAt(replicatedForm.key(), corrected.lastAccessMs())
         || hasChangedEnoughToPublish(mirrored)) {
       intake.offer(replicatedForm);
       mirrored.setLastSubmittedVersion(session);

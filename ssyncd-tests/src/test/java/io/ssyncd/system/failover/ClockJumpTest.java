@@ -11,11 +11,14 @@ import io.ssyncd.testkit.CommittedSessionKeyCollector;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.SteadyClientTraffic;
 import io.ssyncd.testkit.TestClusterMember;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -146,13 +149,16 @@ class ClockJumpTest {
   }
 
   @Test
-  void memberWithClockOneHourAheadKeepsItsPoundSessions() {
+  void memberWithClockOneHourAheadKeepsItsPoundSessions() throws IOException {
     setClockOffset(leader, HOUR);
     awaitMoreAcknowledgedSessions();
     for (TestClusterMember member : List.of(leader, follower)) {
-      // Reset the other member's clock, so that only one clock is wrong at a time.
+      // Only one clock may be wrong at a time. A member that has not yet seen the reset of the
+      // other clock would take the two wrong clocks for the majority.
       setClockOffset(member == leader ? follower : leader, Duration.ZERO);
-      awaitOffset(leader, follower, member == leader ? HOUR.negated() : Duration.ZERO);
+      Duration leaderOffset = member == leader ? HOUR : Duration.ZERO;
+      awaitOffset(leader, follower, leaderOffset.negated());
+      cluster.followers().forEach(each -> awaitOffset(each, leader, leaderOffset));
       setClockOffset(member, HOUR);
       // Trigger session expiry explicitly. A real Pound expires sessions within its Alive interval.
       cluster.awaitThat(
@@ -167,10 +173,11 @@ class ClockJumpTest {
     assertThat(RecoveryAssertions.assertRecovered(cluster, acknowledged, clients)).isSameAs(leader);
     // A standby may forward its last sessions after the failover. They reach the new leader's Pound
     // later, so only the sessions acknowledged until now must be there.
-    int acknowledgedBeforeFailover = acknowledged.sessionKeyCount();
+    Set<String> missing = new TreeSet<>(acknowledged.sessionKeys());
     leader.simulatePowerLoss();
     TestClusterMember successor = cluster.awaitLeader();
-    assertThat(successor.pound("f1").sessionCount())
-        .isGreaterThanOrEqualTo(acknowledgedBeforeFailover);
+    // Compare keys, because canaries and unreplicated sessions would hide a loss in a count.
+    successor.pound("f1").process().sessions().forEach(each -> missing.remove(each.keyText()));
+    assertThat(missing).as("sessions missing from the Pound of %s", successor.name()).isEmpty();
   }
 }
