@@ -1,17 +1,19 @@
 package io.ssyncd.testkit.release;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.UUID;
 import org.awaitility.Awaitility;
 
 /**
@@ -70,8 +72,8 @@ public final class OverrideWorkload implements Workload {
 
   private static void createIfAbsent(Path file, String text) throws IOException {
     if (Files.notExists(file)) {
-      Path temporary = Files.createTempFile(Files.createDirectories(DIRECTORY), "new", null);
-      Files.move(Files.writeString(temporary, text), file, StandardCopyOption.ATOMIC_MOVE);
+      Path temporary = Files.createDirectories(DIRECTORY).resolve(UUID.randomUUID() + ".tmp");
+      AtomicFile.replace(file, temporary, text.getBytes(UTF_8), AtomicFile.FsyncMode.NONE);
     }
   }
 
