@@ -166,6 +166,7 @@ final class HaproxySink implements SessionSink, HaproxyLink.Listener {
         Set<Scope> scopes = new HashSet<>();
         if (keys == null || full) {
           haproxy.awaitEndOfRead();
+          tables.onFullWriteStarted();
           monitor.forgetEntriesWithoutId();
         } else if (!order.scopes().isEmpty()) {
           // The keys may be newer than the order. The node keeps the other tables' last reports.

@@ -62,10 +62,14 @@ abstract class HaproxyFixture {
     final Endpoint endpoint;
 
     Balancer(HaproxyProcess haproxy) {
+      this(haproxy, haproxy.peerSocket());
+    }
+
+    Balancer(HaproxyProcess haproxy, Path peerSocket) {
       this.haproxy = haproxy;
       this.endpoint =
           factory(
-                  UnixDomainSocketAddress.of(haproxy.peerSocket()),
+                  UnixDomainSocketAddress.of(peerSocket),
                   "haproxy",
                   useAdminSocket ? UnixDomainSocketAddress.of(haproxy.adminSocket()) : null)
               .open(HaproxyLink.FEED);

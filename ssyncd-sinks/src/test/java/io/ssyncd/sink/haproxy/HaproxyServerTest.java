@@ -7,6 +7,8 @@ import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.Host;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
@@ -169,9 +171,57 @@ class HaproxyServerTest extends HaproxyFixture {
       awaitEndOfInitialResync(leader.haproxy);
     }
     leader.reloadAndAwaitTransfer();
-    leader.sync();
+    // If the transfer was late, these reads find its end and its entries.
+    leader.readAll();
+    leader.readAll();
 
+    assertThat(leader.sync().reasons()).isEmpty();
     assertThat(leader.haproxy.visit(cookies)).isEqualTo(servers);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void repairsATransferThatArrivesAfterTheFirstWrite(boolean admin) throws Exception {
+    useAdminSocket = admin;
+    String table = "type string len 254 size 10k expire 30m";
+    List<String> names = new ArrayList<>(names("web", 200));
+    List<String> cookies = IntStream.range(0, 2500).mapToObj("%0250d"::formatted).toList();
+    HaproxyProcess haproxy = configure(shop(table, names).replace("roundrobin", "random")).start();
+    try (DelayedTransfer transfer = new DelayedTransfer(haproxy)) {
+      Balancer leader = new Balancer(haproxy, transfer.directSocket).lead();
+      List<String> servers = haproxy.visit(cookies);
+      awaitRecords(cookies.size());
+      leader.sync();
+      if (!admin) {
+        awaitEndOfInitialResync(haproxy);
+      }
+      List<String> replicated = cookies.stream().map(this::replicatedData).toList();
+      Collections.reverse(names);
+      haproxy.configure(shop(table, names));
+      leader.reload();
+      assertThat(haproxy.entryCount("shop")).isZero();
+      assertThat(leader.sync().reasons()).isEmpty();
+      assertThat(haproxy.entryCount("shop")).isEqualTo(cookies.size());
+
+      transfer.deliver();
+      // One read shows that the transfer has ended, and the next one shows all its entries.
+      leader.readAll();
+      leader.readAll();
+      assertThat(cookies.stream().map(this::replicatedData)).isEqualTo(replicated);
+      assertThat(leader.link().tables().needsFullWrite()).isTrue();
+      assertThat(leader.sync().reasons()).isEmpty();
+
+      if (admin) {
+        assertThat(haproxy.command("show table shop").lines().filter(line -> line.contains("key=")))
+            .hasSameSizeAs(cookies)
+            .allSatisfy(
+                line -> {
+                  int id = names.indexOf(line.substring(line.lastIndexOf('=') + 1)) + 1;
+                  assertThat(line).contains(" server_id=" + id + " ");
+                });
+      }
+      assertThat(haproxy.visit(cookies)).isEqualTo(servers);
+    }
   }
 
   @Test

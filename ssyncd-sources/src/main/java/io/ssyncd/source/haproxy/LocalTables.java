@@ -1,7 +1,6 @@
 package io.ssyncd.source.haproxy;
 
 import io.ssyncd.node.NodeStatus;
-import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
@@ -42,6 +41,20 @@ public final class LocalTables {
 
   private static final long BUSY_TABLE_MS = 1000;
 
+  /** The steps, in order, that follow if writes begin before a reload's transfer has ended. */
+  private enum LateTransfer {
+    NONE,
+    /** The old process may still overwrite any entry. */
+    PENDING,
+    /** The first full read that began after the transfer's end is running. */
+    READING,
+    /** The mirrors show all damage. A write that is already running has not seen it. */
+    REPAIR_DUE,
+    REPAIRING
+  }
+
+  private volatile LateTransfer lateTransfer = LateTransfer.NONE;
+
   /** Null unless all balancers serve at once. They then take the publisher's place. */
   final @Nullable ChangeProposer proposer;
 
@@ -66,6 +79,7 @@ public final class LocalTables {
   private volatile boolean diverged;
   private final Set<Scope> tablesWithLostEntries = ConcurrentHashMap.newKeySet();
   private final long connectedNanos = System.nanoTime();
+  private boolean fullWriteStarted;
   private boolean withheldChanges;
   private boolean releasingChanges;
   private boolean deletionsRefused;
@@ -76,7 +90,7 @@ public final class LocalTables {
   private volatile Map<Scope, Integer> sizeLimits = Map.of();
   private volatile Set<Scope> smallerThanElsewhere = Set.of();
 
-  /** The tables of the previous connection, until the first write. */
+  /** The tables of the previous connection, until a full write has repaired their transfer. */
   private @Nullable LocalTables predecessor;
 
   /** When the connection ended, or null unless its mirrors were a leader's verified ones. */
@@ -147,7 +161,7 @@ public final class LocalTables {
     if (conflicts != null) {
       conflicts.onTick();
     }
-    if (!isAwaitingFirstWrite()) {
+    if (nanosSinceConnected() >= MAX_WITHHOLDING_NANOS) {
       predecessor = null;
     }
   }
@@ -295,7 +309,42 @@ public final class LocalTables {
   }
 
   public boolean needsFullWrite() {
-    return !written || diverged;
+    return !written
+        || diverged
+        || lateTransfer == LateTransfer.REPAIR_DUE
+        || lateTransfer == LateTransfer.REPAIRING;
+  }
+
+  void onTransferStalled() {
+    if (!sameProcess) {
+      lateTransfer = LateTransfer.PENDING;
+    }
+  }
+
+  boolean isTransferPending() {
+    return lateTransfer == LateTransfer.PENDING;
+  }
+
+  /** Call only at the start of a full read. */
+  void onTransferEnded() {
+    advance(LateTransfer.PENDING, LateTransfer.READING);
+  }
+
+  /** Returns whether a late transfer is being checked against the previous process's entries. */
+  boolean isCheckingLateTransfer() {
+    return lateTransfer != LateTransfer.NONE && predecessor != null;
+  }
+
+  private void advance(LateTransfer from, LateTransfer to) {
+    if (lateTransfer == from) {
+      lateTransfer = to;
+    }
+  }
+
+  /** Call while the {@link PeerWriter} is open and no full read is running. */
+  public void onFullWriteStarted() {
+    fullWriteStarted = true;
+    advance(LateTransfer.REPAIR_DUE, LateTransfer.REPAIRING);
   }
 
   /** Call while the {@link PeerWriter} is open, so that no full read can intervene. */
@@ -303,7 +352,10 @@ public final class LocalTables {
     diverged = false;
     tablesWithLostEntries.clear();
     written = true;
-    predecessor = null;
+    advance(LateTransfer.REPAIRING, LateTransfer.NONE);
+    if (lateTransfer == LateTransfer.NONE) {
+      predecessor = null;
+    }
   }
 
   /** Makes the next write a full one. */
@@ -342,15 +394,29 @@ public final class LocalTables {
   }
 
   /**
-   * Returns the server that an entry had in the previous process, or null unless its server ID is
+   * Returns an entry as the previous process had it, or null unless it had a server whose ID is
    * unchanged. A client that moves changes the ID.
    */
-  @Nullable Bytes serverBeforeReload(OpaqueKey key, int serverId) {
+  private @Nullable StickEntry beforeReload(OpaqueKey key, int serverId) {
     LocalTables old = sameProcess ? null : predecessor;
     LocalEntry before = old == null || !old.written ? null : old.get(key);
     return before != null && before.entry().hasServer() && before.entry().serverId() == serverId
-        ? before.entry().server()
+        ? before.entry()
         : null;
+  }
+
+  /**
+   * See {@link PeerDecoder.Listener#wasTransferred}. Once writes have begun, only the read after a
+   * late transfer doubts all uncertain names. Otherwise no read could verify a write.
+   */
+  boolean wasTransferred(OpaqueKey key, int serverId) {
+    if (beforeReload(key, serverId) == null) {
+      return false;
+    }
+    LocalEntry local = get(key);
+    return !fullWriteStarted
+        || lateTransfer == LateTransfer.READING
+        || (local != null && local.origin() == LocalEntry.Origin.MISNAMED);
   }
 
   void onWrittenDuringRead(OpaqueKey key) {
@@ -466,14 +532,21 @@ public final class LocalTables {
       return;
     }
     LocalEntry before = mirror.get(entry.key());
+    StickEntry old = beforeReload(entry.key(), entry.serverId());
+    boolean misnamed =
+        old != null && entry.server().length() > 0 && !old.server().equals(entry.server());
+    boolean transferred = misnamed || (old != null && old.hasSameDataAs(entry));
     LocalEntry now;
     if (before != null && isConfirmedBy(before.entry(), entry)) {
-      boolean sent = before.origin() == LocalEntry.Origin.SENT;
-      now =
-          new LocalEntry(
-              before.entry().withServerId(entry.serverId()),
-              sent ? LocalEntry.Origin.VERIFIED : before.origin());
-    } else if (conflicts != null && isChangeOf(before, entry)) {
+      LocalEntry.Origin origin = before.origin();
+      if (origin == LocalEntry.Origin.SENT) {
+        origin = LocalEntry.Origin.VERIFIED;
+      } else if (transferred && before.isLive() && before.entry().serverId() != entry.serverId()) {
+        // The old ID is back, and a write would trust the ID of a live entry.
+        origin = LocalEntry.Origin.READ;
+      }
+      now = new LocalEntry(before.entry().withServerId(entry.serverId()), origin);
+    } else if (conflicts != null && !transferred && isChangeOf(before, entry)) {
       // The live update follows the read, and would then show no difference.
       boolean undated = entry.usedMs() == StickEntry.UNKNOWN_TIME;
       conflicts.onUse(undated ? entry.withUsedMs(config.nowMs()) : entry, before);
@@ -481,8 +554,7 @@ public final class LocalTables {
     } else {
       boolean appeared = before == null && written && entry.usedMs() == StickEntry.UNKNOWN_TIME;
       now = new LocalEntry(entry, appeared ? LocalEntry.Origin.UNREPORTED : LocalEntry.Origin.READ);
-      Bytes expected = serverBeforeReload(entry.key(), entry.serverId());
-      if (expected != null && entry.server().length() > 0 && !expected.equals(entry.server())) {
+      if (misnamed) {
         now = new LocalEntry(entry, LocalEntry.Origin.MISNAMED);
       }
       if (!publisher.isIngesting() && conflicts == null) {
@@ -573,6 +645,7 @@ public final class LocalTables {
   }
 
   void onReadCompleted() {
+    advance(LateTransfer.READING, LateTransfer.REPAIR_DUE);
     writtenDuringRead.clear();
     publisher.onReadCompleted();
     summed.onReadCompleted();

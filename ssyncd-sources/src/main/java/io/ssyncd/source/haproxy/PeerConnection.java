@@ -115,7 +115,9 @@ final class PeerConnection {
       waitNanos = Math.min(nextTickNanos - now, publisher.flushDeferredIfDue(now));
       boolean idle = !writing && !session.isReading();
       if (idle) {
-        reconnecting = session.recovery.needsReconnect(now);
+        // A new connection would forget the previous process's server names.
+        reconnecting =
+            !session.tables.isCheckingLateTransfer() && session.recovery.needsReconnect(now);
         waitNanos =
             readRequested.get() || reconnecting
                 ? 0

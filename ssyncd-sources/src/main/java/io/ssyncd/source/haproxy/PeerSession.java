@@ -31,6 +31,9 @@ final class PeerSession implements PeerDecoder.Listener {
    */
   private static final long RELOAD_STALL_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
+  /** Only a read shows the end of a stalled transfer. These reads take about 20% of the time. */
+  private static final long STALL_POLL_NANOS_PER_ENTRY = 10_000;
+
   private enum ReadPhase {
     IDLE,
     RECEIVING,
@@ -93,8 +96,17 @@ final class PeerSession implements PeerDecoder.Listener {
       perEntry *= ACTIVE_ACTIVE_READ_FACTOR;
     }
     long interval = MIN_READ_INTERVAL_NANOS + (mayBeReloading ? 0 : entriesInLastRead * perEntry);
+    if (tables.isTransferPending()) {
+      long poll = RELOAD_POLL_NANOS + entriesInLastRead * STALL_POLL_NANOS_PER_ENTRY;
+      interval = hasTransferEnded() ? 0 : Math.min(interval, poll);
+    }
     boolean urgent = !ready || tables.hasChangesToRelease() || recovery.needsRead();
     return lastReadNanos + (urgent ? RELOAD_POLL_NANOS : interval) - nowNanos;
+  }
+
+  /** Also returns true once HAProxy has stopped waiting for the transfer. */
+  private boolean hasTransferEnded() {
+    return lastPassFinished || !mayBeReloading;
   }
 
   /** Returns false while a reload's transfer may still evict entries from a smaller table. */
@@ -114,6 +126,9 @@ final class PeerSession implements PeerDecoder.Listener {
   void startRead(boolean mayDelete) {
     readMayDelete = mayDelete;
     secondPass = false;
+    if (hasTransferEnded()) {
+      tables.onTransferEnded();
+    }
     tables.onReadStarted();
     startPass();
   }
@@ -212,13 +227,20 @@ final class PeerSession implements PeerDecoder.Listener {
         Math.max(entriesInPass, ready ? 0 : entriesInLastRead + liveUpdatesSinceRead);
     liveUpdatesSinceRead = 0;
     if (!mayBeReloading || lastReadNanos - lastGrowthNanos >= RELOAD_STALL_NANOS) {
+      if (!ready && mayBeReloading) {
+        tables.onTransferStalled();
+      }
       ready = true;
     }
   }
 
   /** Returns whether a {@link KeyScan} may replace the periodic read that is due. */
   boolean shouldScan() {
-    return ready && !mayBeReloading && !recovery.needsRead() && tables.shouldScan();
+    return ready
+        && !mayBeReloading
+        && !tables.isTransferPending()
+        && !recovery.needsRead()
+        && tables.shouldScan();
   }
 
   /** Resolves the entries that a {@link KeyScan} has not listed. */
@@ -266,7 +288,7 @@ final class PeerSession implements PeerDecoder.Listener {
 
   @Override
   public boolean wasTransferred(OpaqueKey key, int serverId) {
-    return tables.serverBeforeReload(key, serverId) != null;
+    return tables.wasTransferred(key, serverId);
   }
 
   @Override

@@ -26,7 +26,9 @@
  *   <li>It reports neither expiry, eviction nor {@code clear table}. The leader expires records
  *       itself, and deletes those that a periodic read lacks. Its first read never deletes.
  *   <li>During a reload's transfer, reads are incomplete. ssyncd repeats the read, and writes once
- *       the transfer has ended or has stalled for 250 ms.
+ *       the transfer has ended or has stalled for 250 ms. A late transfer overwrites that write
+ *       without any report. ssyncd therefore keeps reading until the transfer ends or HAProxy stops
+ *       waiting for it, and then repeats the full read and the full write.
  *   <li>There is no message for deletion. ssyncd writes zeros, the server {@code -} and a lifetime
  *       of 1 ms.
  *   <li>The last update wins, however old it is. ssyncd compares with its mirror, and keeps a newer
@@ -37,8 +39,8 @@
  *       {@code ServerDictionary} checks the next slots of the ring against the entry's ID. An entry
  *       whose server stays unknown is not replicated until {@code UnknownServerRecovery} has
  *       obtained the name.
- *   <li>The same defect gives entries wrong names in a reload's transfer. Before the first write,
- *       an entry with its old ID but another name is written again.
+ *   <li>The same defect gives entries wrong names in a reload's transfer. Until the first full
+ *       write after the transfer, an entry with its old ID but another name is written again.
  *   <li>It reports no new entries during a full read. The periodic check of large tables lists
  *       their keys through the admin socket instead ({@code KeyScan}). A standby keeps writing
  *       during its reads.

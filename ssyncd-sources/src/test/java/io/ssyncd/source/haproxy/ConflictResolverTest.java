@@ -110,6 +110,27 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
   }
 
   @Test
+  void aLateTransferNeitherMovesAClientNorLiftsANewerBan() {
+    write(entry("a", 0, 0).withServerId(1));
+    tables.onClosed();
+    tables = new LocalTables(link, tables);
+    tables.define(new TableDefinition(1, SCOPE, LAYOUT));
+    tables.onTransferStalled();
+    tables.onFullWriteCompleted();
+    for (String server : List.of("a", "misnamed")) {
+      StickEntry transferred = entry(server, 0, 0).withServerId(1);
+      write(entry("a", 1, 0).withServerId(1));
+      pass(ConflictResolver.SETTLE_MS);
+
+      tables.onReadEntry(transferred);
+
+      StickEntry wanted = tables.conflicts.resolve(tables.get(KEY));
+      assertThat(List.of(wanted.describeData(), committed()))
+          .containsOnly("server=a gpt0=1 gpc0=0");
+    }
+  }
+
+  @Test
   void aSlowResponseNeitherMovesANewClientNorReturnsItToTheLoser() {
     write(entry("a", 0, 0));
     pass(500);
