@@ -10,7 +10,8 @@
  * <ol>
  *   <li>Add the version and its commit to {@code scripts/build-release}, and make that version the
  *       default in {@code scripts/upgrade-drill}. List the drill from the previous release in the
- *       area {@code compatibility} of {@code build/test-areas.conf}.
+ *       area {@code compatibility} of {@code build/test-areas.conf}, and update {@code
+ *       last-release} there.
  *   <li>Copy the previous release's {@code *.conf} files to {@code
  *       ssyncd-cli/src/test/resources/released/VERSION} and add the new keys.
  *   <li>If the release stores or sends a new format, add that format to {@code
