@@ -220,7 +220,10 @@ final class StickTableWrite {
                 ? needed.usedMs() > replicated.usedMs()
                 : mergeIfProvisional(replicated, local) != null);
     if (needed == null && local != null && fits && hasOutdatedServerId(local)) {
-      needed = local.entry().withServerId(0);
+      // A read can date the entry slightly before its record. With that time, the read-back would
+      // find it outdated and report a full table.
+      long usedMs = Math.max(local.entry().usedMs(), replicated.usedMs());
+      needed = local.entry().withServerId(0).withUsedMs(usedMs);
     }
     if (needed == null || (local == null && isDeleted(record))) {
       tally.unchanged(1);

@@ -3,6 +3,7 @@ package io.ssyncd.sink.haproxy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.Readiness;
+import io.ssyncd.session.Mutation;
 import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.Host;
 import java.io.IOException;
@@ -19,7 +20,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks with real HAProxy processes that every entry keeps its own server. */
 @Tag("haproxy")
-@Tag("short")
 class HaproxyServerTest extends HaproxyFixture {
   /** Returns a backend whose servers all respond with the name under which they were chosen. */
   private static String backend(String name, String stick, List<String> servers) {
@@ -52,6 +52,7 @@ class HaproxyServerTest extends HaproxyFixture {
     "128, 250, roundrobin",
     "500, 250, roundrobin"
   })
+  @Tag("short")
   void replicatesTheRightServersAlthoughHaproxyOmitsNames(int count, int length, String balance)
       throws Exception {
     String config =
@@ -130,6 +131,7 @@ class HaproxyServerTest extends HaproxyFixture {
   }
 
   @Test
+  @Tag("short")
   void renamedServersKeepTheirClientsAfterARestart() throws Exception {
     useAdminSocket = true;
     String host = Host.createLoopbackHosts(1).get(0).address();
@@ -209,6 +211,11 @@ class HaproxyServerTest extends HaproxyFixture {
       leader.readAll();
       assertThat(cookies.stream().map(this::replicatedData)).isEqualTo(replicated);
       assertThat(leader.link().tables().needsFullWrite()).isTrue();
+      // A record gets such a late time if ssyncd is slow to read the client's update.
+      for (String cookie : cookies.subList(0, 20)) {
+        cluster.applyAsIfCommittedByAnotherMember(
+            new Mutation.Put(cluster.table().get(key(cookie)).later(600)));
+      }
       assertThat(leader.sync().reasons()).isEmpty();
 
       if (admin) {
@@ -225,6 +232,7 @@ class HaproxyServerTest extends HaproxyFixture {
   }
 
   @Test
+  @Tag("short")
   void endsTheHoldOfEachProcessOnlyAfterItsFirstWrite() throws Exception {
     useAdminSocket = true;
     String query = "get var proc.ssyncd_filled";

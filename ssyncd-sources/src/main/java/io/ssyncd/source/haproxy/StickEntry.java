@@ -97,7 +97,7 @@ public final class StickEntry {
     return server.length() == 0 && Arrays.stream(values).allMatch(value -> value == 0);
   }
 
-  StickEntry withUsedMs(long newUsedMs) {
+  public StickEntry withUsedMs(long newUsedMs) {
     return new StickEntry(key, layout, newUsedMs, server, serverId, values);
   }
 
