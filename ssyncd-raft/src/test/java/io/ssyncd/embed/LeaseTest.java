@@ -22,7 +22,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 @Tag("library")
-@Tag("short")
 @Timeout(120)
 class LeaseTest {
   /** A lease with this time to live can end during a test only through a release. */
@@ -63,6 +62,7 @@ class LeaseTest {
   }
 
   @Test
+  @Tag("short")
   void leaseIsExclusiveUntilItIsClosedAndTokensIncreaseAcrossRestarts() {
     try (TestCluster cluster = TestCluster.start()) {
       ClusterMember first = cluster.member("n1");
@@ -128,6 +128,7 @@ class LeaseTest {
   }
 
   @Test
+  @Tag("short")
   void isolatedLeaderLearnsOfTheLossBeforeItsSuccessorGetsTheLease() {
     try (TestCluster cluster = TestCluster.start()) {
       ClusterMember holder = cluster.awaitLeader();

@@ -23,9 +23,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @Tag("directories")
-@Tag("short")
 class ReplicationTest extends ClusterFixture {
   @Test
+  @Tag("short")
   void replicatesEveryMembersWritesWithTheirAttributes() throws Exception {
     writeFiles(a, "old/deep", 700);
     cluster.start();
@@ -150,6 +150,7 @@ class ReplicationTest extends ClusterFixture {
   }
 
   @Test
+  @Tag("short")
   void keepsTheLoserOfAConflictAndRestoresItFromAnyMember() throws Exception {
     a.write("edited", "0");
     cluster.start();

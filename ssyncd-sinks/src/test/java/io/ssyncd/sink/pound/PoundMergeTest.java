@@ -36,7 +36,6 @@ import org.junit.jupiter.api.io.TempDir;
  * real if {@code SSYNCD_POUND} is set, and simulated otherwise.
  */
 @Tag("pound")
-@Tag("short")
 class PoundMergeTest {
   @TempDir Path directory;
   private final Map<String, PoundProcess> pounds = new HashMap<>();
@@ -198,6 +197,7 @@ class PoundMergeTest {
   }
 
   @Test
+  @Tag("short")
   void backendChangeOnFollowerReachesTheLeader() throws Exception {
     start(true, Adopt.NEWER);
     addSession("a", "moved", 0);
@@ -211,6 +211,7 @@ class PoundMergeTest {
   }
 
   @Test
+  @Tag("short")
   void mergeFromFollowerNeitherDeletesNorResurrectsSessions() throws Exception {
     start(true, Adopt.NEWER);
     cluster.assignVipTo("a", "b");
