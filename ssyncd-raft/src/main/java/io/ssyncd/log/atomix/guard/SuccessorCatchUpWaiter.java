@@ -78,6 +78,7 @@ final class SuccessorCatchUpWaiter {
     private final MemberId successor;
     private final CompletableFuture<Result> result;
     private final long lastIndexAtRequest;
+    private final long startNanos = System.nanoTime();
     private final long deadlineNanos;
     private boolean finishing;
 
@@ -86,8 +87,7 @@ final class SuccessorCatchUpWaiter {
       this.result = result;
       this.lastIndexAtRequest = context.getLogWriter().getLastIndex();
       this.deadlineNanos =
-          System.nanoTime()
-              + catchUpTimeout(context.getElectionTimeout()).plus(diskAllowance).toNanos();
+          startNanos + catchUpTimeout(context.getElectionTimeout()).plus(diskAllowance).toNanos();
     }
 
     void poll() {
@@ -105,7 +105,10 @@ final class SuccessorCatchUpWaiter {
         context.transition(RaftServer.Role.FOLLOWER);
         complete(Result.STEPPED_DOWN);
       } else {
-        if (!finishing && state.getMatchIndex() >= lastIndexAtRequest) {
+        // Step 2 takes about as long as step 1. Commits are not paused for an attempt that would
+        // time out.
+        boolean timeRemains = System.nanoTime() - startNanos < (deadlineNanos - startNanos) / 2;
+        if (!finishing && timeRemains && state.getMatchIndex() >= lastIndexAtRequest) {
           finishing = true;
           finishingTransfers.incrementAndGet();
         }

@@ -149,6 +149,20 @@ class SuccessorCatchUpWaiterTest {
   }
 
   @Test
+  void keepsAcceptingClientRequestsIfTheSuccessorIsTooSlowToFinishInTime() throws Exception {
+    Duration election = Duration.ofMillis(500);
+    server.context.setElectionTimeout(election);
+    CompletableFuture<RaftResponse> transfer = server.requestTransfer("A");
+    appendKeepAliveAt(2);
+    // The successor needs half of the timeout for the entry that preceded its request.
+    Thread.sleep(SuccessorCatchUpWaiter.catchUpTimeout(election).toMillis() / 2);
+    replicate(1, 2);
+
+    appendKeepAliveAt(3);
+    assertRefused(transfer);
+  }
+
+  @Test
   void acceptsClientRequestsAgainAfterTimeout() throws Exception {
     appendKeepAliveAt(2);
     replicate(2, 1);
