@@ -88,6 +88,7 @@ class ReleasedDirectoryTest extends ClusterFixture {
   void answersEachRequestAsTheReleaseDid(String release) throws Exception {
     unpack(release);
     cluster.start();
+    // The responses list old tombstones. The first cleanup, which expires them, is a minute away.
     Map<String, Bytes> recorded = RecordedBytes.read(release, DirectoryRecorder.PROTOCOL);
     List<String> requests =
         recorded.keySet().stream()
