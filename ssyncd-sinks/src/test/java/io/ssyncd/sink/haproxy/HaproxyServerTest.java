@@ -212,7 +212,7 @@ class HaproxyServerTest extends HaproxyFixture {
       assertThat(cookies.stream().map(this::replicatedData)).isEqualTo(replicated);
       assertThat(leader.link().tables().needsFullWrite()).isTrue();
       // A record gets such a late time if ssyncd is slow to read the client's update.
-      for (String cookie : cookies.subList(0, 20)) {
+      for (String cookie : cookies) {
         cluster.applyAsIfCommittedByAnotherMember(
             new Mutation.Put(cluster.table().get(key(cookie)).later(600)));
       }

@@ -199,6 +199,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   }
 
   private void onFailure(Warning warning, Duration grace) {
+    recovery.onConnectionFailed();
     if (connection != null && problem == null) {
       log.info("The connection to HAProxy has ended. ssyncd reconnects and compares all entries.");
     }

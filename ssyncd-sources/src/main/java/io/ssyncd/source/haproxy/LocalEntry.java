@@ -28,7 +28,8 @@ public record LocalEntry(StickEntry entry, Origin origin) {
     VERIFIED,
     /**
      * A reload transferred it, and its server may be wrong. HAProxy's dictionary defect affects its
-     * own transfer too; see {@link ServerDictionary}.
+     * own transfer too; see {@link ServerDictionary}. After a late transfer, its other data may be
+     * outdated as well.
      */
     MISNAMED
   }

@@ -394,15 +394,13 @@ public final class LocalTables {
   }
 
   /**
-   * Returns an entry as the previous process had it, or null unless it had a server whose ID is
-   * unchanged. A client that moves changes the ID.
+   * Returns an entry as the previous process had it, or null unless its server ID is unchanged. A
+   * client that moves changes the ID.
    */
   private @Nullable StickEntry beforeReload(OpaqueKey key, int serverId) {
     LocalTables old = sameProcess ? null : predecessor;
     LocalEntry before = old == null || !old.written ? null : old.get(key);
-    return before != null && before.entry().hasServer() && before.entry().serverId() == serverId
-        ? before.entry()
-        : null;
+    return before != null && before.entry().serverId() == serverId ? before.entry() : null;
   }
 
   /**
@@ -410,7 +408,8 @@ public final class LocalTables {
    * late transfer doubts all uncertain names. Otherwise no read could verify a write.
    */
   boolean wasTransferred(OpaqueKey key, int serverId) {
-    if (beforeReload(key, serverId) == null) {
+    StickEntry old = beforeReload(key, serverId);
+    if (old == null || !old.hasServer()) {
       return false;
     }
     LocalEntry local = get(key);
@@ -534,7 +533,10 @@ public final class LocalTables {
     LocalEntry before = mirror.get(entry.key());
     StickEntry old = beforeReload(entry.key(), entry.serverId());
     boolean misnamed =
-        old != null && entry.server().length() > 0 && !old.server().equals(entry.server());
+        old != null
+            && old.hasServer()
+            && entry.server().length() > 0
+            && !old.server().equals(entry.server());
     boolean transferred = misnamed || (old != null && old.hasSameDataAs(entry));
     LocalEntry now;
     if (before != null && isConfirmedBy(before.entry(), entry)) {
@@ -546,7 +548,11 @@ public final class LocalTables {
         origin = LocalEntry.Origin.READ;
       }
       now = new LocalEntry(before.entry().withServerId(entry.serverId()), origin);
-    } else if (conflicts != null && !transferred && isChangeOf(before, entry)) {
+    } else if (conflicts != null && transferred && isChangeOf(before, entry)) {
+      // A late transfer has overwritten a newer version. Proposing it would bring back a lifted
+      // ban.
+      now = new LocalEntry(entry, LocalEntry.Origin.MISNAMED);
+    } else if (conflicts != null && isChangeOf(before, entry)) {
       // The live update follows the read, and would then show no difference.
       boolean undated = entry.usedMs() == StickEntry.UNKNOWN_TIME;
       conflicts.onUse(undated ? entry.withUsedMs(config.nowMs()) : entry, before);

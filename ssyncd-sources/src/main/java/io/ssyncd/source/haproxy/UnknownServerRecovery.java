@@ -46,6 +46,11 @@ final class UnknownServerRecovery {
     backoff.reset();
   }
 
+  /** Cancels a pending reconnect, because the next connection may reach another process. */
+  void onConnectionFailed() {
+    firstUnknown = null;
+  }
+
   boolean needsRead() {
     return firstUnknown != null && failedReads < READS_PER_CONNECTION;
   }

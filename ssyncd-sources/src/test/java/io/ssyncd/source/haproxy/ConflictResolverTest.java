@@ -26,6 +26,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Plays one balancer's updates and writes in a fixed order, on a virtual clock. */
 class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
@@ -109,25 +111,26 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
     return tables.get(KEY) == null ? "none" : tables.get(KEY).entry().describeData();
   }
 
-  @Test
-  void aLateTransferNeitherMovesAClientNorLiftsANewerBan() {
-    write(entry("a", 0, 0).withServerId(1));
+  @ParameterizedTest
+  @CsvSource({"a, a, 0, 1", "a, misnamed, 0, 1", "a, a, 1, 0", "'', '', 0, 1", "'', '', 1, 0"})
+  void aLateTransferNeitherMovesAClientNorUndoesANewerChange(
+      String server, String transferredServer, long oldTag, long newTag) {
+    int id = server.isEmpty() ? 0 : 1;
+    write(entry(server, oldTag, 7).withServerId(id));
+    StickEntry transferred = entry(transferredServer, oldTag, 7).withServerId(id);
     tables.onClosed();
     tables = new LocalTables(link, tables);
     tables.define(new TableDefinition(1, SCOPE, LAYOUT));
     tables.onTransferStalled();
     tables.onFullWriteCompleted();
-    for (String server : List.of("a", "misnamed")) {
-      StickEntry transferred = entry(server, 0, 0).withServerId(1);
-      write(entry("a", 1, 0).withServerId(1));
-      pass(ConflictResolver.SETTLE_MS);
+    StickEntry newer = entry(server, newTag, 7).withServerId(id);
+    write(newer);
+    pass(ConflictResolver.SETTLE_MS);
 
-      tables.onReadEntry(transferred);
+    tables.onReadEntry(transferred);
 
-      StickEntry wanted = tables.conflicts.resolve(tables.get(KEY));
-      assertThat(List.of(wanted.describeData(), committed()))
-          .containsOnly("server=a gpt0=1 gpc0=0");
-    }
+    StickEntry wanted = tables.conflicts.resolve(tables.get(KEY));
+    assertThat(List.of(wanted.describeData(), committed())).containsOnly(newer.describeData());
   }
 
   @Test
