@@ -7,6 +7,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledIf;
 
 /** Runs the conformance tests against the real Pound binary named by {@code SSYNCD_POUND}. */
+@Tag("pound")
 @EnabledIf(value = "available", disabledReason = "needs a real Pound")
 class RealPoundTest {
 
@@ -47,7 +48,6 @@ class RealPoundTest {
   }
 
   @Nested
-  @Tag("pound")
   class Expiry extends ExpiryContract {
     @Override
     PoundProcess start(Path directory) throws IOException {

@@ -7,12 +7,14 @@ import io.ssyncd.testkit.RealPound;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledIf;
 
 /**
  * Runs the shared Pound tests against the real Pound binary named by the environment variable
  * {@code SSYNCD_POUND}.
  */
+@Tag("pound")
 @EnabledIf(value = "available", disabledReason = "needs a real Pound")
 class RealPoundReplicationTest extends PoundContract {
   static boolean available() {
