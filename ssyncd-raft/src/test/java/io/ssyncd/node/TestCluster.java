@@ -36,6 +36,11 @@ public final class TestCluster implements AutoCloseable {
   public static final Feed F1 = Feed.farm("f1");
   static final Feed F2 = Feed.farm("f2");
 
+  /**
+   * Keeps the leader that a test chose. On a busy host, class loading alone can stall it for 1.5 s.
+   */
+  private static final Duration NEVER_STALLED = Duration.ofDays(1);
+
   public final LoopbackCluster log;
   public final Map<String, SyncNode> nodes = new HashMap<>();
   public final Map<String, LoopbackLog> logs = new HashMap<>();
@@ -121,6 +126,21 @@ public final class TestCluster implements AutoCloseable {
     return tuning(
         Duration.ofMillis(20),
         Duration.ofDays(1),
+        NEVER_STALLED,
+        Duration.ofMillis(100),
+        Duration.ofMillis(60),
+        Duration.ofSeconds(10),
+        NodeTuning.MAX_RECORD_BYTES);
+  }
+
+  /**
+   * Returns test timing settings in which a stalled leader hands over, as it does in production.
+   */
+  static NodeTuning tuningWithStallDetection() {
+    return tuning(
+        Duration.ofMillis(20),
+        Duration.ofMillis(60),
+        NodeTuning.defaults().minStallTime(),
         Duration.ofMillis(100),
         Duration.ofMillis(60),
         Duration.ofSeconds(10),
@@ -131,6 +151,7 @@ public final class TestCluster implements AutoCloseable {
     return tuning(
         interval,
         Duration.ofMillis(60),
+        NEVER_STALLED,
         Duration.ofMillis(100),
         Duration.ofMillis(60),
         Duration.ofSeconds(10),
@@ -142,6 +163,7 @@ public final class TestCluster implements AutoCloseable {
     return tuning(
         Duration.ofMillis(20),
         Duration.ofMillis(60),
+        NEVER_STALLED,
         transferPause,
         statusMaxAge,
         commandTimeout,
@@ -151,6 +173,7 @@ public final class TestCluster implements AutoCloseable {
   private static NodeTuning tuning(
       Duration vipPollInterval,
       Duration probeInterval,
+      Duration minStallTime,
       Duration transferPause,
       Duration statusMaxAge,
       Duration commandTimeout,
@@ -171,6 +194,7 @@ public final class TestCluster implements AutoCloseable {
         commandTimeout,
         Duration.ofMillis(50),
         probeInterval,
+        minStallTime,
         maxRecordBytes);
   }
 

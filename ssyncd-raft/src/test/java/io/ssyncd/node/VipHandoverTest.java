@@ -36,6 +36,7 @@ class VipHandoverTest {
     cluster.gate = NodeConfig.Gate.STRICT;
     cluster.deadline = Duration.ofMinutes(1);
     cluster.holdDown = Duration.ofHours(1);
+    cluster.tuning = TestCluster.tuningWithStallDetection();
     cluster.startAll();
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);

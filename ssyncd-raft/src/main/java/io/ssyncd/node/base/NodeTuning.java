@@ -22,6 +22,8 @@ import java.time.Duration;
  * @param commandTimeout how long an operator's command is retried
  * @param trackFileInterval how often keepalived's track file is rewritten
  * @param probeInterval how often each balancer is probed
+ * @param minStallTime how long the node thread must hang before a leader hands over; a pause of one
+ *     second must not move the VIP
  * @param maxRecordBytes the limit on the total size of all replicated records
  */
 public record NodeTuning(
@@ -40,6 +42,7 @@ public record NodeTuning(
     Duration commandTimeout,
     Duration trackFileInterval,
     Duration probeInterval,
+    Duration minStallTime,
     long maxRecordBytes) {
 
   /**
@@ -66,6 +69,7 @@ public record NodeTuning(
         Duration.ofSeconds(8),
         Duration.ofSeconds(1),
         Duration.ofSeconds(2),
+        Duration.ofMillis(1500),
         MAX_RECORD_BYTES);
   }
 }

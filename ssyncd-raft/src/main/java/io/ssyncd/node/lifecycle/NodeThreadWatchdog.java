@@ -22,13 +22,6 @@ final class NodeThreadWatchdog {
   private static final Duration INTERVAL = Duration.ofMillis(250);
 
   /**
-   * The minimum number of heartbeats that the node thread must miss before it counts as stalled.
-   * Six heartbeats at an {@link #INTERVAL} of 250 ms take 1.5 s, so a pause of one second does not
-   * move the VIP.
-   */
-  private static final int MIN_MISSED = 6;
-
-  /**
    * The node thread counts as stalled only after it has made no progress for at least this many
    * election timeouts. An operator who sets a long election timeout expects long pauses.
    */
@@ -54,7 +47,9 @@ final class NodeThreadWatchdog {
     this.components = components;
     this.heartbeat = HeartbeatFile.fromConfig(components.config).orElse(null);
     Duration timeouts = components.config.log().electionTimeout().multipliedBy(ELECTION_TIMEOUTS);
-    this.maxMissed = Math.max(MIN_MISSED, timeouts.dividedBy(INTERVAL));
+    this.maxMissed =
+        Math.max(
+            components.tuning.minStallTime().dividedBy(INTERVAL), timeouts.dividedBy(INTERVAL));
   }
 
   void start() {
