@@ -35,10 +35,11 @@ class HangingDiskTest {
       cluster.awaitState("a", NodeState.VERIFIED);
       cluster.addresses.get("a").add(vip);
       cluster.awaitState("a", NodeState.INGESTING);
+      // The leadership policy chooses the value after the state has changed.
+      await()
+          .atMost(AWAIT_TIMEOUT)
+          .until(() -> cluster.node("a").status().address().track() == 100);
       assertThat(cluster.readTrackValue("a")).as("the file").isEmpty();
-      assertThat(cluster.node("a").status().address().track())
-          .as("what it is to say")
-          .isEqualTo(100);
     } finally {
       try (FileChannel readsTrack = NotifyFifoTest.openAsKeepalived(track);
           FileChannel readsFresh = NotifyFifoTest.openAsKeepalived(fresh)) {

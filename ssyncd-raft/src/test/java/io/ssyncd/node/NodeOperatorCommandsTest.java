@@ -321,7 +321,7 @@ class NodeOperatorCommandsTest {
     cluster.node("a").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.SINK_FAILED));
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.INGESTING);
-    assertThat(cluster.readTrackValue("a")).isEqualTo("100");
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
     assertThat(cluster.farmEndpoint("a").ingesting()).isTrue();
     cluster.node("a").execute(new Operation.StopFeed(F2)).get(10, TimeUnit.SECONDS);
     await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("a", WarningCode.SINK_FAILED));
