@@ -29,8 +29,10 @@ class UnwrittenRecordsTest extends PromotionFixture {
   }
 
   private String trackValueReason(String name) {
-    NodeStatus.AddressStatus addressStatus = cluster.node(name).status().address();
-    assertThat(addressStatus.track()).isEqualTo(100);
+    NodeStatus.AddressStatus addressStatus =
+        await()
+            .atMost(AWAIT_TIMEOUT)
+            .until(() -> cluster.node(name).status().address(), status -> status.track() == 100);
     return addressStatus.trackWhy();
   }
 
