@@ -7,6 +7,7 @@ import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.pound.PoundSource;
 import io.ssyncd.table.TableView;
@@ -258,6 +259,43 @@ class PoundClockTest extends PoundFixture {
     endpoint.link().connection().dump(/* prove= */ true);
 
     assertThat(table.asMap().values()).containsExactlyInAnyOrder(fromEvent, fromDump);
+  }
+
+  @Test
+  void newLeaderDoesNotRenewSessionThatExpiredAfterForwardClockStep() throws Exception {
+    PoundSimulator pound = startPound();
+    PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
+    endpoint.source().stop();
+    HttpSession idle = session(0, 0, 1, "idle", 290);
+    commit(endpoint, idle);
+    stepClock(endpoint, HOUR_S);
+    write(endpoint);
+
+    // The session expires on the old leader. This member's Pound has not yet removed its copy.
+    advanceTime(15);
+    table.apply(new Mutation.Delete(idle.key()));
+    assertThat(sessionsIn(pound)).containsOnlyKeys(idle.key());
+    startIngest(endpoint);
+
+    awaitWithTimeout().until(() -> table.size() == 1);
+    assertThat(lastAccessMs("idle")).isEqualTo(idle.lastAccessMs());
+  }
+
+  @Test
+  void standbyForwardsTrueAgeOfSessionCreatedBetweenTwoForwardClockSteps() throws Exception {
+    ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
+    PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
+    forwardSessionsToTable(endpoint);
+    stepClock(endpoint, HOUR_S);
+    advanceTime(10);
+    HttpSession betweenSteps = session(0, 0, 0, "a", 2);
+
+    stepClock(endpoint, HOUR_S);
+    advanceTime(5);
+    pound.add(betweenSteps);
+
+    awaitWithTimeout().until(() -> table.size() == 1);
+    assertThat(lastAccessMs("a")).isEqualTo(betweenSteps.lastAccessMs() - HOUR_S * 1000);
   }
 
   @Test

@@ -112,8 +112,31 @@ public final class PoundTimestampConverter {
     if (ttlMs == 0 || ageMs < ttlMs) {
       return session;
     }
-    long stepMs = Math.round(clock.sumRecentForwardClockStepsMs(ttlMs) / 1000.0) * 1000;
+    // A session that predates a step appears at least as old as that step is long. Undoing a longer
+    // step would give a new TTL to a session that has really expired.
+    long stepMs = Math.round(sumLatestForwardStepsMs(ttlMs, ageMs + TOLERANCE_MS) / 1000.0) * 1000;
     return shiftLastAccess(session, Math.min(stepMs, ageMs));
+  }
+
+  /**
+   * Adds up the forward steps of the last {@code windowMs}, newest first, and stops before the sum
+   * exceeds {@code limitMs}.
+   */
+  private long sumLatestForwardStepsMs(long windowMs, long limitMs) {
+    // The sum grows with the window, so bisect. The whole window usually fits, and is tried first.
+    long sumMs = 0;
+    long lowMs = 0;
+    long highMs = windowMs;
+    for (long triedMs = highMs; lowMs <= highMs; triedMs = (lowMs + highMs) / 2) {
+      long stepsMs = clock.sumRecentForwardClockStepsMs(triedMs);
+      if (stepsMs <= limitMs) {
+        sumMs = stepsMs;
+        lowMs = triedMs + 1;
+      } else {
+        highMs = triedMs - 1;
+      }
+    }
+    return sumMs;
   }
 
   /** Converts a session's timestamp from cluster time to Pound's clock. */
