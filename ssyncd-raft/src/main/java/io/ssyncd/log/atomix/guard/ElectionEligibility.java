@@ -58,7 +58,7 @@ public final class ElectionEligibility {
     this.gapGuard = new FollowerLogGapDetector(context);
     this.prefixGuard = new CompactedLogEntryFilter(context);
     this.staleResponses = new StaleResponseFilter(context);
-    this.transferCatchUp = new SuccessorCatchUpWaiter(context);
+    this.transferCatchUp = new SuccessorCatchUpWaiter(context, System::nanoTime);
     this.leaderInternals = new AtomixLeaderInternals(context);
     this.commitNotifier = commitNotifier;
     this.heartbeats = new LeaderHeartbeats(context, leaderInternals);

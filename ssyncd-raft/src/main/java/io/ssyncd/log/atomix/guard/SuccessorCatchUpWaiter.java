@@ -8,6 +8,7 @@ import io.ssyncd.log.atomix.base.RaftRequestTimeout;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongSupplier;
 
 /**
  * Makes the leader step down for a successor once that member has the leader's complete log
@@ -40,12 +41,14 @@ final class SuccessorCatchUpWaiter {
   }
 
   private final RaftContext context;
+  private final LongSupplier nanoClock;
 
   /** The number of transfers in step 2. Several members can request leadership at once. */
   private final AtomicInteger finishingTransfers = new AtomicInteger();
 
-  SuccessorCatchUpWaiter(RaftContext context) {
+  SuccessorCatchUpWaiter(RaftContext context, LongSupplier nanoClock) {
     this.context = context;
+    this.nanoClock = nanoClock;
   }
 
   /**
@@ -78,7 +81,7 @@ final class SuccessorCatchUpWaiter {
     private final MemberId successor;
     private final CompletableFuture<Result> result;
     private final long lastIndexAtRequest;
-    private final long startNanos = System.nanoTime();
+    private final long startNanos = nanoClock.getAsLong();
     private final long deadlineNanos;
     private boolean finishing;
 
@@ -99,7 +102,7 @@ final class SuccessorCatchUpWaiter {
       long lastIndex = context.getLogWriter().getLastIndex();
       // The deadline comes first, because the successor may have given up while this thread
       // stalled.
-      if (System.nanoTime() - deadlineNanos >= 0) {
+      if (nanoClock.getAsLong() - deadlineNanos >= 0) {
         complete(Result.TIMED_OUT);
       } else if (state.getMatchIndex() >= lastIndex && context.getCommitIndex() >= lastIndex) {
         context.transition(RaftServer.Role.FOLLOWER);
@@ -107,7 +110,7 @@ final class SuccessorCatchUpWaiter {
       } else {
         // Step 2 takes about as long as step 1. Commits are not paused for an attempt that would
         // time out.
-        boolean timeRemains = System.nanoTime() - startNanos < (deadlineNanos - startNanos) / 2;
+        boolean timeRemains = nanoClock.getAsLong() - startNanos < (deadlineNanos - startNanos) / 2;
         if (!finishing && timeRemains && state.getMatchIndex() >= lastIndexAtRequest) {
           finishing = true;
           finishingTransfers.incrementAndGet();

@@ -12,14 +12,18 @@ import io.atomix.protocols.raft.protocol.RaftResponse.Status;
 import io.ssyncd.log.atomix.StandaloneRaftServer;
 import io.ssyncd.log.atomix.base.RaftRequestTimeout;
 import io.ssyncd.log.atomix.base.RaftThreadExecutor;
+import io.ssyncd.log.atomix.guard.SuccessorCatchUpWaiter.Result;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class SuccessorCatchUpWaiterTest {
   private static final MemberId A = MemberId.from("A");
@@ -148,18 +152,26 @@ class SuccessorCatchUpWaiterTest {
     assertRefused(server.requestTransfer("A"));
   }
 
-  @Test
-  void keepsAcceptingClientRequestsIfTheSuccessorIsTooSlowToFinishInTime() throws Exception {
-    Duration election = Duration.ofMillis(500);
-    server.context.setElectionTimeout(election);
-    CompletableFuture<RaftResponse> transfer = server.requestTransfer("A");
+  @ParameterizedTest
+  @CsvSource({"49, true", "50, false"})
+  void rejectsClientRequestsOnlyIfTheSuccessorCanFinishInTime(int elapsedPercent, boolean rejects)
+      throws Exception {
+    AtomicLong nanos = new AtomicLong();
+    SuccessorCatchUpWaiter waiter = new SuccessorCatchUpWaiter(server.context, nanos::get);
+    long timeoutNanos =
+        SuccessorCatchUpWaiter.catchUpTimeout(server.context.getElectionTimeout()).toNanos();
+    CompletableFuture<Result> transfer = waiter.stepDownAfterCatchUp(A, Duration.ZERO);
     appendKeepAliveAt(2);
-    // The successor needs half of the timeout for the entry that preceded its request.
-    Thread.sleep(SuccessorCatchUpWaiter.catchUpTimeout(election).toMillis() / 2);
-    replicate(1, 2);
 
-    appendKeepAliveAt(3);
-    assertRefused(transfer);
+    // The successor needs this much of the timeout for the entry that preceded its request.
+    nanos.set(timeoutNanos * elapsedPercent / 100);
+    replicate(1, 2);
+    assertThat(transfer).isNotDone();
+    assertThat(waiter.rejectsClientRequests()).isEqualTo(rejects);
+
+    nanos.set(timeoutNanos);
+    assertThat(transfer.get(10, TimeUnit.SECONDS)).isEqualTo(Result.TIMED_OUT);
+    assertThat(waiter.rejectsClientRequests()).isFalse();
   }
 
   @Test
