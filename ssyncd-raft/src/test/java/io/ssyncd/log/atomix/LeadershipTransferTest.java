@@ -30,11 +30,13 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 class LeadershipTransferTest {
   @TempDir Path directory;
 
-  private LogCluster cluster() throws Exception {
+  private final FaultyNetwork network = new FaultyNetwork();
+
+  private LogCluster startCluster(int members) throws Exception {
     return new LogCluster(
             directory,
-            4,
-            config -> new AtomixLog(config, AtomixLogTest.SMALL),
+            members,
+            config -> new AtomixLog(config, AtomixLogTest.SMALL, network, null),
             log -> ((AtomixLog) log).abort())
         .withLongElectionTimeout()
         .startAll();
@@ -47,8 +49,7 @@ class LeadershipTransferTest {
    */
   @Test
   void leaderKeepsLeadershipIfTransferTargetIsUnreachable() throws Exception {
-    FaultyNetwork network = new FaultyNetwork();
-    try (LogCluster cluster = threeMembersOn(network)) {
+    try (LogCluster cluster = startCluster(3)) {
       Node leader = cluster.leader();
       Node successor = cluster.followers().get(0);
       network.cutOneWay(leader.name(), successor.name());
@@ -71,8 +72,7 @@ class LeadershipTransferTest {
    */
   @Test
   void slowSuccessorWinsFirstElectionDuringWrites() throws Exception {
-    FaultyNetwork network = new FaultyNetwork();
-    try (LogCluster cluster = threeMembersOn(network)) {
+    try (LogCluster cluster = startCluster(3)) {
       Node leader = cluster.leader();
       Node successor = cluster.followers().get(0);
       Node writer = cluster.followers().get(1);
@@ -99,16 +99,6 @@ class LeadershipTransferTest {
         : writer
             .proposeAsync(String.valueOf(next))
             .thenCompose(committed -> writeUntil(stop, writer, next + 1));
-  }
-
-  private LogCluster threeMembersOn(FaultyNetwork network) throws Exception {
-    return new LogCluster(
-            directory,
-            3,
-            config -> new AtomixLog(config, AtomixLogTest.SMALL, network, null),
-            log -> ((AtomixLog) log).abort())
-        .withLongElectionTimeout()
-        .startAll();
   }
 
   /**
@@ -149,7 +139,7 @@ class LeadershipTransferTest {
 
   @Test
   void leaderHandsOverToPreferredSuccessorOnShutdown() throws Exception {
-    try (LogCluster cluster = cluster()) {
+    try (LogCluster cluster = startCluster(4)) {
       Node leader = nonWitnessLeader(cluster);
       List<String> successors = successors(leader);
       publishRanks(cluster, leader, List.of(successors.get(0), successors.get(1), "m4"));
@@ -162,7 +152,7 @@ class LeadershipTransferTest {
 
   @Test
   void removedLeaderHandsOverToPreferredSuccessor() throws Exception {
-    try (LogCluster cluster = cluster()) {
+    try (LogCluster cluster = startCluster(4)) {
       Node leader = nonWitnessLeader(cluster);
       List<String> successors = successors(leader);
       publishRanks(cluster, leader, List.of(successors.get(0), successors.get(1), "m4"));
