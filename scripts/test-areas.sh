@@ -2,12 +2,13 @@
 # shellcheck shell=bash
 
 area_names() {
-  awk '$1 == "area" { print $2 }' build/test-areas.conf
+  awk '{ sub(/\r$/, "") } $1 == "area" { print $2 }' build/test-areas.conf
 }
 
 # area_lines AREA KEYWORD: prints what follows the keyword on each of the area's lines that start with it.
 area_lines() {
   awk -v wanted="$1" -v keyword="$2" '
+    { sub(/\r$/, "") }
     $1 == "area" { area = $2 }
     area == wanted && $1 == keyword { sub(/^[^ ]+ +/, ""); print }' build/test-areas.conf
 }

@@ -124,6 +124,72 @@ class RunTestsTest {
         .contains("FAILED, because it still ran at the time limit of 1 min");
   }
 
+  @Test
+  void failedStepLeavesNoDetachedProcessAndSparesOtherProcesses() throws IOException {
+    String commands =
+        """
+        sleep 50 &
+        echo 'setsid sleep 50 & echo $! >child; exit 7' >b.0
+        ./run-tests b || echo "Exit code $?."
+        kill $!
+        """;
+
+    assertThat(shell(commands)).contains("outlived the step", "Exit code 1.");
+    assertChildHasExited();
+  }
+
+  @Test
+  void runInterruptedTwiceKillsAProcessThatIgnoresSigtermAndPrintsTheSummary() throws IOException {
+    String commands =
+        """
+        mkfifo started
+        cat >b.0 <<'END'
+        trap 'kill -INT $(<runner); exit' TERM
+        setsid bash -c 'trap "" TERM; echo $$ >started; exec sleep 50' &
+        wait
+        END
+        env --default-signal=INT ./run-tests b &
+        echo $! >runner
+        cat started >child
+        kill -INT $!
+        wait $! || echo "Exit code $?."
+        """;
+
+    assertThat(shell(commands)).containsSubsequence("INTERRUPTED", "b FAILED", "Exit code 130.");
+    assertChildHasExited();
+  }
+
+  @Test
+  void rejectsWrongArguments() throws IOException {
+    assertThat(shell("./run-tests $'b\\nc' || echo $?")).isEqualTo("64\n");
+    assertThat(shell("scripts/changed-areas HEAD || echo $?")).isEqualTo("64\n");
+  }
+
+  @Test
+  void readsAreasWithCrlfLineEndings() throws IOException {
+    assertThat(shell("sed -i 's/$/\\r/' build/test-areas.conf; commit b.1; scripts/changed-areas"))
+        .isEqualTo("b\n");
+  }
+
+  @Test
+  void findsBothAreasOfARenamedFileFromAnotherDirectory() throws IOException {
+    assertThat(shell("git mv a.0 'b.new name'; cd build; ../scripts/changed-areas").lines())
+        .containsExactlyInAnyOrder("a", "b");
+  }
+
+  @Test
+  void allAreasCountAsChangedInAShallowCloneThatHoldsTheRelease() throws IOException {
+    assertThat(shell("commit b.1; git rev-parse HEAD >.git/shallow; scripts/changed-areas 2>&1"))
+        .contains("every area counts as changed")
+        .doesNotContain("fatal");
+  }
+
+  /** A zombie counts as exited, because a container's init may never reap it. */
+  private void assertChildHasExited() throws IOException {
+    assertThat(shell("pid=$(<child); grep -s ^State /proc/$pid/status || echo gone"))
+        .containsAnyOf("gone", "zombie");
+  }
+
   private List<String> changedAfter(String commands) throws IOException {
     return shell(commands + "; scripts/changed-areas").lines().toList();
   }
