@@ -133,7 +133,7 @@ final class ChangePublisher {
       if (local.isStaleCopy(state)) {
         return local.mustBeErased(state, ingesting);
       }
-      if (local.origin() == LocalEntry.Origin.MISNAMED) {
+      if (local.origin() == LocalEntry.Origin.SUSPECT) {
         // The previous process's version is still being committed.
         return ingesting;
       }

@@ -31,7 +31,7 @@ public record LocalEntry(StickEntry entry, Origin origin) {
      * own transfer too; see {@link ServerDictionary}. After a late transfer, its other data may be
      * outdated as well.
      */
-    MISNAMED
+    SUSPECT
   }
 
   /**
@@ -45,7 +45,7 @@ public record LocalEntry(StickEntry entry, Origin origin) {
     }
     long leadMs = entry.usedMs() - replicated.usedMs();
     return switch (origin) {
-      case SENT, VERIFIED, MISNAMED -> false;
+      case SENT, VERIFIED, SUSPECT -> false;
       case LIVE -> ingesting ? leadMs >= 0 : leadMs > 0;
       case READ, UNREPORTED ->
           ingesting ? !hasTime() || leadMs >= -TIME_TOLERANCE_MS : leadMs > TIME_TOLERANCE_MS;
@@ -107,7 +107,7 @@ public record LocalEntry(StickEntry entry, Origin origin) {
   }
 
   boolean hasTrustedServer() {
-    return origin != Origin.MISNAMED && !entry.hasUnknownServer();
+    return origin != Origin.SUSPECT && !entry.hasUnknownServer();
   }
 
   /** Returns whether the entry may have changed without a live update. */

@@ -415,7 +415,7 @@ public final class LocalTables {
     LocalEntry local = get(key);
     return !fullWriteStarted
         || lateTransfer == LateTransfer.READING
-        || (local != null && local.origin() == LocalEntry.Origin.MISNAMED);
+        || (local != null && local.origin() == LocalEntry.Origin.SUSPECT);
   }
 
   void onWrittenDuringRead(OpaqueKey key) {
@@ -551,7 +551,7 @@ public final class LocalTables {
     } else if (conflicts != null && transferred && isChangeOf(before, entry)) {
       // A late transfer has overwritten a newer version. Proposing it would bring back a lifted
       // ban.
-      now = new LocalEntry(entry, LocalEntry.Origin.MISNAMED);
+      now = new LocalEntry(entry, LocalEntry.Origin.SUSPECT);
     } else if (conflicts != null && isChangeOf(before, entry)) {
       // The live update follows the read, and would then show no difference.
       boolean undated = entry.usedMs() == StickEntry.UNKNOWN_TIME;
@@ -561,7 +561,7 @@ public final class LocalTables {
       boolean appeared = before == null && written && entry.usedMs() == StickEntry.UNKNOWN_TIME;
       now = new LocalEntry(entry, appeared ? LocalEntry.Origin.UNREPORTED : LocalEntry.Origin.READ);
       if (misnamed) {
-        now = new LocalEntry(entry, LocalEntry.Origin.MISNAMED);
+        now = new LocalEntry(entry, LocalEntry.Origin.SUSPECT);
       }
       if (!publisher.isIngesting() && conflicts == null) {
         diverged = true;
