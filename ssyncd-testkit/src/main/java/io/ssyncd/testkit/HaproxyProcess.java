@@ -133,14 +133,28 @@ public final class HaproxyProcess implements AutoCloseable {
   /** Reloads HAProxy, and waits until the new worker responds. */
   public void reload() throws IOException {
     long before = workerPid();
+    signalReload();
+    awaitWorkerOtherThan(before);
+    replacedWorker = before;
+  }
+
+  /**
+   * Sends SIGSTOP to the worker, starts a reload without waiting, and returns that worker's PID.
+   */
+  public long reloadWithSuspendedWorker() throws IOException {
+    replacedWorker = workerPid();
+    signal("STOP", replacedWorker);
+    signalReload();
+    return replacedWorker;
+  }
+
+  private void signalReload() {
     long pid = Objects.requireNonNull(master).pid();
     // The master ignores the signal while it is still starting, and re-executes itself meanwhile.
     Awaitility.await()
         .atMost(DaemonCluster.TIMEOUT)
         .until(() -> Files.readString(Path.of("/proc/" + pid + "/wchan")).contains("poll"));
     signal("USR2", pid);
-    awaitWorkerOtherThan(before);
-    replacedWorker = before;
   }
 
   /** Waits until ssyncd has filled the current worker and has ended its hold. */

@@ -51,6 +51,19 @@ class HaproxyReloadTest extends HaproxyFixture {
   }
 
   @Test
+  void keepsTheServersIfAReloadRemovesADataType() throws Exception {
+    useAdminSocket = true;
+    Balancer leader = start(sticky(HaproxyProcess.DEFAULT_TABLE + " store gpc0")).lead();
+    List<String> servers = populate(leader);
+    leader.haproxy.configure(STICKY);
+    leader.reloadAndAwaitTransfer();
+
+    assertThat(leader.link().connectionCount()).isEqualTo(2);
+    assertThat(leader.sync().complete()).isTrue();
+    assertThat(leader.haproxy.visit(CLIENTS)).isEqualTo(servers);
+  }
+
+  @Test
   void clearedEntryIsDeletedBeforeAPlannedHandover() throws Exception {
     Balancer leader = startFilledLeader();
     leader.haproxy.command("clear table shop key " + CLEARED);

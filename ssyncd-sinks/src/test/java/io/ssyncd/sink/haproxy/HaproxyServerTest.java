@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.Readiness;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.source.haproxy.LocalTables;
 import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.Host;
 import java.io.IOException;
@@ -12,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -21,6 +23,11 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Checks with real HAProxy processes that every entry keeps its own server. */
 @Tag("haproxy")
 class HaproxyServerTest extends HaproxyFixture {
+  /** Without {@code expire}, no timestamp shows that a transferred entry is outdated. */
+  private static final String MANY_SERVERS =
+      shop("type string len 254 size 10k store gpt0", names("web", 200))
+          .replace("roundrobin", "random");
+
   /** Returns a backend whose servers all respond with the name under which they were chosen. */
   private static String backend(String name, String stick, List<String> servers) {
     StringBuilder text = new StringBuilder("backend " + name + "\nbalance roundrobin\n");
@@ -229,6 +236,135 @@ class HaproxyServerTest extends HaproxyFixture {
       }
       assertThat(haproxy.visit(cookies)).isEqualTo(servers);
     }
+  }
+
+  /** From 5,000 entries, the periodic check normally lists only the keys. */
+  @ParameterizedTest
+  @CsvSource({"true, 5500, false", "false, 2500, false", "true, 2500, true"})
+  void repairsTheTransferOfAProcessThatResumesAfterHaproxyStoppedWaiting(
+      boolean admin, int clients, boolean reloadAgain) throws Exception {
+    useAdminSocket = admin;
+    List<String> cookies = longCookies(clients);
+    Balancer leader = start(MANY_SERVERS).lead();
+    HaproxyProcess haproxy = leader.haproxy;
+    List<String> servers = populateAndSync(leader, cookies);
+    long suspended = reloadWithSuspendedWorker(leader);
+    awaitEndOfInitialResync(haproxy);
+    leader.sync();
+    if (reloadAgain) {
+      leader.reloadAndAwaitTransfer();
+      leader.sync();
+    }
+    banSome(haproxy, cookies);
+    List<String> replicated = cookies.stream().map(this::replicatedData).toList();
+
+    resumeAndAwaitExit(suspended);
+    long reads = leader.link().fullReadCount();
+    await(() -> leader.link().fullReadCount() > reads);
+
+    assertRepaired(leader, cookies, replicated, servers);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void repairsATransferAlthoughAnotherReloadPrecedesTheRepair(boolean late) throws Exception {
+    useAdminSocket = true;
+    List<String> cookies = longCookies(2500);
+    HaproxyProcess haproxy = configure(MANY_SERVERS).start();
+    try (DelayedTransfer transfer = new DelayedTransfer(haproxy)) {
+      Balancer leader = new Balancer(haproxy, transfer.directSocket).lead();
+      List<String> servers = populateAndSync(leader, cookies);
+      leader.reload();
+      if (late) {
+        leader.sync();
+        banSome(haproxy, cookies);
+      }
+      List<String> replicated = cookies.stream().map(this::replicatedData).toList();
+      transfer.deliver();
+      leader.readAll();
+      leader.reload();
+      transfer.deliver();
+
+      assertRepaired(leader, cookies, replicated, servers);
+    }
+  }
+
+  /** HAProxy's clock stands still while it is suspended, so its entries look newer afterwards. */
+  @Test
+  void lateTransferDoesNotRestoreAPurgedEntry() throws Exception {
+    useAdminSocket = true;
+    String purged = CLIENTS.get(0);
+    Balancer leader = start(STICKY).lead();
+    populateAndSync(leader, CLIENTS);
+    long suspended = reloadWithSuspendedWorker(leader);
+    cluster.offer(new Mutation.Delete(key(purged)));
+    leader.endpoint.forget(List.of(key(purged)));
+    awaitEndOfInitialResync(leader.haproxy);
+
+    resumeAndAwaitExit(suspended);
+    leader.readAll();
+    leader.readAll();
+    leader.sync();
+
+    assertThat(replicatedData(purged)).isEmpty();
+    assertThat(leader.haproxy.command("show table shop key " + purged))
+        .doesNotContainPattern("server_key=[abc]");
+  }
+
+  /** Returns the old worker's PID once the new worker is written. */
+  private static long reloadWithSuspendedWorker(Balancer balancer) throws Exception {
+    LocalTables old = balancer.link().tables();
+    long pid = balancer.haproxy.reloadWithSuspendedWorker();
+    await(() -> Stream.ofNullable(balancer.link().tables()).anyMatch(now -> now != old));
+    balancer.sync();
+    return pid;
+  }
+
+  private static void resumeAndAwaitExit(long pid) {
+    HaproxyProcess.signal("CONT", pid);
+    await(() -> ProcessHandle.of(pid).isEmpty());
+  }
+
+  private static List<String> longCookies(int count) {
+    return IntStream.range(0, count).mapToObj("%0250d"::formatted).toList();
+  }
+
+  private List<String> populateAndSync(Balancer leader, List<String> cookies) throws Exception {
+    List<String> servers = leader.haproxy.visit(cookies);
+    awaitRecords(cookies.size());
+    leader.sync();
+    if (!useAdminSocket) {
+      awaitEndOfInitialResync(leader.haproxy);
+    }
+    return servers;
+  }
+
+  private void banSome(HaproxyProcess haproxy, List<String> cookies) throws IOException {
+    for (int i = 0; i < cookies.size(); i += 20) {
+      haproxy.command("set table shop key " + cookies.get(i) + " data.gpt0 1");
+    }
+    await(
+        () ->
+            cookies.stream().filter(each -> replicatedData(each).contains("gpt0=1")).count()
+                == cookies.size() / 20);
+  }
+
+  private void assertRepaired(
+      Balancer leader, List<String> cookies, List<String> replicated, List<String> servers)
+      throws Exception {
+    // One read reveals the transfer or its end, and the next one checks all its entries.
+    leader.readAll();
+    leader.readAll();
+    assertThat(cookies.stream().map(this::replicatedData)).isEqualTo(replicated);
+    assertThat(leader.sync().reasons()).isEmpty();
+    assertThat(
+            leader
+                .haproxy
+                .command("show table shop")
+                .lines()
+                .filter(line -> line.contains("gpt0=1")))
+        .hasSameSizeAs(replicated.stream().filter(data -> data.contains("gpt0=1")).toList());
+    assertThat(leader.haproxy.visit(cookies)).isEqualTo(servers);
   }
 
   @Test

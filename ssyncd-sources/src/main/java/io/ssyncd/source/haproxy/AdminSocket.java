@@ -48,6 +48,7 @@ public final class AdminSocket implements Closeable {
   private static final Pattern SECTION_START = Pattern.compile("(?m)^(?=0x)");
   private static final Pattern CONNECTED =
       Pattern.compile(" id=ssyncd\\(remote,active\\).* last_status=ESTA");
+  private static final Pattern NO_TRANSFER = Pattern.compile("\\(local,.* last_status=NONE");
   private static final Pattern SECTION =
       Pattern.compile("^\\S+: \\[.*] id=(\\S+) .*\\bflags=0x(\\p{XDigit}{1,8})\\b");
 
@@ -84,10 +85,12 @@ public final class AdminSocket implements Closeable {
   /**
    * The {@code peers} section to which ssyncd is connected.
    *
+   * @param transferStarted whether an earlier process has ever connected to this one
    * @param transferComplete whether this process has received all entries of its predecessor
    * @param remotePeers the number of peers, including ssyncd
    */
-  public record PeersSection(String name, boolean transferComplete, int remotePeers) {}
+  public record PeersSection(
+      String name, boolean transferStarted, boolean transferComplete, int remotePeers) {}
 
   /** Proves that this socket leads to the process with which ssyncd has its peer connection. */
   public PeersSection findConnectedSection() throws IOException, InterruptedException {
@@ -96,6 +99,7 @@ public final class AdminSocket implements Closeable {
       if (head.find() && CONNECTED.matcher(section).find()) {
         return new PeersSection(
             head.group(1),
+            !NO_TRANSFER.matcher(section).find(),
             (Long.parseLong(head.group(2), 16) & TRANSFER_COMPLETE_FLAGS) != 0,
             (int) section.lines().filter(line -> line.contains("(remote,")).count());
       }

@@ -24,8 +24,8 @@ import org.slf4j.LoggerFactory;
  * of its own.
  *
  * <p>It applies from 5,000 entries. Full reads then run only at a promotion, a reload, a handover
- * and {@code ssyncdctl write}. A new leader with more than 20,000 entries checks its tables only
- * after it has taken the VIP.
+ * and {@code ssyncdctl write}, and after an overdue transfer. A new leader with more than 20,000
+ * entries checks its tables only after it has taken the VIP.
  */
 final class KeyScan implements Runnable {
   /** Below this size, a full read delays new entries by about 50 ms at most. */
@@ -48,6 +48,7 @@ final class KeyScan implements Runnable {
   private final LocalTables tables;
   private final SocketAddress adminSocket;
   private final long readNumber;
+  private final boolean transferOutstanding;
 
   /** The listed keys that the mirrors lacked. Their live updates may still be on the way. */
   private final List<OpaqueKey> unknown = new ArrayList<>();
@@ -58,13 +59,19 @@ final class KeyScan implements Runnable {
     this.tables = connection.session.tables;
     this.adminSocket = adminSocket;
     this.readNumber = tables.onScanStarted();
+    this.transferOutstanding = tables.replaced.mayStillSend();
   }
 
   @Override
   public void run() {
     boolean listed = false;
     try (AdminSocket admin = AdminSocket.open(adminSocket)) {
-      String section = admin.findConnectedSection().name();
+      AdminSocket.PeersSection peers = admin.findConnectedSection();
+      if (transferOutstanding && peers.transferStarted()) {
+        // Only a full read shows the data that a late transfer has overwritten.
+        return;
+      }
+      String section = peers.name();
       for (Scope scope : tables.scopes()) {
         list(admin, scope, scope.name().startsWith("/") ? section + scope.name() : scope.name());
       }

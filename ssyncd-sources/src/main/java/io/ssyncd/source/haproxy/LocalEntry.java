@@ -57,9 +57,10 @@ public record LocalEntry(StickEntry entry, Origin origin) {
     return !supersedes(replicated, ingesting) && lacksAnythingOf(replicated);
   }
 
-  /** Returns whether the other entry has other data, or a later use. */
+  /** Returns whether the other entry has other data or a later use, or this one is suspect. */
   public boolean lacksAnythingOf(StickEntry other) {
-    return !entry.hasSameDataAs(other)
+    return origin == Origin.SUSPECT
+        || !entry.hasSameDataAs(other)
         || (hasTime() && other.usedMs() > entry.usedMs() + CLOCK_JITTER_MS);
   }
 

@@ -80,6 +80,7 @@ public final class LocalTables {
   private final Set<Scope> tablesWithLostEntries = ConcurrentHashMap.newKeySet();
   private final long connectedNanos = System.nanoTime();
   private boolean fullWriteStarted;
+  private boolean fullWriteRunning;
   private boolean withheldChanges;
   private boolean releasingChanges;
   private boolean deletionsRefused;
@@ -92,6 +93,8 @@ public final class LocalTables {
 
   /** The tables of the previous connection, until a full write has repaired their transfer. */
   private @Nullable LocalTables predecessor;
+
+  final ReplacedProcesses replaced;
 
   /** When the connection ended, or null unless its mirrors were a leader's verified ones. */
   private @Nullable Long closedAsLeaderMs;
@@ -106,7 +109,7 @@ public final class LocalTables {
   boolean keepsExpired;
 
   /** Whether ssyncd itself closed the previous connection. Set before the first read. */
-  boolean sameProcess;
+  private boolean sameProcess;
 
   LocalTables(HaproxyLink link, @Nullable LocalTables predecessor) {
     this.provisional = link.provisionalEntries();
@@ -123,6 +126,17 @@ public final class LocalTables {
             predecessor == null ? null : predecessor.summed);
     this.predecessor = predecessor;
     this.connectedMs = config.nowMs();
+    this.replaced = predecessor == null ? new ReplacedProcesses() : predecessor.replaced;
+    if (predecessor != null && predecessor.written) {
+      replaced.add(predecessor);
+    }
+  }
+
+  void onReconnectedToSameProcess() {
+    sameProcess = true;
+    if (predecessor != null) {
+      replaced.remove(predecessor);
+    }
   }
 
   void onStartedEmpty() {
@@ -318,6 +332,7 @@ public final class LocalTables {
   void onTransferStalled() {
     if (!sameProcess) {
       lateTransfer = LateTransfer.PENDING;
+      replaced.onTransferStalled();
     }
   }
 
@@ -325,14 +340,25 @@ public final class LocalTables {
     return lateTransfer == LateTransfer.PENDING;
   }
 
-  /** Call only at the start of a full read. */
-  void onTransferEnded() {
+  /**
+   * Call only at the start of a full read.
+   *
+   * @param complete whether HAProxy has certainly received all entries of its predecessor
+   */
+  void onTransferEnded(boolean complete) {
+    if (fullWriteRunning) {
+      // A read-back that doubts all uncertain names would report a full table.
+      return;
+    }
+    if (complete && isTransferPending() && predecessor != null) {
+      replaced.onTransferCompleted(predecessor);
+    }
     advance(LateTransfer.PENDING, LateTransfer.READING);
   }
 
   /** Returns whether a late transfer is being checked against the previous process's entries. */
   boolean isCheckingLateTransfer() {
-    return lateTransfer != LateTransfer.NONE && predecessor != null;
+    return lateTransfer != LateTransfer.NONE && (predecessor != null || replaced.mayStillSend());
   }
 
   private void advance(LateTransfer from, LateTransfer to) {
@@ -344,6 +370,7 @@ public final class LocalTables {
   /** Call while the {@link PeerWriter} is open and no full read is running. */
   public void onFullWriteStarted() {
     fullWriteStarted = true;
+    fullWriteRunning = true;
     advance(LateTransfer.REPAIR_DUE, LateTransfer.REPAIRING);
   }
 
@@ -355,7 +382,12 @@ public final class LocalTables {
     advance(LateTransfer.REPAIRING, LateTransfer.NONE);
     if (lateTransfer == LateTransfer.NONE) {
       predecessor = null;
+      replaced.onRepaired();
     }
+  }
+
+  void onWriterClosed() {
+    fullWriteRunning = false;
   }
 
   /** Makes the next write a full one. */
@@ -394,28 +426,30 @@ public final class LocalTables {
   }
 
   /**
-   * Returns an entry as the previous process had it, or null unless its server ID is unchanged. A
-   * client that moves changes the ID.
-   */
-  private @Nullable StickEntry beforeReload(OpaqueKey key, int serverId) {
-    LocalTables old = sameProcess ? null : predecessor;
-    LocalEntry before = old == null || !old.written ? null : old.get(key);
-    return before != null && before.entry().serverId() == serverId ? before.entry() : null;
-  }
-
-  /**
    * See {@link PeerDecoder.Listener#wasTransferred}. Once writes have begun, only the read after a
    * late transfer doubts all uncertain names. Otherwise no read could verify a write.
    */
   boolean wasTransferred(OpaqueKey key, int serverId) {
-    StickEntry old = beforeReload(key, serverId);
-    if (old == null || !old.hasServer()) {
+    LocalEntry local = get(key);
+    if (!mayBeEchoed(local, serverId)
+        && replaced.versionsOf(key, serverId).stream().noneMatch(StickEntry::hasServer)) {
       return false;
     }
-    LocalEntry local = get(key);
     return !fullWriteStarted
         || lateTransfer == LateTransfer.READING
         || (local != null && local.origin() == LocalEntry.Origin.SUSPECT);
+  }
+
+  /**
+   * Once HAProxy has stopped waiting for the old process, it sends its own updates to that process.
+   * The transfer then returns them, and can mix up their names too.
+   */
+  private boolean mayBeEchoed(@Nullable LocalEntry local, int serverId) {
+    return written
+        && local != null
+        && replaced.mayStillSend()
+        && (local.origin() == LocalEntry.Origin.SUSPECT
+            || (local.entry().hasServer() && local.entry().serverId() == serverId));
   }
 
   void onWrittenDuringRead(OpaqueKey key) {
@@ -531,13 +565,23 @@ public final class LocalTables {
       return;
     }
     LocalEntry before = mirror.get(entry.key());
-    StickEntry old = beforeReload(entry.key(), entry.serverId());
+    List<StickEntry> old = replaced.versionsOf(entry.key(), entry.serverId());
     boolean misnamed =
-        old != null
-            && old.hasServer()
-            && entry.server().length() > 0
-            && !old.server().equals(entry.server());
-    boolean transferred = misnamed || (old != null && old.hasSameDataAs(entry));
+        before != null && mayBeEchoed(before, entry.serverId())
+            ? before.origin() == LocalEntry.Origin.SUSPECT || hasOtherServer(before.entry(), entry)
+            : !old.isEmpty() && hasOtherServer(old.get(0), entry);
+    boolean transferred =
+        misnamed || (!old.isEmpty() && old.stream().anyMatch(each -> isCopyOf(each, entry)));
+    boolean purged = transferred && written && before == null && isPurged(old.get(0));
+    boolean damaged =
+        transferred
+            && written
+            && before != null
+            && (isChangeOf(before, entry) || before.entry().serverId() != entry.serverId());
+    if ((purged || damaged) && lateTransfer != LateTransfer.READING) {
+      // Nothing else reveals a transfer for which HAProxy no longer waits.
+      lateTransfer = LateTransfer.PENDING;
+    }
     LocalEntry now;
     if (before != null && isConfirmedBy(before.entry(), entry)) {
       LocalEntry.Origin origin = before.origin();
@@ -548,10 +592,11 @@ public final class LocalTables {
         origin = LocalEntry.Origin.READ;
       }
       now = new LocalEntry(before.entry().withServerId(entry.serverId()), origin);
-    } else if (conflicts != null && transferred && isChangeOf(before, entry)) {
-      // A late transfer has overwritten a newer version. Proposing it would bring back a lifted
-      // ban.
-      now = new LocalEntry(entry, LocalEntry.Origin.SUSPECT);
+    } else if (purged || (transferred && hasOverwrittenNewerVersion(before, entry))) {
+      // Replicating it would bring back a lifted ban, or lift a new one. The transfer of a
+      // suspended process makes entries look newer, which would hide a purge.
+      long usedMs = old.isEmpty() ? entry.usedMs() : Math.min(entry.usedMs(), old.get(0).usedMs());
+      now = new LocalEntry(entry.withUsedMs(usedMs), LocalEntry.Origin.SUSPECT);
     } else if (conflicts != null && isChangeOf(before, entry)) {
       // The live update follows the read, and would then show no difference.
       boolean undated = entry.usedMs() == StickEntry.UNKNOWN_TIME;
@@ -576,6 +621,36 @@ public final class LocalTables {
     } else if (!withhold(entry) && publisher.onRead(now, releasingChanges)) {
       diverged = true;
     }
+  }
+
+  private boolean isPurged(StickEntry old) {
+    if (proposer != null) {
+      return proposer.isCaughtUp() && proposer.isPurged(old);
+    }
+    TableView state = publisher.state();
+    return state != null && new LocalEntry(old, LocalEntry.Origin.READ).isStaleCopy(state);
+  }
+
+  /** Compares only the data types that both versions have, because a reload can change them. */
+  private static boolean isCopyOf(StickEntry old, StickEntry read) {
+    return old.convertTo(read.layout(), read).hasSameDataAs(read);
+  }
+
+  private static boolean hasOtherServer(StickEntry old, StickEntry read) {
+    return old.hasServer() && read.server().length() > 0 && !old.server().equals(read.server());
+  }
+
+  /** Includes an entry that the previous process received late, and passed on unrepaired. */
+  private boolean hasOverwrittenNewerVersion(@Nullable LocalEntry before, StickEntry transferred) {
+    if (before != null && before.origin() != LocalEntry.Origin.SUSPECT) {
+      return isChangeOf(before, transferred);
+    }
+    if (written) {
+      return before != null;
+    }
+    LocalEntry last = predecessor == null ? null : predecessor.get(transferred.key());
+    return last != null
+        && (last.origin() == LocalEntry.Origin.SUSPECT || !isCopyOf(last.entry(), transferred));
   }
 
   private boolean isChangeOf(@Nullable LocalEntry before, StickEntry read) {
@@ -652,6 +727,9 @@ public final class LocalTables {
 
   void onReadCompleted() {
     advance(LateTransfer.READING, LateTransfer.REPAIR_DUE);
+    if (!isTransferPending()) {
+      replaced.removeExpired();
+    }
     writtenDuringRead.clear();
     publisher.onReadCompleted();
     summed.onReadCompleted();

@@ -115,7 +115,7 @@ final class PeerConnection {
       waitNanos = Math.min(nextTickNanos - now, publisher.flushDeferredIfDue(now));
       boolean idle = !writing && !session.isReading();
       if (idle) {
-        // A new connection would forget the previous process's server names.
+        // A new connection would forget which entries the transfer has damaged.
         reconnecting =
             !session.tables.isCheckingLateTransfer() && session.recovery.needsReconnect(now);
         waitNanos =

@@ -70,7 +70,7 @@ final class PeerSession implements PeerDecoder.Listener {
     this.recovery = recovery;
     UnknownServerRecovery.Position start = recovery.onReconnected(lastReadNanos);
     if (start != null) {
-      tables.sameProcess = true;
+      tables.onReconnectedToSameProcess();
       // HAProxy starts a full read after the last acknowledged update.
       encoder.acknowledge(start.table(), start.updateId());
     }
@@ -127,7 +127,8 @@ final class PeerSession implements PeerDecoder.Listener {
     readMayDelete = mayDelete;
     secondPass = false;
     if (hasTransferEnded()) {
-      tables.onTransferEnded();
+      // HAProxy asks a remote peer for a resync when it gives up on the old process.
+      tables.onTransferEnded(/* complete= */ onlyPeer && !tables.startedEmpty);
     }
     tables.onReadStarted();
     startPass();
@@ -245,6 +246,7 @@ final class PeerSession implements PeerDecoder.Listener {
 
   /** Resolves the entries that a {@link KeyScan} has not listed. */
   void onScanCompleted() {
+    tables.replaced.removeExpired();
     if (tables.dropExpiredAndFindMissing()) {
       tables.resolveMissing(/* mayDelete= */ true);
     }

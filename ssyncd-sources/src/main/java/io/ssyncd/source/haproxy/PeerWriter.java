@@ -252,6 +252,7 @@ public final class PeerWriter implements AutoCloseable {
   @Override
   public void close() {
     connection.writing = false;
+    tables().onWriterClosed();
     connection.lock.unlock();
     connection.wakeUp();
   }

@@ -28,7 +28,8 @@
  *   <li>During a reload's transfer, reads are incomplete. ssyncd repeats the read, and writes once
  *       the transfer has ended or has stalled for 250 ms. A late transfer overwrites that write
  *       without any report. ssyncd therefore keeps reading until the transfer ends or HAProxy stops
- *       waiting for it, and then repeats the full read and the full write.
+ *       waiting for it, and then repeats the full read and the full write. HAProxy also accepts a
+ *       transfer after that, which a periodic read recognises with {@code ReplacedProcesses}.
  *   <li>There is no message for deletion. ssyncd writes zeros, the server {@code -} and a lifetime
  *       of 1 ms.
  *   <li>The last update wins, however old it is. ssyncd compares with its mirror, and keeps a newer
