@@ -6,7 +6,9 @@ import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.Random;
+import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -39,7 +41,7 @@ class ServerDictionaryTest {
     ServerDictionary dictionary = new ServerDictionary();
     Bytes[] ring = new Bytes[ServerDictionary.SLOTS];
     int next = 0;
-    int unknown = 0;
+    Set<Bytes> spelledOut = new HashSet<>();
     for (int message = 0; message < 50_000; message++) {
       Scope table = new Scope(Kind.HAPROXY, "t" + random.nextInt(tables));
       int id = 1 + random.nextInt(serversPerTable);
@@ -51,6 +53,7 @@ class ServerDictionaryTest {
         next = (next + 1) % ring.length;
         if (random.nextInt(20) > 0) {
           dictionary.define(slot, name, table, id);
+          spelledOut.add(name);
           continue;
         }
         if (random.nextBoolean()) {
@@ -61,10 +64,7 @@ class ServerDictionaryTest {
       Bytes found = dictionary.getIfCertain(slot, table, id);
       found = found == null ? dictionary.infer(slot, table, id, null, /* live= */ true) : found;
 
-      assertThat(found).isIn(name, PeerProtocol.UNKNOWN_SERVER);
-      unknown += found.equals(name) ? 0 : 1;
+      assertThat(found).isEqualTo(spelledOut.contains(name) ? name : PeerProtocol.UNKNOWN_SERVER);
     }
-    // Only the names that were never spelled out stay unknown.
-    assertThat(unknown).isLessThan(serversPerTable * tables > 150 ? 100 : 50_000 / 2);
   }
 }
