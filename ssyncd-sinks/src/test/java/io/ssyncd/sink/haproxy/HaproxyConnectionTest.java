@@ -11,6 +11,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.source.haproxy.LocalTables;
 import io.ssyncd.table.TableView;
 import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.Host;
@@ -26,6 +27,7 @@ import java.nio.file.Files;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -210,15 +212,50 @@ class HaproxyConnectionTest extends HaproxyFixture {
   void adoptsEntriesFromAPlainPeer() throws Exception {
     useAdminSocket = true;
     HaproxyProcess ours = configure(STICKY);
-    HaproxyProcess plain = configure(STICKY);
-    edit(plain, " haproxy", " plain");
-    edit(plain, "server ssyncd", "server haproxy " + ours.peerSocket() + " #");
-    ours.configure("server plain " + plain.peerSocket() + "\n" + STICKY);
+    HaproxyProcess plain = configurePlainPeerOf(ours, STICKY);
     new Balancer(ours.start()).lead();
     List<String> servers = plain.start().visit(CLIENTS);
 
     awaitRecords(300);
     assertThat(replicatedData(CLIENTS.get(0))).isEqualTo("server=" + servers.get(0));
+  }
+
+  /** The change restores the data that the killed process had, as a late transfer would. */
+  @Test
+  void adoptsAPlainPeersUnbanAfterARestart() throws Exception {
+    useAdminSocket = true;
+    String table = sticky("type string len 64 size 1k expire 30m store gpt0");
+    String client = CLIENTS.get(0);
+    HaproxyProcess ours = configure(table);
+    HaproxyProcess plain = configurePlainPeerOf(ours, table);
+    Balancer leader = new Balancer(ours.start()).lead();
+    plain.start().visit(CLIENTS);
+    awaitRecords(300);
+    leader.sync();
+    LocalTables old = leader.link().tables();
+    ours.close();
+    ours.start();
+    await(() -> Stream.ofNullable(leader.link().tables()).anyMatch(now -> now != old));
+    leader.sync();
+    awaitEndOfInitialResync(ours);
+    leader.readAll();
+    leader.readAll();
+    leader.sync();
+
+    for (int tag : List.of(1, 0)) {
+      plain.command("set table shop key " + client + " data.gpt0 " + tag);
+      await(() -> ours.command("show table shop key " + client).contains("gpt0=" + tag));
+      leader.readAll();
+      await(() -> replicatedData(client).contains("gpt0=" + tag));
+    }
+  }
+
+  private HaproxyProcess configurePlainPeerOf(HaproxyProcess ours, String table) throws Exception {
+    HaproxyProcess plain = configure(table);
+    edit(plain, " haproxy", " plain");
+    edit(plain, "server ssyncd", "server haproxy " + ours.peerSocket() + " #");
+    ours.configure("server plain " + plain.peerSocket() + "\n" + table);
+    return plain;
   }
 
   @Test

@@ -48,7 +48,7 @@ public final class LocalTables {
     PENDING,
     /** The first full read that began after the transfer's end is running. */
     READING,
-    /** The mirrors show all damage. A write that is already running has not seen it. */
+    /** The mirrors show every overwritten entry. A write that is already running misses some. */
     REPAIR_DUE,
     REPAIRING
   }
@@ -347,7 +347,7 @@ public final class LocalTables {
    */
   void onTransferEnded(boolean complete) {
     if (fullWriteRunning) {
-      // A read-back that doubts all uncertain names would report a full table.
+      // A read-back that treats ambiguous server names as unknown would report a full table.
       return;
     }
     if (complete && isTransferPending() && predecessor != null) {
@@ -427,7 +427,8 @@ public final class LocalTables {
 
   /**
    * See {@link PeerDecoder.Listener#wasTransferred}. Once writes have begun, only the read after a
-   * late transfer doubts all uncertain names. Otherwise no read could verify a write.
+   * late transfer treats every ambiguous server name as unknown. Otherwise no read could verify a
+   * write.
    */
   boolean wasTransferred(OpaqueKey key, int serverId) {
     LocalEntry local = get(key);
