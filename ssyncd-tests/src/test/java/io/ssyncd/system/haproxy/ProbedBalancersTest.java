@@ -19,7 +19,9 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -97,15 +99,20 @@ class ProbedBalancersTest {
   }
 
   private void probesDoNotFillTheTables() throws IOException {
-    int enough = requests.get() + 40;
-    balancers.daemons().awaitThat("40 more probes", () -> requests.get() > enough);
+    // A probe that timed out during the boot has left its session behind.
+    Map<Balancer, Long> before = new HashMap<>();
+    for (Balancer each : balancers.all()) {
+      before.put(each, each.haproxy().process().entryCount("secure"));
+    }
+    int enough = requests.get() + 80;
+    balancers.daemons().awaitThat("80 more probes", () -> requests.get() > enough);
     for (Balancer each : balancers.all()) {
       HaproxyProcess haproxy = each.haproxy().process();
       assertThat(haproxy.entryCount("shop")).isZero();
       assertThat(haproxy.entryCount("rates")).isBetween(1L, 3L);
       // Three probers have a session on this host, and three on the VIP. The leader's sessions on
       // its own address are replicated too.
-      assertThat(haproxy.entryCount("secure")).isBetween(1L, 9L);
+      assertThat(haproxy.entryCount("secure")).isBetween(1L, before.get(each) + 9);
     }
   }
 
