@@ -46,6 +46,7 @@ public final class RealPound implements PoundProcess {
   private final Path config;
   private final Path log;
   private final BackendServers backends = new BackendServers();
+  private final List<Farm.SimulatedBackend> failedBackends = new ArrayList<>();
   private PoundctlRunner poundctl;
   private Process process;
   private ProcessHandle worker;
@@ -244,6 +245,10 @@ public final class RealPound implements PoundProcess {
 
   @Override
   public void restartWorker() throws IOException {
+    // The new worker takes every backend for alive, and may send the next test's client to any.
+    while (!failedBackends.isEmpty()) {
+      backends.start(failedBackends.remove(0));
+    }
     // Delete the session socket file first, so that its reappearance shows that the new worker
     // process is listening. Look up the process to kill among Pound's children, because the field
     // "worker" is stale if Pound has replaced a crashed worker.
@@ -287,7 +292,10 @@ public final class RealPound implements PoundProcess {
                 s -> s.listener() == listener && s.service() == service && s.backend() == backend)
             .findFirst()
             .orElseThrow(() -> new IllegalStateException("the backend has no session"));
-    backends.stop(farm.listeners().get(listener).services().get(service).backends().get(backend));
+    Farm.SimulatedBackend failed =
+        farm.listeners().get(listener).services().get(service).backends().get(backend);
+    backends.stop(failed);
+    failedBackends.add(failed);
     sendClientRequest(listener, service, session.key());
   }
 
