@@ -20,6 +20,7 @@ import io.ssyncd.node.policy.Facts;
 import io.ssyncd.node.policy.PolicySettings;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.LocalVipMonitor;
+import io.ssyncd.node.vip.TrackFileUpdater;
 import io.ssyncd.node.vip.VipWatch;
 import java.util.List;
 import java.util.Map;
@@ -46,6 +47,7 @@ public final class FactCollector {
       ClusterServiceRegistry services,
       LeaderPromotion promotion,
       LocalVipMonitor vipMonitor,
+      TrackFileUpdater track,
       LocalReplicaRestorer restorer,
       LocalFeedRegistry feeds,
       LastKnownReplica replica,
@@ -228,7 +230,9 @@ public final class FactCollector {
             !vip.mayHoldVip(),
             vipOutdated,
             monitor.isKeepalivedUnexpectedlyStopped(),
-            monitor.hasVrrpFaultUnrelatedToTrackFile()),
+            monitor.hasVrrpFaultUnrelatedToTrackFile(),
+            sources.track().isGuarded(),
+            sources.track().isLeftToGuard()),
         peers,
         transfer,
         stalled);

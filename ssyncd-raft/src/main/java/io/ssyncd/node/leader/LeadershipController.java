@@ -95,7 +95,7 @@ public final class LeadershipController {
       facts = collector.collect(progressOf(lastTransfer), stalled);
       decision = policy.decide(facts, last.state(), collector.now());
       last = decision;
-      trackFile.set(decision.track());
+      trackFile.set(decision.track(), facts.vip().here());
       if (decision.transferTo() != null) {
         lastTransfer = transfer;
       }
@@ -230,9 +230,13 @@ public final class LeadershipController {
           VipWarning.VIP_ELSEWHERE.createWarning(
               "This member is the leader but does not hold the VIP, so it replicates only the"
                   + " sessions that the holder forwards. "
-                  + (holder == null
-                      ? "No other eligible member holds the VIP."
-                      : holder + " holds the VIP.")));
+                  + (holder == null && decision.trackRule() == Rule.HOLDER_WITHOUT_DAEMON
+                      ? "A balancer whose daemon does not work probably holds the VIP, and has"
+                          + " newer sessions. Start that daemon, or stop keepalived there to move"
+                          + " the VIP without them."
+                      : holder == null
+                          ? "No other eligible member holds the VIP."
+                          : holder + " holds the VIP.")));
     }
   }
 

@@ -193,7 +193,6 @@ public final class NodeShutdown {
         .execute(
             () -> {
               components.track.close();
-              components.stallWatch.close();
               fileReset.complete(null);
             });
     if (!awaitSuccessWithin(fileReset, STEP_TIMEOUT)) {

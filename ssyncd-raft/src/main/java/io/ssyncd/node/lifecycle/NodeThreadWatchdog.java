@@ -1,10 +1,7 @@
 package io.ssyncd.node.lifecycle;
 
-import io.ssyncd.node.vip.HeartbeatFile;
 import java.time.Duration;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,22 +27,14 @@ final class NodeThreadWatchdog {
   private static final Logger log = LoggerFactory.getLogger(NodeThreadWatchdog.class);
 
   private final NodeComponents components;
-  private final @Nullable HeartbeatFile heartbeat;
   private final long maxMissed;
   private final AtomicInteger missed = new AtomicInteger();
-
-  /**
-   * Whether a write of the heartbeat file is queued. The flag prevents writes from piling up while
-   * the disk hangs.
-   */
-  private final AtomicBoolean writeQueued = new AtomicBoolean();
 
   /** Only the watchdog thread accesses this field. */
   private boolean stalled;
 
   NodeThreadWatchdog(NodeComponents components) {
     this.components = components;
-    this.heartbeat = HeartbeatFile.fromConfig(components.config).orElse(null);
     Duration timeouts = components.config.log().electionTimeout().multipliedBy(ELECTION_TIMEOUTS);
     this.maxMissed =
         Math.max(
@@ -59,26 +48,9 @@ final class NodeThreadWatchdog {
     }
   }
 
-  /** Removes the heartbeat file. Call it on the track file's thread. */
-  void close() {
-    if (heartbeat != null) {
-      heartbeat.close();
-    }
-  }
-
   private void recordNodeThreadHeartbeat() {
     missed.set(0);
-    HeartbeatFile file = heartbeat;
-    if (file != null && writeQueued.compareAndSet(false, true)) {
-      components
-          .threads
-          .trackFileWriter()
-          .execute(
-              () -> {
-                writeQueued.set(false);
-                file.writeHeartbeat();
-              });
-    }
+    components.track.beat();
   }
 
   private void checkForStall() {

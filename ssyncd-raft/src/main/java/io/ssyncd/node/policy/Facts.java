@@ -75,13 +75,19 @@ public record Facts(
    * @param outdated whether the VIP has not been polled since this member lost leadership
    * @param keepalivedStopped whether keepalived is dead, which can leave an unused VIP behind
    * @param keepalivedFault whether keepalived is in FAULT for a reason other than the track file
+   * @param guarded whether keepalived runs the guard, which lets a host serve without a working
+   *     daemon
+   * @param leftToGuard whether the guard still decides, because this daemon has just started or has
+   *     hung
    */
   public record Vip(
       boolean here,
       boolean absent,
       boolean outdated,
       boolean keepalivedStopped,
-      boolean keepalivedFault) {}
+      boolean keepalivedFault,
+      boolean guarded,
+      boolean leftToGuard) {}
 
   /**
    * Another member, as its last status message describes it. The message outlives the member's
@@ -109,6 +115,15 @@ public record Facts(
       boolean lagging,
       long serviceLag,
       long appliedIndex) {
+
+    /** Returns whether it may be serving clients whose sessions no leader receives. */
+    boolean mayServeUnreplicated() {
+      return !witness
+          && (!reachable
+              || stage == null
+              || unreplicated
+              || readiness.readinessFor(MemberReadiness.DAEMON).isProblem());
+    }
 
     /** Returns whether it is a reachable, voting balancer that is not in maintenance mode. */
     public boolean canLead() {

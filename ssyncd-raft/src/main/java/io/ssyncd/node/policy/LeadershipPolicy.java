@@ -8,6 +8,7 @@ import static io.ssyncd.node.vip.TrackFile.BEHIND;
 import static io.ssyncd.node.vip.TrackFile.CANNOT_SERVE_ALL;
 import static io.ssyncd.node.vip.TrackFile.DEGRADED;
 import static io.ssyncd.node.vip.TrackFile.FORCE_FAULT;
+import static io.ssyncd.node.vip.TrackFile.LAST_RESORT;
 import static io.ssyncd.node.vip.TrackFile.NOT_READY;
 import static io.ssyncd.node.vip.TrackFile.READY;
 import static io.ssyncd.node.vip.TrackFile.STANDING_BY;
@@ -38,7 +39,9 @@ import org.jspecify.annotations.Nullable;
  * <p>keepalived adds the value to its priority, and the host with the highest sum takes the VIP,
  * even from a running holder. The values are READY (100), DEGRADED (50), STANDING_BY (25),
  * NOT_READY (0), BEHIND (-25), CANNOT_SERVE_ALL (-50) and FORCE_FAULT (-254). With the last one,
- * the host never holds the VIP. The hosts' own priorities only break ties.
+ * the host never holds the VIP. The hosts' own priorities only break ties. While a daemon does not
+ * work, keepalived's guard writes HOLDER_WITHOUT_DAEMON (12) on the VIP holder, and FORCE_FAULT or
+ * LAST_RESORT (-37) on a standby.
  *
  * <p>{@link MemberReadinessRanking} compares members. From worst to least bad, a member can be
  * unable to serve at all, have an outage of one farm, have failed a handover, lose sessions, or
@@ -67,6 +70,7 @@ public final class LeadershipPolicy {
     HOLDS_VIP,
     SERVED_ALONE,
     EMPTY_CLUSTER,
+    HOLDER_WITHOUT_DAEMON,
     AWAIT_HOLDER,
     SERVE_WITHOUT_QUORUM,
     LEADER,
@@ -209,6 +213,7 @@ public final class LeadershipPolicy {
           case HOLDS_VIP -> holdsVip();
           case SERVED_ALONE -> servedAlone();
           case EMPTY_CLUSTER -> emptyCluster();
+          case HOLDER_WITHOUT_DAEMON -> holderWithoutDaemon();
           case AWAIT_HOLDER -> awaitHolder();
           case SERVE_WITHOUT_QUORUM -> serveWithoutQuorum();
           case LEADER -> leader();
@@ -418,14 +423,32 @@ public final class LeadershipPolicy {
      * never replicated. After the deadline, the value 0 takes the VIP only if it is free.
      */
     private void emptyCluster() {
-      boolean wouldClaim = isPromoted() || isPastDeadline() || (!raft.quorum() && local.restored());
       String reason =
-          wouldClaim && !local.hasRecords() && vip.absent() ? reasonToLeaveVipToPeer() : null;
+          wouldClaimVip() && !local.hasRecords() && vip.absent() ? reasonToLeaveVipToPeer() : null;
       if (reason != null) {
         boolean waited = isPastDeadline() || now - state.noQuorumSince >= settings.deadline();
         track(
             waited ? NOT_READY : gated(NOT_READY),
             "the replicated state is still empty, and " + reason);
+      }
+    }
+
+    /**
+     * After an interruption of replication, a balancer without a working daemon may hold the VIP
+     * and have newer sessions than any replica. This member then takes only a free VIP, and leaves
+     * the holder to {@link #servedAlone} when its daemon returns. It claims the VIP after a second
+     * with it, so that a holder that has only stalled gets it back.
+     */
+    private void holderWithoutDaemon() {
+      if (vip.guarded()
+          && wouldClaimVip()
+          && (!state.replicaIsCurrent || !raft.quorum())
+          && (vip.absent() || (state.claimedVipAt == NEVER && now - state.vipHereSince < SECOND))
+          && now - state.peersReplicateSince < settings.settleTime()) {
+        state.claimedVipAt = NEVER;
+        trackByRank(
+            "this member takes only a free VIP, because a balancer without a working daemon may be"
+                + " serving clients");
       }
     }
 
@@ -510,7 +533,10 @@ public final class LeadershipPolicy {
         return;
       }
       long limit = othersServeMore() ? SECOND : settings.deadline() + PREEMPTION_TIME;
-      if (vip.absent()
+      if (vip.guarded() && vip.absent() && local.stopping()) {
+        // keepalived may have taken the VIP unnoticed, and the other daemons may be stopping too.
+        track(LAST_RESORT, "this member is shutting down, and takes only a free VIP");
+      } else if (vip.absent()
           || now - state.claimedVipAt >= limit
           || now - state.otherLeaderPromotedSince >= (vip.here() ? PREEMPTION_TIME : 0)) {
         state.claimedVipAt = NEVER;
@@ -549,7 +575,7 @@ public final class LeadershipPolicy {
               : local.stage() == NodeState.DRAINING
                   ? "this member is no longer the leader"
                   : "records are being restored to the proxy or the kernel";
-      if (!settings.strictGate()) {
+      if (!isBehindGate()) {
         trackByRank(why);
       } else if (gated(NOT_READY) == FORCE_FAULT) {
         track(FORCE_FAULT, why);
@@ -645,6 +671,10 @@ public final class LeadershipPolicy {
 
     private boolean isPastDeadline() {
       return raft.leads() && timeAsLeader() >= settings.deadline();
+    }
+
+    private boolean wouldClaimVip() {
+      return isPromoted() || isPastDeadline() || (!raft.quorum() && local.restored());
     }
 
     private boolean isNewFailoverLeader(long maxTimeAsLeader) {
@@ -829,10 +859,21 @@ public final class LeadershipPolicy {
      * reason of its own is not forced into it, because ssyncd could then not see it recover.
      */
     private int gated(int value) {
-      if (!settings.strictGate()) {
+      if (!isBehindGate()) {
         return value;
       }
       return settings.vipFollowsLeader() && vip.keepalivedFault() ? CANNOT_SERVE_ALL : FORCE_FAULT;
+    }
+
+    /**
+     * With the guard, the strict gate does not close on a VIP holder before a promoted leader has
+     * had time to take over.
+     */
+    private boolean isBehindGate() {
+      return settings.strictGate()
+          && !(vip.guarded()
+              && vip.here()
+              && now - state.otherLeaderPromotedSince < PREEMPTION_TIME);
     }
 
     // The updates of the state, which precede the rules.
@@ -864,6 +905,13 @@ public final class LeadershipPolicy {
           since(
               stage == NodeState.VERIFIED || stage == NodeState.INGESTING,
               state.otherLeaderPromotedSince);
+      state.peersReplicateSince =
+          since(!anyPeer(Peer::mayServeUnreplicated), state.peersReplicateSince);
+      if (vip.leftToGuard() || now - state.noQuorumSince >= settings.minOutage()) {
+        state.replicaIsCurrent = false;
+      } else if (raft.quorum() && (stage == NodeState.INGESTING || local.changesCommitted())) {
+        state.replicaIsCurrent = true;
+      }
       state.peerWithRecordsSince =
           since(lacksData() && peerWithRecords() != null, state.peerWithRecordsSince);
 
@@ -886,10 +934,10 @@ public final class LeadershipPolicy {
     }
 
     /**
-     * Tracks sessions that only this host knows. They arise on a VIP holder in two ways: before the
-     * cluster has any records, and during a quorum outage. With a quorum, they cease to matter when
-     * this member has committed them as the leader, when the VIP has left, or when it leads but
-     * cannot read its proxy by the deadline.
+     * Tracks sessions that only this host knows. They arise on a VIP holder in three ways: before
+     * the cluster has any records, while its daemon does not work, and during a quorum outage. With
+     * a quorum, they cease to matter when this member has committed them as the leader, when the
+     * VIP has left, or when it leads but cannot read its proxy by the deadline.
      */
     private void updateLocalSessions() {
       LocalSessions sessions = state.localSessions;
@@ -897,8 +945,8 @@ public final class LeadershipPolicy {
       if (settings.witness()) {
         sessions = LocalSessions.NONE;
       } else if (vip.here()
-          && local.restored()
-          && now - state.noQuorumSince >= settings.minOutage()) {
+          && (vip.leftToGuard()
+              || (local.restored() && now - state.noQuorumSince >= settings.minOutage()))) {
         sessions = LocalSessions.UNREPLICATED;
       } else if (sessions == LocalSessions.UNKNOWN) {
         Peer leader = otherLeader();
@@ -993,7 +1041,10 @@ public final class LeadershipPolicy {
     UNKNOWN,
     /** This host served while the cluster had no records. Records from another leader end this. */
     FROM_BEFORE_CLUSTER,
-    /** This host served without a quorum, or has begun to commit its sessions from before. */
+    /**
+     * This host served without a quorum or a daemon, or has begun to commit its sessions from
+     * before.
+     */
     UNREPLICATED,
     NONE
   }
@@ -1019,6 +1070,12 @@ public final class LeadershipPolicy {
     private long claimedVipAt = NEVER;
     private @Nullable String holder;
     private long holderSince = NEVER;
+    private long peersReplicateSince = NEVER;
+
+    /**
+     * Whether a leader has ingested since this daemon last started, hung or had a quorum outage.
+     */
+    private boolean replicaIsCurrent;
 
     /** The start of each of this member's current faults. */
     private Map<Fault, Long> faults = Map.of();

@@ -5,37 +5,62 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * A file that ssyncd rewrites regularly, so that keepalived's check script {@code
- * deploy/keepalived/ssyncd-alive} can detect a hung daemon. The script reports no problem if the
- * file is missing.
+ * deploy/keepalived/ssyncd-alive} can tell whether the daemon works. A second file holds the
+ * process ID, with which the script notices a killed daemon sooner.
  *
  * <p>The file holds the host's uptime at the last heartbeat, in hundredths of a second. Unlike the
  * wall clock, uptime cannot jump and make a heartbeat look old.
  *
- * <p>Only the thread that writes keepalived's track file uses this class.
+ * <p>Only the thread that writes keepalived's track file writes and closes this one.
  */
-public final class HeartbeatFile {
+final class HeartbeatFile {
   private static final Path UPTIME = Path.of("/proc/uptime");
   private static final Logger log = LoggerFactory.getLogger(HeartbeatFile.class);
 
+  /** The script takes over at 1.75 s. The margin covers the resolution of the uptime. */
+  private static final Duration MAX_AGE = Duration.ofMillis(1_700);
+
+  /** After a start or a hang, these heartbeats give the policy time to learn where the VIP is. */
+  private static final int BEATS_UNTIL_STEADY = 4;
+
   private final Path file;
+  private final Path pidFile;
+  private volatile int beatsInARow;
+  private volatile long lastBeatNanos;
   private boolean failing;
   private boolean closed;
 
   HeartbeatFile(Path file) {
     this.file = file.toAbsolutePath();
+    this.pidFile = sibling(".pid");
+  }
+
+  /** Returns this file's path with another suffix than {@code .alive}. */
+  Path sibling(String suffix) {
+    return Path.of(file.toString().replaceFirst("\\.alive$", suffix));
+  }
+
+  /** Returns whether the last few heartbeats were on time, and the latest is still current. */
+  boolean isSteady() {
+    return isCurrent() && beatsInARow >= BEATS_UNTIL_STEADY;
+  }
+
+  private boolean isCurrent() {
+    return System.nanoTime() - lastBeatNanos < MAX_AGE.toNanos();
   }
 
   /**
    * Returns the heartbeat file next to the track file, or else next to the notify FIFO. Returns
    * empty on a witness or if neither is configured.
    */
-  public static Optional<HeartbeatFile> fromConfig(NodeConfig config) {
+  static Optional<HeartbeatFile> fromConfig(NodeConfig config) {
     return config
         .promotion()
         .trackFile()
@@ -50,16 +75,22 @@ public final class HeartbeatFile {
    * Writes a new heartbeat to the file. If the write fails, deletes the file, because keepalived's
    * check script would mistake the old heartbeat for a hung daemon.
    */
-  public void writeHeartbeat() {
+  void writeHeartbeat() {
     if (closed) {
       return;
     }
+    beatsInARow = isCurrent() ? Math.min(beatsInARow + 1, BEATS_UNTIL_STEADY) : 1;
+    lastBeatNanos = System.nanoTime();
     try {
+      if (beatsInARow == 1 || failing) {
+        SingleNumberFileWriter.replaceFileAtomically(pidFile, ProcessHandle.current().pid());
+      }
       SingleNumberFileWriter.replaceFileAtomically(file, readUptimeCentiseconds());
       failing = false;
     } catch (IOException e) {
       if (!failing) {
-        log.warn("Cannot write {}, so keepalived cannot detect a hung daemon: {}", file, "" + e);
+        log.warn(
+            "Cannot write {}, so keepalived cannot tell that the daemon works: {}", file, "" + e);
       }
       failing = true;
       deleteFileQuietly();
@@ -67,7 +98,7 @@ public final class HeartbeatFile {
   }
 
   /** Removes the file and ignores later heartbeats. */
-  public void close() {
+  void close() {
     closed = true;
     deleteFileQuietly();
   }
@@ -75,6 +106,7 @@ public final class HeartbeatFile {
   private void deleteFileQuietly() {
     try {
       Files.deleteIfExists(file);
+      Files.deleteIfExists(pidFile);
     } catch (IOException e) {
       log.debug("Cannot remove {}", file, e);
     }
@@ -84,7 +116,7 @@ public final class HeartbeatFile {
    * Returns the host's uptime in hundredths of a second. The first field of /proc/uptime always has
    * two decimals.
    */
-  private static long readUptimeCentiseconds() throws IOException {
+  static long readUptimeCentiseconds() throws IOException {
     String line = Files.readString(UPTIME, StandardCharsets.US_ASCII);
     return Long.parseLong(line.substring(0, line.indexOf(' ')).replace(".", ""));
   }

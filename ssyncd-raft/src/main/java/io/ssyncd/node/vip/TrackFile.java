@@ -37,6 +37,12 @@ public final class TrackFile {
    */
   public static final int STANDING_BY = 25;
 
+  /**
+   * The track value of a VIP holder whose daemon does not work. A leader with current sessions
+   * preempts it, but a standby does not.
+   */
+  public static final int HOLDER_WITHOUT_DAEMON = 12;
+
   /** The track value of a member that should not get the VIP, such as a follower. */
   public static final int NOT_READY = 0;
 
@@ -45,6 +51,9 @@ public final class TrackFile {
    * another member. The other member would lose fewer sessions or take over sooner.
    */
   public static final int BEHIND = -25;
+
+  /** The track value of a host without a working daemon that may take a free VIP. */
+  public static final int LAST_RESORT = -37;
 
   /**
    * The track value of a member that would leave at least some clients unserved. The value ranks
@@ -93,6 +102,17 @@ public final class TrackFile {
     this.valueAfterExit = valueAfterExit;
   }
 
+  /**
+   * Returns the value that bridges the time from the daemon's exit to the next run of the {@link
+   * Guard}. A host that is not in FAULT stays out of it, because it may be taking the VIP at this
+   * moment.
+   *
+   * @param value the daemon's last value
+   */
+  public static int valueForGuard(int value, boolean holdsVip) {
+    return value == FORCE_FAULT ? FORCE_FAULT : holdsVip ? HOLDER_WITHOUT_DAEMON : LAST_RESORT;
+  }
+
   public @Nullable Warning warning() {
     Long since = writingSince;
     if (since != null && System.nanoTime() - since >= WRITE_HANG_THRESHOLD.toNanos()) {
@@ -104,6 +124,12 @@ public final class TrackFile {
               + " s, so keepalived sees an outdated value. Check the disk.");
     }
     return warning;
+  }
+
+  /** Records that another program may have written both files. */
+  synchronized void forgetWrittenValues() {
+    stoppedFileValue = Integer.MAX_VALUE;
+    lastWrittenValue = Integer.MAX_VALUE;
   }
 
   /** Writes a new value to the track file. Does nothing after {@link #close}. */

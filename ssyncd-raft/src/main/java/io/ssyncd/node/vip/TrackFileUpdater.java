@@ -10,6 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
@@ -17,8 +18,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes the {@link TrackFile} on its own thread, so that a slow disk blocks no caller. Does
- * nothing if no track file is configured. Thread-safe.
+ * Writes the {@link TrackFile} and the {@link HeartbeatFile} on their own thread, so that a slow
+ * disk blocks no caller. Thread-safe.
+ *
+ * <p>The track file has one writer at a time. If keepalived runs the {@link Guard}, this class
+ * writes it only while the heartbeat is steady. A daemon that is starting or partly hung would
+ * otherwise put a host that the guard lets serve into FAULT.
  */
 public final class TrackFileUpdater {
   private static final Duration FIRST_WRITE_TIMEOUT = Duration.ofSeconds(2);
@@ -30,28 +35,43 @@ public final class TrackFileUpdater {
   private final @Nullable TrackFile file;
   private final AtomicInteger value = new AtomicInteger(TrackFile.NOT_READY);
   private final AtomicInteger loggedValue = new AtomicInteger(TrackFile.NOT_READY);
+  private final @Nullable HeartbeatFile heartbeat;
+  private final @Nullable Guard guard;
+
+  /** Keeps heartbeats from piling up while the disk hangs. */
+  private final AtomicBoolean heartbeatQueued = new AtomicBoolean();
+
+  private final AtomicBoolean holdsVip = new AtomicBoolean();
   private volatile boolean closed;
 
   public TrackFileUpdater(NodeConfig config, MaintenanceModeFlag maintenanceMode, NodeLoop writer) {
     this.writer = writer;
     this.vipFollowsLeader = config.promotion().drawsAddress();
+    this.heartbeat = HeartbeatFile.fromConfig(config).orElse(null);
+    this.guard = heartbeat == null ? null : new Guard(config, heartbeat);
     boolean strict = config.promotion().gate() == NodeConfig.Gate.STRICT;
     IntSupplier afterExit =
-        () -> strict || maintenanceMode.isEnabled() ? TrackFile.FORCE_FAULT : TrackFile.NOT_READY;
+        () ->
+            maintenanceMode.isEnabled()
+                ? TrackFile.FORCE_FAULT
+                : isGuarded()
+                    ? TrackFile.valueForGuard(value.get(), holdsVip.get())
+                    : strict ? TrackFile.FORCE_FAULT : TrackFile.NOT_READY;
     this.file =
         config.promotion().trackFile().map(path -> new TrackFile(path, afterExit)).orElse(null);
   }
 
   /**
-   * Overwrites any value left by an earlier process, and then rewrites the file periodically. A
-   * hung disk delays the startup only briefly, and {@link #warning} reports it.
+   * Overwrites any value left by an earlier process unless the guard runs, and then rewrites the
+   * file periodically. A hung disk delays the startup only briefly, and {@link #warning} reports
+   * it.
    */
   public void start(Duration interval) {
-    if (file == null) {
+    if (file == null && guard == null) {
       return;
     }
     try {
-      CompletableFuture.runAsync(this::write, writer::execute)
+      CompletableFuture.runAsync(this::refresh, writer::execute)
           .get(FIRST_WRITE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     } catch (TimeoutException e) {
       log.warn(
@@ -62,14 +82,49 @@ public final class TrackFileUpdater {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    writer.scheduleRepeating(interval, this::write);
+    writer.scheduleRepeating(interval, this::refresh);
   }
 
   /** Sets the value without blocking, and writes it if it has changed. */
-  public void set(int next) {
-    if (file != null && value.getAndSet(next) != next) {
+  public void set(int next, boolean vipIsHere) {
+    boolean vipMoved = holdsVip.getAndSet(vipIsHere) != vipIsHere;
+    if (file != null && (value.getAndSet(next) != next || vipMoved)) {
       writer.execute(this::write);
     }
+  }
+
+  /** Records without blocking that the node thread makes progress. Call four times a second. */
+  public void beat() {
+    HeartbeatFile target = heartbeat;
+    if (target != null && heartbeatQueued.compareAndSet(false, true)) {
+      writer.execute(
+          () -> {
+            heartbeatQueued.set(false);
+            boolean takesOver = isLeftToGuard();
+            target.writeHeartbeat();
+            if (takesOver && file != null) {
+              file.forgetWrittenValues();
+              write();
+            }
+          });
+    }
+  }
+
+  /** Returns whether keepalived runs the guard. */
+  public boolean isGuarded() {
+    return guard != null && guard.isRunning();
+  }
+
+  /**
+   * Returns whether the guard's value applies, because this daemon has just started or has hung.
+   */
+  public boolean isLeftToGuard() {
+    return isGuarded() && heartbeat != null && !heartbeat.isSteady();
+  }
+
+  /** Returns a notice if a running keepalived lacks the guard, or null. */
+  public @Nullable Warning guardNotice(boolean keepalivedRuns) {
+    return guard == null || !keepalivedRuns ? null : guard.notice();
   }
 
   /** Logs a changed value. This is separate from {@link #set}, because logging can block. */
@@ -79,8 +134,15 @@ public final class TrackFileUpdater {
     }
   }
 
+  private void refresh() {
+    if (guard != null) {
+      guard.poll();
+    }
+    write();
+  }
+
   private void write() {
-    if (file != null) {
+    if (file != null && !closed && !isLeftToGuard()) {
       file.write(value.get());
     }
   }
@@ -100,11 +162,17 @@ public final class TrackFileUpdater {
         : Readiness.READY;
   }
 
-  /** Writes the value that applies after ssyncd has exited. Call on the writer's thread. */
+  /**
+   * Writes the value that applies after ssyncd has exited, and ends the heartbeat. Call on the
+   * writer's thread.
+   */
   public void close() {
     closed = true;
-    if (file != null) {
+    if (file != null && !isLeftToGuard()) {
       file.close();
+    }
+    if (heartbeat != null) {
+      heartbeat.close();
     }
   }
 }

@@ -64,6 +64,16 @@ public enum VipWarning implements WarningType {
           + " `nopreempt` would go unnoticed there. The member's readiness rests on the other"
           + " checks.",
       "See [the requirements of the check](../guides/keepalived.md#if-the-dump-is-unavailable)."),
+  KEEPALIVED_UNGUARDED(
+      Severity.NOTICE,
+      WarningPrivacy.PRIVATE,
+      "The VIP depends on the daemons",
+      "Change keepalived.conf on every balancer, and reload keepalived.",
+      "This host's keepalived does not run `ssyncd-alive guard` with the right arguments, as in the"
+          + " examples up to release 1.2.0. While no daemon works, the VIP can be on no host, or on"
+          + " one with a dead proxy.",
+      "Make the changes that the message lists, or run the Ansible role. See [When daemons"
+          + " fail](../guides/keepalived.md#when-daemons-fail)."),
   VIP_FLAPS(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,

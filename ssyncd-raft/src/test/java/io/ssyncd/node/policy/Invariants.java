@@ -155,6 +155,11 @@ final class Invariants {
     if (leader != null && (leader.settings.witness() || leader.maintenance)) {
       return leader.name + " must not lead";
     }
+    if (holder.daemon == null
+        && holder.guard != null
+        && holder.webDownSince == SimulatedMember.NEVER) {
+      return null;
+    }
     if (leader != null && !leader.equals(holder) && holder.daemon != null && !holder.maintenance) {
       return leader.name + " leads, but " + holder.name + " holds the VIP";
     }

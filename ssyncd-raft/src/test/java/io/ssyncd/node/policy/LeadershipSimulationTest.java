@@ -32,6 +32,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  *   <li>A planned handover moves the VIP once.
  *   <li>Where the VIP follows the leader, a running daemon without records never takes it from a
  *       reachable member that has records and can serve.
+ *   <li>The site fails open; see {@link FailOpenInvariants}. A holder that served without daemons
+ *       keeps the VIP and becomes the leader when they return.
  * </ul>
  *
  * <p>The area {@code node} runs 3,000 histories, and {@code -Dssyncd.rounds=100000 -Dssyncd.seed=N}

@@ -3,6 +3,7 @@ package io.ssyncd.node.policy;
 import static io.ssyncd.node.policy.SimulatedMember.NEVER;
 
 import io.ssyncd.node.policy.LeadershipPolicy.Rule;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.function.Predicate;
@@ -32,6 +33,13 @@ final class RandomHistory {
   void run() {
     script.execute("cluster " + pick(SETUPS) + " " + pick(CLUSTERS));
     cluster = script.cluster();
+    // Some sites keep the keepalived.conf of release 1.2.0, or are changing it host by host.
+    int unguardedPercent = pick(List.of(0, 0, 0, 0, 0, 0, 50, 100));
+    for (SimulatedMember member : cluster.members) {
+      if (random.nextInt(100) < unguardedPercent) {
+        script.execute("unguarded " + member.name);
+      }
+    }
     begin();
     for (int events = 1 + random.nextInt(6); events > 0; events--) {
       applyRandomEvent();
@@ -49,7 +57,81 @@ final class RandomHistory {
     script.execute("settle");
     if (random.nextInt(3) == 0) {
       checkPlannedHandover();
+    } else if (cluster.failOpen.apply()) {
+      if (random.nextBoolean()) {
+        failDaemonsProxiesAndHosts();
+      } else {
+        checkThatSessionsSurviveWithoutDaemons();
+      }
     }
+  }
+
+  /**
+   * Leaves the daemons broken for longer than {@link FailOpenInvariants} allows an outage to last.
+   */
+  private void failDaemonsProxiesAndHosts() {
+    for (SimulatedMember member : cluster.members) {
+      if (member.daemon != null && random.nextInt(4) > 0) {
+        String fault = pick(List.of("stop", "kill", "pause", "stall", "crash-loop"));
+        script.execute(
+            fault
+                + " "
+                + member.name
+                + (fault.equals("crash-loop")
+                    ? " " + random.nextInt(pick(MAX_PAUSES)) + "ms"
+                    : ""));
+        script.execute("wait " + random.nextInt(pick(List.of(1, 300, 1_500))) + "ms");
+      }
+    }
+    for (int events = 1 + random.nextInt(3); events > 0; events--) {
+      script.execute("wait " + random.nextInt(pick(MAX_PAUSES) * 2) + "ms");
+      SimulatedMember holder = pickMember(cluster.keepalived::holdsVip);
+      SimulatedMember host =
+          holder != null && random.nextBoolean()
+              ? holder
+              : pickMember(any -> !any.settings.witness());
+      script.execute(
+          host.powered
+              ? pick(
+                  List.of(
+                      "crash " + host.name,
+                      "fault " + host.name + " web down",
+                      "repair " + host.name,
+                      "lose-adverts 200ms"))
+              : "boot " + host.name);
+    }
+    script.execute("wait 35s");
+  }
+
+  /**
+   * If all daemons fail at once, the holder keeps the VIP, and leads once they have returned in any
+   * order.
+   */
+  private void checkThatSessionsSurviveWithoutDaemons() {
+    SimulatedMember holder = cluster.raft.leader();
+    if (!cluster.vipFollowsLeader()
+        || holder == null
+        || !cluster.keepalived.holdsVip(holder)
+        || !holder.faults.isEmpty()
+        || !holder.faultsAsLeader.isEmpty()
+        || holder.promotionTime > holder.settings.deadline()
+        || !holder.hasRecords) {
+      return;
+    }
+    List<SimulatedMember> failed =
+        new ArrayList<>(cluster.members.stream().filter(SimulatedMember::isActive).toList());
+    String fault = pick(List.of("kill ", "pause "));
+    failed.forEach(member -> script.execute(fault + member.name));
+    int before = cluster.keepalived.moves;
+    script.execute("wait " + (2_000 + random.nextInt(pick(MAX_PAUSES) * 2)) + "ms");
+    while (!failed.isEmpty()) {
+      SimulatedMember member = failed.remove(random.nextInt(failed.size()));
+      script.execute((member.daemon == null ? "start " : "resume ") + member.name);
+      script.execute(
+          "wait " + (failed.isEmpty() ? 15_000 : random.nextInt(pick(MAX_PAUSES))) + "ms");
+    }
+    script.execute("expect vip-moves " + before);
+    script.execute("expect leader " + holder.name);
   }
 
   private void begin() {
@@ -134,6 +216,7 @@ final class RandomHistory {
     if (!cluster.vipFollowsLeader()
         || leader == null
         || target == null
+        || !cluster.keepalived.holdsVip(leader)
         || pickMember(member -> !member.faultsAsLeader.isEmpty()) != null) {
       return;
     }

@@ -51,8 +51,13 @@ final class Script {
     }
     cluster.trace(">", line);
     cluster.noteActivity();
+    if (!List.of("wait", "settle", "expect").contains(words[0])) {
+      cluster.failOpen.onEvent();
+    }
     switch (words[0]) {
       case "cluster" -> {}
+      case "lose-adverts" -> cluster.keepalived.silentUntil = cluster.now + millis(words[1]);
+      case "crash-loop" -> cluster.member(words[1]).lifetime = millis(words[2]);
       case "serving" -> beginServing(cluster.member(words[1]));
       case "wait" -> cluster.runFor(millis(words[1]));
       case "settle" -> cluster.invariants.settle();
@@ -94,8 +99,15 @@ final class Script {
     SimulatedMember.Daemon daemon = member.daemon;
     switch (command) {
       case "start" -> {
-        member.powered = true;
+        if (!member.powered) {
+          member.boot();
+        }
         member.startDaemon();
+      }
+      case "boot" -> member.boot();
+      case "unguarded" -> {
+        member.guard = null;
+        member.boot();
       }
       case "kill" -> member.killDaemon();
       case "crash" -> {

@@ -30,6 +30,7 @@ final class SimulatedCluster {
   final SimulatedRaft raft;
   final SimulatedKeepalived keepalived;
   final Invariants invariants = new Invariants(this);
+  final FailOpenInvariants failOpen;
   long now;
   boolean hasClients = true;
   long vipPollInterval = 50;
@@ -67,6 +68,7 @@ final class SimulatedCluster {
     this.blocked = new boolean[names.size()][names.size()];
     this.raft = new SimulatedRaft(this, names.size());
     this.keepalived = new SimulatedKeepalived(this, names.size());
+    this.failOpen = new FailOpenInvariants(this, names.size());
     for (String name : names) {
       boolean witness = name.startsWith("w");
       PolicySettings settings =
@@ -115,8 +117,10 @@ final class SimulatedCluster {
         receiveStatusMessages(member);
         member.daemon.step();
       }
+      member.step();
     }
     keepalived.step();
+    failOpen.afterStep();
   }
 
   private void receiveStatusMessages(SimulatedMember receiver) {

@@ -7,7 +7,8 @@ import java.util.List;
 
 /**
  * Models VRRP version 3 (RFC 5798), and the checks and weights of the examples in
- * deploy/keepalived. The first member has the highest configured priority.
+ * deploy/keepalived, or those of release 1.2.0 on a host without a guard. The first member has the
+ * highest configured priority.
  */
 final class SimulatedKeepalived {
   private static final int FAULT = 0;
@@ -26,6 +27,9 @@ final class SimulatedKeepalived {
   int moves;
 
   boolean preempts = true;
+
+  /** No advertisement arrives before this time. */
+  long silentUntil;
 
   SimulatedKeepalived(SimulatedCluster cluster, int size) {
     this.cluster = cluster;
@@ -49,9 +53,26 @@ final class SimulatedKeepalived {
     return holders;
   }
 
+  /** Returns whether another host with a working proxy holds the VIP in this host's segment. */
+  boolean vipRespondsTo(SimulatedMember host) {
+    for (SimulatedMember other : cluster.members) {
+      if (other.index != host.index
+          && holdsVip(other)
+          && other.webDownSince == SimulatedMember.NEVER
+          && cluster.sharesSegment(host, other)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   /** Places the VIP on a host that was serving before the history begins. */
   void placeVip(SimulatedMember member) {
     master[member.index] = true;
+    if (member.guard != null) {
+      member.track = TrackFile.HOLDER_WITHOUT_DAEMON;
+      member.trackAfterExit = member.track;
+    }
   }
 
   void step() {
@@ -71,7 +92,7 @@ final class SimulatedKeepalived {
       int i = member.index;
       if (priority[i] == FAULT) {
         takeoverAt[i] = SimulatedMember.NEVER;
-      } else if (hearsHigherMaster(member)) {
+      } else if (cluster.now >= silentUntil && hearsHigherMaster(member)) {
         takeoverAt[i] = SimulatedMember.NEVER;
         if (master[i]) {
           release(member);
@@ -88,6 +109,7 @@ final class SimulatedKeepalived {
     if (first != null) {
       cluster.trace(first.name, "takes the VIP");
       cluster.invariants.beforeVipIsTaken(first);
+      cluster.failOpen.beforeVipIsTaken(first);
       master[first.index] = true;
       takeoverAt[first.index] = SimulatedMember.NEVER;
       moves++;
@@ -124,6 +146,7 @@ final class SimulatedKeepalived {
   private void release(SimulatedMember member) {
     master[member.index] = false;
     cluster.trace(member.name, "releases the VIP");
+    cluster.failOpen.onVipReleased(member);
     cluster.invariants.onVipReleased(member);
     cluster.noteChange();
   }
@@ -141,6 +164,13 @@ final class SimulatedKeepalived {
   private int effectivePriority(SimulatedMember member) {
     if (!member.powered || member.settings.witness()) {
       return FAULT;
+    }
+    if (member.guard != null) {
+      long checkTime = member.settings.vipFollowsLeader() ? 4_000 : 1_000;
+      boolean proxyDown = cluster.now - member.webDownSince >= checkTime;
+      return member.track == TrackFile.FORCE_FAULT
+          ? FAULT
+          : proxyDown ? 1 : 103 - member.index + member.track;
     }
     SimulatedMember.Daemon daemon = member.daemon;
     boolean hung =

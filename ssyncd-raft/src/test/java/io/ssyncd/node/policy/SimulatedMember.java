@@ -28,6 +28,7 @@ final class SimulatedMember {
 
   private static final long TICK_INTERVAL = 250;
   private static final long STALL_DETECTION_TIME = 1_500;
+  private static final long RESTART_TIME = 2_000;
   private static final long RESTORE_TIME = 200;
 
   final String name;
@@ -43,6 +44,18 @@ final class SimulatedMember {
   boolean everUpToDate;
   long promotionTime = 50;
   int track;
+  int trackAfterExit;
+
+  /** Null with the keepalived.conf of release 1.2.0, and on a witness. */
+  SimulatedGuard guard;
+
+  /** When the farm "web" went down. keepalived checks only that farm's proxy. */
+  long webDownSince = NEVER;
+
+  /** How long the daemon runs before it crashes and is restarted. */
+  long lifetime = NEVER;
+
+  private long endedAt;
   final Map<String, Readiness> faults = new TreeMap<>();
   final Map<String, Readiness> faultsAsLeader = new TreeMap<>();
   long proxyDownSince = NEVER;
@@ -57,7 +70,34 @@ final class SimulatedMember {
     this.name = settings.self();
     this.settings = settings;
     this.policy = policy;
-    this.track = settings.strictGate() ? TrackFile.FORCE_FAULT : TrackFile.NOT_READY;
+    this.guard = settings.witness() ? null : new SimulatedGuard(cluster, this);
+    boot();
+  }
+
+  void boot() {
+    powered = true;
+    track = settings.strictGate() ? TrackFile.FORCE_FAULT : TrackFile.NOT_READY;
+    if (guard != null) {
+      guard = new SimulatedGuard(cluster, this);
+      track = TrackFile.FORCE_FAULT;
+    }
+    trackAfterExit = track;
+  }
+
+  /** Runs what the host does apart from the daemon and VRRP. */
+  void step() {
+    if (daemon != null && cluster.now - daemon.startedAt >= lifetime) {
+      cluster.trace(name, "crashes");
+      killDaemon();
+    } else if (powered
+        && daemon == null
+        && lifetime != NEVER
+        && cluster.now - endedAt >= RESTART_TIME) {
+      startDaemon();
+    }
+    if (powered && guard != null) {
+      guard.step();
+    }
   }
 
   void startDaemon() {
@@ -68,7 +108,13 @@ final class SimulatedMember {
   /** Ends the daemon. Like the shipped systemd unit, this resets the track file. */
   void killDaemon() {
     daemon = null;
-    track = settings.strictGate() || maintenance ? TrackFile.FORCE_FAULT : TrackFile.NOT_READY;
+    endedAt = cluster.now;
+    if (guard == null) {
+      track = settings.strictGate() || maintenance ? TrackFile.FORCE_FAULT : TrackFile.NOT_READY;
+    } else {
+      track = trackAfterExit;
+      guard.heartbeatExpiry = Math.min(guard.heartbeatExpiry, cluster.now + 500);
+    }
     cluster.raft.onDaemonEnded(this);
   }
 
@@ -84,6 +130,8 @@ final class SimulatedMember {
   void onFaultsChanged() {
     boolean down = faults.containsValue(FAULTS.get("down"));
     proxyDownSince = down ? Math.min(proxyDownSince, cluster.now) : NEVER;
+    webDownSince =
+        FAULTS.get("down").equals(faults.get("web")) ? Math.min(webDownSince, cluster.now) : NEVER;
     if (daemon != null) {
       daemon.readinessKey = -1;
     }
@@ -128,6 +176,7 @@ final class SimulatedMember {
     private Facts.Local local;
     MemberReadiness reported;
     private int readinessKey = -1;
+    private long steadyFrom = cluster.now + 750;
     private long nextTick;
     private long promotionTerm = -1;
     private long promotionStart = NEVER;
@@ -153,6 +202,7 @@ final class SimulatedMember {
       long now = cluster.now;
       pollVip(now);
       if (stalledSince == NEVER) {
+        beat(now);
         advancePromotion(now);
         restoreWithoutQuorum(now);
       } else if (now - stalledSince < STALL_DETECTION_TIME) {
@@ -168,6 +218,17 @@ final class SimulatedMember {
         cluster.raft.handOverAtExit(SimulatedMember.this, policy.bestSuccessor(facts()));
         killDaemon();
       }
+    }
+
+    private void beat(long now) {
+      if (guard != null) {
+        steadyFrom = now >= guard.heartbeatExpiry ? now + 750 : steadyFrom;
+        guard.heartbeatExpiry = now + SimulatedGuard.HEARTBEAT_LIMIT;
+      }
+    }
+
+    private boolean isLeftToGuard() {
+      return guard != null && (cluster.now < steadyFrom || cluster.now >= guard.heartbeatExpiry);
     }
 
     private void pollVip(long now) {
@@ -265,14 +326,19 @@ final class SimulatedMember {
       Decision before = decision;
       decision = policy.decide(facts(), state, now - startedAt);
       state = decision.state();
-      if (before == null || before.rule() != decision.rule() || track != decision.track()) {
+      if (before == null
+          || before.rule() != decision.rule()
+          || before.track() != decision.track()) {
         cluster.noteActivity();
         if (cluster.isTracing()) {
           cluster.trace(
               name, decision.rule().word() + ", track " + decision.track() + ": " + decision.why());
         }
       }
-      track = decision.track();
+      if (guard == null || (settings.vipFollowsLeader() && !isLeftToGuard())) {
+        track = decision.track();
+        trackAfterExit = TrackFile.valueForGuard(track, seesVip);
+      }
       if (decision.transferTo() != null) {
         transfer = Facts.Transfer.RUNNING;
         SimulatedMember target = cluster.member(decision.transferTo());
@@ -328,7 +394,7 @@ final class SimulatedMember {
     private boolean mayExit(long now) {
       return !settings.vipFollowsLeader()
           || !hadQuorumAtStop
-          || track < TrackFile.DEGRADED
+          || decision.track() < TrackFile.DEGRADED
           || !seesVip
           || policy.bestSuccessor(facts()) == null
           || (transfer == Facts.Transfer.FAILED && cluster.raft.leads(SimulatedMember.this))
@@ -347,7 +413,8 @@ final class SimulatedMember {
           new Facts.Raft(
               server.leads, server.leader, server.term, server.quorum, server.byFailover),
           local,
-          new Facts.Vip(seesVip, !seesVip, vipOutdated, false, false),
+          new Facts.Vip(
+              seesVip, !seesVip, vipOutdated, false, false, guard != null, isLeftToGuard()),
           others,
           transfer,
           stalledSince != NEVER);

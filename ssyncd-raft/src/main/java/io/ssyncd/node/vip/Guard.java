@@ -1,0 +1,135 @@
+package io.ssyncd.node.vip;
+
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.VipWarning;
+import java.io.IOException;
+import java.net.Inet6Address;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Observes the guard, {@code ssyncd-alive guard}, which keepalived runs once a second to write the
+ * track file while the daemon does not work. Each run rewrites a state file of three lines: the
+ * uptime and the guard's timers, the VIP, and the data directory.
+ *
+ * <p>One thread calls {@link #poll}; any thread may call the other methods.
+ */
+final class Guard {
+  /** In hundredths of a second. It allows for a restart of keepalived and for a busy host. */
+  private static final long MAX_STATE_AGE = 1_000;
+
+  private static final Logger log = LoggerFactory.getLogger(Guard.class);
+
+  private final NodeConfig config;
+  private final Path stateFile;
+  private final Path heartbeatFile;
+  private volatile boolean running;
+  private volatile @Nullable String problem;
+
+  Guard(NodeConfig config, HeartbeatFile heartbeat) {
+    this.config = config;
+    this.stateFile = heartbeat.sibling(".guard");
+    this.heartbeatFile = heartbeat.sibling(".alive");
+  }
+
+  /** Returns whether the guard has run recently, and watches one of this member's VIPs. */
+  boolean isRunning() {
+    return running;
+  }
+
+  void poll() {
+    List<String> state = readCurrentState();
+    running = !state.isEmpty() && isVip(state.get(1));
+    if (state.isEmpty()) {
+      problem = "keepalived does not run the guard, so the site can go down while no daemon works";
+    } else if (!running) {
+      problem =
+          "The guard's URL does not name an address of promotion.vip, so this host loses the VIP"
+              + " when its daemon stops";
+    } else if (!isDataDirectory(state.get(2))) {
+      problem = "The guard does not name data-dir, so it ignores maintenance mode";
+    } else {
+      problem = null;
+    }
+  }
+
+  /** Returns the lines of the state file, or none if it is missing, invalid or outdated. */
+  private List<String> readCurrentState() {
+    try {
+      List<String> lines =
+          Files.isRegularFile(stateFile) ? Files.readAllLines(stateFile) : List.of();
+      if (lines.size() >= 3) {
+        long age =
+            HeartbeatFile.readUptimeCentiseconds() - Long.parseLong(lines.get(0).split(" ", 2)[0]);
+        return age >= 0 && age < MAX_STATE_AGE ? lines : List.of();
+      }
+    } catch (IOException | NumberFormatException e) {
+      log.debug("Cannot read {}.", stateFile, e);
+    }
+    return List.of();
+  }
+
+  private boolean isVip(String address) {
+    List<InetAddress> vips = config.promotion().vip();
+    try {
+      // An IPv6 address has several spellings. The brackets rule out a DNS lookup.
+      return address.contains(":")
+          ? vips.contains(InetAddress.getByName("[" + address + "]"))
+          : vips.stream().anyMatch(vip -> vip.getHostAddress().equals(address));
+    } catch (UnknownHostException e) {
+      log.debug("The guard's address is invalid.", e);
+      return false;
+    }
+  }
+
+  private boolean isDataDirectory(String path) {
+    // Comparing the files themselves could block the heartbeat on a hung data disk.
+    return path.replaceFirst("/+$", "").equals(dataDirectory().toString());
+  }
+
+  private Path dataDirectory() {
+    return config.dataDirectory().toAbsolutePath().normalize();
+  }
+
+  /** Returns a notice with the lines to change, or null if the guard runs as it should. */
+  @Nullable Warning notice() {
+    String found = problem;
+    if (found == null) {
+      return null;
+    }
+    List<InetAddress> vips = config.promotion().vip();
+    String host =
+        vips.isEmpty()
+            ? "VIP"
+            : vips.get(0) instanceof Inet6Address
+                ? "[" + vips.get(0).getHostAddress() + "]"
+                : vips.get(0).getHostAddress();
+    boolean ownFile = config.promotion().trackFile().isEmpty();
+    Path trackFile = config.promotion().trackFile().orElse(stateFile.resolveSibling("priority"));
+    return VipWarning.KEEPALIVED_UNGUARDED.createWarning(
+        found
+            + ". "
+            + (vips.isEmpty() ? "Set promotion.vip. " : "")
+            + "Install the current ssyncd-alive in /etc/keepalived. In vrrp_script ssyncd_alive,"
+            + " set 'script \"/etc/keepalived/ssyncd-alive guard "
+            + trackFile
+            + " http://"
+            + host
+            + ":80/ "
+            + dataDirectory()
+            + (ownFile ? " " + heartbeatFile : "")
+            + "\"', with a port for clients in the URL, 'timeout 3' and 'weight -60'. Remove"
+            + " vrrp_track_process ssyncd_runs and its line in track_process. "
+            + (ownFile
+                ? "Add track_file ssyncd_guard from the example, and give the proxy's checks"
+                    + " 'weight -253'."
+                : "With HAProxy, add vrrp_script haproxy_works from the example."));
+  }
+}

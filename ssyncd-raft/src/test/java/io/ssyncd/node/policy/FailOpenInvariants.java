@@ -1,0 +1,138 @@
+package io.ssyncd.node.policy;
+
+import static io.ssyncd.node.policy.SimulatedMember.NEVER;
+
+import java.util.Arrays;
+
+/**
+ * What must hold whatever the daemons do, if every balancer runs the guard. The checks look only at
+ * the hosts and the VIP, not at track values. A violation is an AssertionError.
+ */
+final class FailOpenInvariants {
+  /** The guard notices any change within this time: the heartbeat's limit, and one request. */
+  private static final long REACTION_TIME = 3_000;
+
+  /**
+   * Allows for a gate that opens after twice the deadline, or for a late promotion and a failed
+   * one.
+   */
+  private static final long MAX_OUTAGE = 30_000;
+
+  /** A VIP that moves through FAULT is on no host for 3.6 advertisement intervals. */
+  private static final long MAX_GAP = 500;
+
+  private final SimulatedCluster cluster;
+
+  // For each host, the last time at which the condition held.
+  private final long[] daemonWorked;
+  private final long[] inService;
+  private final long[] vipWasSilent;
+
+  /**
+   * For each standby, the last time at which it was off, or the VIP had responded for the reaction
+   * time.
+   */
+  private final long[] vipResponded;
+
+  private long lastServed;
+  private long takenAt;
+  private long releasedAt = NEVER;
+
+  FailOpenInvariants(SimulatedCluster cluster, int size) {
+    this.cluster = cluster;
+    this.daemonWorked = new long[size];
+    this.inService = new long[size];
+    this.vipWasSilent = new long[size];
+    this.vipResponded = new long[size];
+  }
+
+  boolean apply() {
+    for (SimulatedMember member : cluster.members) {
+      if (member.guard == null && !member.settings.witness()) {
+        return false;
+      }
+    }
+    return cluster.keepalived.preempts;
+  }
+
+  /** A new fault can interrupt the recovery from the previous one. */
+  void onEvent() {
+    lastServed = cluster.now;
+    releasedAt = NEVER;
+  }
+
+  void afterStep() {
+    if (!apply()) {
+      return;
+    }
+    long now = cluster.now;
+    int holders = 0;
+    boolean served = false;
+    boolean possible = false;
+    for (SimulatedMember host : cluster.members) {
+      int i = host.index;
+      boolean holds = cluster.keepalived.holdsVip(host);
+      holders += holds ? 1 : 0;
+      served |= holds && canServe(host);
+      possible |= canServe(host);
+      daemonWorked[i] =
+          host.isActive() && host.daemon.stalledSince == NEVER ? now : daemonWorked[i];
+      inService[i] = host.maintenance ? inService[i] : now;
+      if (holds || !cluster.keepalived.vipRespondsTo(host)) {
+        vipWasSilent[i] = now;
+      }
+      if (holds) {
+        vipResponded[i] = -NEVER;
+      } else if (!host.powered || now - vipWasSilent[i] > REACTION_TIME) {
+        vipResponded[i] = now;
+      }
+      require(
+          !holds || now - inService[i] <= REACTION_TIME,
+          "A host in maintenance mode holds the VIP.");
+    }
+    if ((served && holders == 1) || !possible || isPartitioned()) {
+      lastServed = now;
+    }
+    releasedAt = holders > 0 ? NEVER : releasedAt;
+    require(
+        now - lastServed <= MAX_OUTAGE, "The VIP is not on exactly one host with a working proxy.");
+    require(
+        now - releasedAt <= MAX_GAP,
+        "A working holder has released the VIP, but no host takes it.");
+  }
+
+  void beforeVipIsTaken(SimulatedMember taker) {
+    takenAt = cluster.now;
+    require(
+        !apply()
+            || cluster.now - daemonWorked[taker.index] <= REACTION_TIME
+            || cluster.now - vipResponded[taker.index] >= SimulatedGuard.GRACE_PERIOD,
+        "A standby without a daemon takes the VIP from a working holder, or within the grace"
+            + " period.");
+  }
+
+  void onVipReleased(SimulatedMember holder) {
+    // A daemon that has not yet polled for a VIP that has just arrived can still close its gate.
+    boolean noticed = cluster.now - takenAt > cluster.vipPollInterval + 100;
+    if (noticed && canServe(holder) && !holder.hasOutage() && !isPartitioned()) {
+      releasedAt = cluster.now;
+    }
+  }
+
+  private boolean isPartitioned() {
+    return Arrays.stream(cluster.segment).anyMatch(segment -> segment != cluster.segment[0]);
+  }
+
+  private static boolean canServe(SimulatedMember host) {
+    return host.powered
+        && !host.settings.witness()
+        && !host.maintenance
+        && host.webDownSince == NEVER;
+  }
+
+  private static void require(boolean condition, String violation) {
+    if (!condition) {
+      throw new AssertionError(violation);
+    }
+  }
+}
