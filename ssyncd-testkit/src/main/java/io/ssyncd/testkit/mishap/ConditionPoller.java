@@ -8,18 +8,18 @@ import java.util.Locale;
  * Polls a condition. A timeout returns false instead of throwing, because the test reports the
  * timeout and continues.
  */
-final class ConditionPoller {
+public final class ConditionPoller {
   private static final long POLL_MILLIS = 200;
 
   private ConditionPoller() {}
 
   /** A condition to poll, whose evaluation may perform I/O and throw checked exceptions. */
-  interface Condition {
+  public interface Condition {
     boolean holds() throws IOException, InterruptedException;
   }
 
   /** Polls until the condition is true. Returns false if the time limit expires first. */
-  static boolean until(Duration limit, Condition condition)
+  public static boolean until(Duration limit, Condition condition)
       throws IOException, InterruptedException {
     long start = System.nanoTime();
     while (!condition.holds()) {

@@ -17,7 +17,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  * soon as the JVM starts. keepalived would then consider the daemon running while the track file
  * may still hold a stale value from the daemon's previous run.
  */
-final class KeepalivedMarkerProcess {
+public final class KeepalivedMarkerProcess {
   private static final long POLL_MILLIS = 10;
   private static final AtomicInteger NUMBERS = new AtomicInteger();
 
@@ -29,13 +29,13 @@ final class KeepalivedMarkerProcess {
 
   private final Path program;
 
-  KeepalivedMarkerProcess(Path directory) throws IOException {
+  public KeepalivedMarkerProcess(Path directory) throws IOException {
     program =
         Files.createSymbolicLink(
             directory.resolve(name), ExternalCommand.findExecutable("cat").orElseThrow());
   }
 
-  String uniqueProcessName() {
+  public String uniqueProcessName() {
     return name;
   }
 
@@ -44,7 +44,7 @@ final class KeepalivedMarkerProcess {
    * track that process in place of the daemon. A background thread starts the process once the
    * daemon has set its own process name to {@code ssyncd}.
    */
-  void startAliasProcess(ProcessHandle daemon) {
+  public void startAliasProcess(ProcessHandle daemon) {
     Thread thread = new Thread(() -> runUntilDaemonExits(daemon), "alias-" + name);
     thread.setDaemon(true);
     thread.start();

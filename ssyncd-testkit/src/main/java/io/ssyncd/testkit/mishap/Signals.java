@@ -7,14 +7,14 @@ import java.util.List;
  * Sends SIGSTOP and SIGCONT, which {@link ProcessHandle} cannot send. A process that has exited is
  * ignored.
  */
-final class Signals {
+public final class Signals {
   private Signals() {}
 
-  static void suspend(ProcessHandle process) {
+  public static void suspend(ProcessHandle process) {
     send("-STOP", process);
   }
 
-  static void resume(ProcessHandle process) {
+  public static void resume(ProcessHandle process) {
     send("-CONT", process);
   }
 
