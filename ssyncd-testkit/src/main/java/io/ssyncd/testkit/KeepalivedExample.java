@@ -137,34 +137,20 @@ public final class KeepalivedExample {
             text,
             "vrrp_notify_fifo /run/ssyncd/keepalived.fifo",
             "vrrp_notify_fifo " + notifyFifoPath(directory));
-    text =
-        replaceRequiredText(
-            text, " process ssyncd\n", formatVrrpTrackProcessLines(directory + "-java"));
-    if (text.contains(" process pound\n")) {
-      text =
-          replaceRequiredText(
-              text, " process pound\n", formatVrrpTrackProcessLines(directory + "-pound"));
-    }
-    if (text.contains("track_file {")) {
-      text =
-          replaceRequiredText(
-              text, "file \"/run/ssyncd/ready\"", "file \"" + member.keepalivedTrackFile() + "\"");
-    }
     return installLivenessCheckScript(
-        text.replace("/run/ssyncd/ready.alive", member.keepalivedTrackFile() + ".alive")
+        text.replace(" process ssyncd\n", formatVrrpTrackProcessLines(directory + "-java"))
+            .replace(" process pound\n", formatVrrpTrackProcessLines(directory + "-pound"))
+            .replace("//10.0.0.100:", "//" + VIP + ":")
+            .replace("/var/lib/ssyncd", member.dataDirectory().toString())
+            .replace("/run/ssyncd/priority", directory.resolve("priority").toString())
+            .replace("/run/ssyncd/ready", member.keepalivedTrackFile().toString())
             .replace("/run/ssyncd/keepalived.fifo.alive", member.keepalivedTrackFile() + ".alive"),
         directory);
   }
 
-  /**
-   * Changes the track file, the process weight and {@code advert_int} in the example
-   * keepalived.conf, so that a member that is not ready only gets a lower VRRP priority. This
-   * matches the ssyncd setting {@code promotion.gate = priority}.
-   */
-  public static String withLowerVrrpPriorityWhenNotReady(String keepalivedConfig) {
-    String text = replaceRequiredText(keepalivedConfig, " init_file -254\n", " init_file 0\n");
-    text = replaceRequiredText(text, " advert_int 0.03\n", " advert_int 0.1\n");
-    return replaceRequiredText(text, " weight 0\n", " weight -150\n");
+  /** Changes the example as its comments advise for {@code promotion.gate = priority}. */
+  public static String forPriorityGate(String keepalivedConfig) {
+    return replaceRequiredText(keepalivedConfig, " advert_int 0.03\n", " advert_int 0.1\n");
   }
 
   /**

@@ -442,7 +442,7 @@ public final class LeadershipPolicy {
     private void holderWithoutDaemon() {
       if (vip.guarded()
           && wouldClaimVip()
-          && (!state.replicaIsCurrent || !raft.quorum())
+          && (state.replicatedAt == NEVER || !raft.quorum() || anyPeer(this::holdsVipAndServesMore))
           && (vip.absent() || (state.claimedVipAt == NEVER && now - state.vipHereSince < SECOND))
           && now - state.peersReplicateSince < settings.settleTime()) {
         state.claimedVipAt = NEVER;
@@ -671,6 +671,12 @@ public final class LeadershipPolicy {
 
     private boolean isPastDeadline() {
       return raft.leads() && timeAsLeader() >= settings.deadline();
+    }
+
+    /** keepalived cannot check every farm, so the holder's last report decides. */
+    private boolean holdsVipAndServesMore(Peer peer) {
+      return peer.holdsVip()
+          && hasFewerOutages(peer.readiness().without(MemberReadiness.DAEMON), own);
     }
 
     private boolean wouldClaimVip() {
@@ -907,10 +913,12 @@ public final class LeadershipPolicy {
               state.otherLeaderPromotedSince);
       state.peersReplicateSince =
           since(!anyPeer(Peer::mayServeUnreplicated), state.peersReplicateSince);
-      if (vip.leftToGuard() || now - state.noQuorumSince >= settings.minOutage()) {
-        state.replicaIsCurrent = false;
+      if (vip.leftToGuard()
+          || now - state.noQuorumSince >= settings.minOutage()
+          || now - state.replicatedAt > 2 * settings.deadline()) {
+        state.replicatedAt = NEVER;
       } else if (raft.quorum() && (stage == NodeState.INGESTING || local.changesCommitted())) {
-        state.replicaIsCurrent = true;
+        state.replicatedAt = now;
       }
       state.peerWithRecordsSince =
           since(lacksData() && peerWithRecords() != null, state.peerWithRecordsSince);
@@ -1073,9 +1081,10 @@ public final class LeadershipPolicy {
     private long peersReplicateSince = NEVER;
 
     /**
-     * Whether a leader has ingested since this daemon last started, hung or had a quorum outage.
+     * When a leader last ingested. A start, a hang, a quorum outage or twice the deadline resets it
+     * to NEVER.
      */
-    private boolean replicaIsCurrent;
+    private long replicatedAt = NEVER;
 
     /** The start of each of this member's current faults. */
     private Map<Fault, Long> faults = Map.of();

@@ -27,14 +27,16 @@ final class Guard {
 
   private static final Logger log = LoggerFactory.getLogger(Guard.class);
 
-  private final NodeConfig config;
+  private final NodeConfig.Promotion promotion;
+  private final Path dataDirectory;
   private final Path stateFile;
   private final Path heartbeatFile;
   private volatile boolean running;
   private volatile @Nullable String problem;
 
-  Guard(NodeConfig config, HeartbeatFile heartbeat) {
-    this.config = config;
+  Guard(NodeConfig.Promotion promotion, Path dataDirectory, HeartbeatFile heartbeat) {
+    this.promotion = promotion;
+    this.dataDirectory = dataDirectory.toAbsolutePath().normalize();
     this.stateFile = heartbeat.sibling(".guard");
     this.heartbeatFile = heartbeat.sibling(".alive");
   }
@@ -77,7 +79,7 @@ final class Guard {
   }
 
   private boolean isVip(String address) {
-    List<InetAddress> vips = config.promotion().vip();
+    List<InetAddress> vips = promotion.vip();
     try {
       // An IPv6 address has several spellings. The brackets rule out a DNS lookup.
       return address.contains(":")
@@ -91,11 +93,7 @@ final class Guard {
 
   private boolean isDataDirectory(String path) {
     // Comparing the files themselves could block the heartbeat on a hung data disk.
-    return path.replaceFirst("/+$", "").equals(dataDirectory().toString());
-  }
-
-  private Path dataDirectory() {
-    return config.dataDirectory().toAbsolutePath().normalize();
+    return path.replaceFirst("/+$", "").equals(dataDirectory.toString());
   }
 
   /** Returns a notice with the lines to change, or null if the guard runs as it should. */
@@ -104,15 +102,15 @@ final class Guard {
     if (found == null) {
       return null;
     }
-    List<InetAddress> vips = config.promotion().vip();
+    List<InetAddress> vips = promotion.vip();
     String host =
         vips.isEmpty()
             ? "VIP"
             : vips.get(0) instanceof Inet6Address
                 ? "[" + vips.get(0).getHostAddress() + "]"
                 : vips.get(0).getHostAddress();
-    boolean ownFile = config.promotion().trackFile().isEmpty();
-    Path trackFile = config.promotion().trackFile().orElse(stateFile.resolveSibling("priority"));
+    boolean ownFile = promotion.trackFile().isEmpty();
+    Path trackFile = promotion.trackFile().orElse(stateFile.resolveSibling("priority"));
     return VipWarning.KEEPALIVED_UNGUARDED.createWarning(
         found
             + ". "
@@ -123,7 +121,7 @@ final class Guard {
             + " http://"
             + host
             + ":80/ "
-            + dataDirectory()
+            + dataDirectory
             + (ownFile ? " " + heartbeatFile : "")
             + "\"', with a port for clients in the URL, 'timeout 3' and 'weight -60'. Remove"
             + " vrrp_track_process ssyncd_runs and its line in track_process. "

@@ -48,7 +48,8 @@ public final class TrackFileUpdater {
     this.writer = writer;
     this.vipFollowsLeader = config.promotion().drawsAddress();
     this.heartbeat = HeartbeatFile.fromConfig(config).orElse(null);
-    this.guard = heartbeat == null ? null : new Guard(config, heartbeat);
+    this.guard =
+        heartbeat == null ? null : new Guard(config.promotion(), config.dataDirectory(), heartbeat);
     boolean strict = config.promotion().gate() == NodeConfig.Gate.STRICT;
     IntSupplier afterExit =
         () ->

@@ -55,6 +55,12 @@ final class KeepalivedConfig {
       Files.setPosixFilePermissions(copy, PosixFilePermissions.fromString("rwxr-xr-x"));
       text = text.replace(script.group(), copy.toString());
     }
+    if (!text.contains("process ssyncd\n")) {
+      text = replaceRequiredPattern(text, "//10\\.0\\.0\\.100:", "//" + MishapFarms.VIP + ":");
+      return replaceRequiredPattern(
+          text, "/var/lib/ssyncd", balancerDirectory.resolve("disk/data").toString());
+    }
+    // Up to release 1.2.0, the example tracks the daemon's process and depends on the gate.
     boolean strict = gate == PromotionGateMode.STRICT;
     text = replaceRequiredPattern(text, "init_file -?\\d+", "init_file " + (strict ? -254 : 0));
     return replaceRequiredPattern(

@@ -106,7 +106,9 @@ final class ActiveGuideSite implements AutoCloseable {
       spec.addMemberConfigLine(name, example.ssyncdSection());
       keepaliveds.add(
           new KeepalivedProcess(namespace, directory.resolve(name + "-keepalived"))
-              .writeConfigFile(keepalivedConfig(name)));
+              .writeConfigFile(
+                  keepalivedConfig(name)
+                      .replace("/var/lib/ssyncd", directory.resolve(name + "/data").toString())));
       Path files = Files.createDirectories(directory.resolve(name + "-files"));
       hosts.add(new Host(PREFIX + (i + 1), namespace.createPrivateBindMount(files, filesPath)));
     }

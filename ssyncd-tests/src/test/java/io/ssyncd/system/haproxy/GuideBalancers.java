@@ -91,7 +91,11 @@ final class GuideBalancers implements AutoCloseable {
       KeepalivedProcess keepalived =
           new KeepalivedProcess(namespace, member.directory().resolve("keepalived"))
               .writeConfigFile(
-                  example.buildConfigText(member, KeepalivedExample.EXAMPLE_PRIORITY - i));
+                  example
+                      .buildConfigText(member, KeepalivedExample.EXAMPLE_PRIORITY - i)
+                      .replace(
+                          "/run/haproxy/admin.sock",
+                          proxies.get(i).process().adminSocket().toString()));
       balancers.add(new Balancer(namespace, member, proxies.get(i), keepalived));
     }
   }

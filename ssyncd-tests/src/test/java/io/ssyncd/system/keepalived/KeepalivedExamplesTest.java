@@ -101,7 +101,7 @@ class KeepalivedExamplesTest {
    */
   @Test
   void hostTakesVipAfterBootOnlyOnceItIsReady() throws Exception {
-    start(example(FOLLOWS_LEADER).replaceAll("(?s)track_process \\{.*?\\}", ""));
+    start(example(FOLLOWS_LEADER));
     assertThat(run.resolve("ready")).hasContent("-254");
     await().during(Duration.ofSeconds(2)).until(() -> !holdsVip());
     Files.writeString(run.resolve("ready"), "100\n");
@@ -116,7 +116,7 @@ class KeepalivedExamplesTest {
   void keepalivedDoesNotMistakeLauncherScriptForRunningSsyncd() throws Exception {
     Files.createDirectories(run);
     Files.writeString(run.resolve("ready"), "100\n");
-    start(example(FOLLOWS_LEADER));
+    start(example(VipCluster.EXAMPLE_OF_1_2_0.toString()));
     Path home = UnpackedDistribution.currentBuild().home();
     Path copy = Files.createDirectories(dir.resolve("home/bin"));
     Files.createSymbolicLink(dir.resolve("home/lib"), home.resolve("lib"));

@@ -16,9 +16,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Balancers that run a real keepalived with an example from deploy/keepalived, but no ssyncd. A
- * dummy process replaces the daemon, and a simulator replaces Pound's HTTP listener. Not
- * thread-safe.
+ * Balancers that run a real keepalived with an example from deploy/keepalived, but neither ssyncd
+ * nor its check script. A simulator replaces Pound's HTTP listener. Not thread-safe.
  */
 final class KeepalivedOnlyCluster implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
@@ -26,7 +25,6 @@ final class KeepalivedOnlyCluster implements AutoCloseable {
   private final Path directory;
   private final BalancerNetwork network;
   private final List<Host> hosts = new ArrayList<>();
-  private final Process daemon;
 
   /** One balancer with its network namespace, keepalived, track file and simulated Pound. */
   record Host(
@@ -60,14 +58,8 @@ final class KeepalivedOnlyCluster implements AutoCloseable {
   /** Creates and starts the balancers. The first balancer has the highest VRRP priority. */
   KeepalivedOnlyCluster(Path directory, String example, int count) throws Exception {
     this.directory = directory;
-    String name = "ssyncd" + ProcessHandle.current().pid();
-    Path sleeper = directory.resolve(name);
-    Files.copy(Path.of("/bin/sleep"), sleeper, StandardCopyOption.COPY_ATTRIBUTES);
-    daemon = new ProcessBuilder(sleeper.toString(), "3600").start();
     network = BalancerNetwork.createWithBalancers(count);
-    String text =
-        Files.readString(VipCluster.EXAMPLES.resolve(example))
-            .replace(" process ssyncd\n", " process " + name + "\n");
+    String text = Files.readString(VipCluster.EXAMPLES.resolve(example));
     for (int i = 0; i < count; i++) {
       hosts.add(host(i, text));
     }
@@ -82,6 +74,7 @@ final class KeepalivedOnlyCluster implements AutoCloseable {
     String text =
         example
             .replace("/run/ssyncd", own.toString())
+            .replace("        ssyncd_alive\n", "")
             .replace(" process pound\n", " process \"" + pound + "\"\n    full_command\n")
             .replace(" priority 103\n", " priority " + (103 - number) + "\n");
     return new Host(
@@ -122,7 +115,6 @@ final class KeepalivedOnlyCluster implements AutoCloseable {
       host.keepalived().close();
       host.pound().close();
     }
-    int unused = daemon.destroyForcibly().waitFor();
     network.close();
   }
 }

@@ -114,10 +114,9 @@ class KeepalivedPoundTest {
       await()
           .atMost(Duration.ofMinutes(1))
           .until(() -> second.countLogMatches("VRRP_Script.pound_answers. failed") > 0);
-      // Both Pounds now hang, so the VIP must stay on the host with the higher priority.
-      two.awaitVipOn(first);
-      await().during(Duration.ofSeconds(5)).until(first::holdsVip);
-      assertThat(two.countMasterTransitions()).as("no going to and fro").isEqualTo(moves + 1);
+      // Both Pounds now hang, so the priorities tie and the VIP stays.
+      await().during(Duration.ofSeconds(5)).until(second::holdsVip);
+      assertThat(two.countMasterTransitions()).isEqualTo(moves);
     }
   }
 

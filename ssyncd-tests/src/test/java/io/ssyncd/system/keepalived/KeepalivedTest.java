@@ -246,13 +246,19 @@ class KeepalivedTest {
   }
 
   /**
-   * keepalived's {@code vrrp_track_process} detects the dead daemon and overrides the value left in
-   * the track file.
+   * In the configuration of release 1.2.0, keepalived's {@code vrrp_track_process} detects the dead
+   * daemon and overrides the value left in the track file.
    */
   @Test
   @Tag("keepalived")
   void killedDaemonLosesVipDespiteStaleTrackFile() throws Exception {
-    TestClusterMember master = start("vip-follows-leader.conf", "promotion.gate = strict");
+    TestClusterMember master =
+        start(VipCluster.EXAMPLE_OF_1_2_0.toString(), "promotion.gate = strict");
+    cluster.awaitThat(
+        "the notice about the guard", () -> master.hasWarning("keepalived-unguarded"));
+    cluster.awaitThat("a healthy status", () -> master.runCtl("status").exitCode() == 0);
+    assertThat(master.runCtl("status").stdout().replaceAll("\\s+", " "))
+        .contains("ssyncd-alive guard " + master.keepalivedTrackFile());
     master.kill();
     cluster.awaitThat("no address on it", () -> !balancers.holdsVip(master));
     assertThat(VipObserver.readTrackFile(master)).as("what kill -9 leaves").isEqualTo(100);
@@ -273,9 +279,8 @@ class KeepalivedTest {
         cluster.await(
             "a balancer that is ready",
             () -> others.stream().filter(one -> VipObserver.readTrackFile(one) == 100).findFirst());
-    assertThat(VipObserver.readTrackFile(master)).as("what kill -9 leaves").isEqualTo(100);
-    balancers.runExecStopPost(master);
-    assertThat(VipObserver.readTrackFile(master)).as("with a strict gate").isEqualTo(-254);
+    cluster.awaitThat(
+        "FAULT on the former holder", () -> VipObserver.readTrackFile(master) == -254);
     cluster.awaitThat(
         "the address on the next leader alone",
         () -> balancers.vipHolders(cluster.members()).equals(List.of(successor)));

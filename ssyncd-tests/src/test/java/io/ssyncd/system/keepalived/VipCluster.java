@@ -31,6 +31,8 @@ public final class VipCluster implements AutoCloseable {
   public static final String TABLE = "T4";
 
   static final Path EXAMPLES = Path.of("..", "deploy", "keepalived");
+  static final Path EXAMPLE_OF_1_2_0 =
+      Path.of("src/test/resources/keepalived-1.2.0.conf").toAbsolutePath();
   private static final String VIP = KeepalivedExample.VIP;
 
   private final BalancerNetwork network;
@@ -42,7 +44,7 @@ public final class VipCluster implements AutoCloseable {
   /**
    * Configures the cluster without starting it.
    *
-   * @param example the name of a file in deploy/keepalived
+   * @param example the name of a file in deploy/keepalived, or an absolute path
    * @param lines extra configuration lines for every daemon, in addition to the VIP and the notify
    *     FIFO
    */

@@ -74,8 +74,7 @@ class VipMovementTest {
     boolean follows = gate.equals(FOLLOW_VIP);
     String file = follows ? "leadership-follows-vip.conf" : "vip-follows-leader.conf";
     String text = Files.readString(VipCluster.EXAMPLES.resolve(file));
-    text =
-        gate.equals("priority") ? KeepalivedExample.withLowerVrrpPriorityWhenNotReady(text) : text;
+    text = gate.equals("priority") ? KeepalivedExample.forPriorityGate(text) : text;
     text =
         heartbeat
             ? text

@@ -1,0 +1,191 @@
+package io.ssyncd.node.vip;
+
+import static io.ssyncd.node.vip.TrackFile.BEHIND;
+import static io.ssyncd.node.vip.TrackFile.FORCE_FAULT;
+import static io.ssyncd.node.vip.TrackFile.HOLDER_WITHOUT_DAEMON;
+import static io.ssyncd.node.vip.TrackFile.LAST_RESORT;
+import static io.ssyncd.node.vip.TrackFile.NOT_READY;
+import static io.ssyncd.node.vip.TrackFile.READY;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import com.sun.net.httpserver.HttpServer;
+import io.ssyncd.node.base.MaintenanceModeFlag;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * Runs the shipped script. The host "holds" 127.0.0.1, whereas 127.0.0.2 is reachable but on no
+ * interface.
+ */
+class GuardTest {
+  private static final String HELD = "http://127.0.0.1:1/";
+  private static final String SILENT = "http://127.0.0.2:1/";
+
+  @TempDir Path dir;
+  private Path track;
+  private Path heartbeat;
+  private Path state;
+
+  @BeforeEach
+  void leaveTheFilesOfAKilledLeader() throws IOException {
+    track = Files.writeString(dir.resolve("ready"), "100\n");
+    Files.writeString(dir.resolve("ready.stopped"), "-254\n");
+    heartbeat = Files.writeString(dir.resolve("ready.alive"), "1\n");
+    state = dir.resolve("ready.guard");
+  }
+
+  @Test
+  void leavesTheTrackFileToAWorkingDaemon() throws Exception {
+    startDaemon();
+
+    assertThat(guard(HELD)).isEqualTo(READY);
+    assertThat(guard(SILENT)).isEqualTo(READY);
+  }
+
+  @Test
+  void holderKeepsTheVipAlsoAfterAFailedStartOrARestartOfKeepalived() throws Exception {
+    assertThat(guard(HELD)).isEqualTo(HOLDER_WITHOUT_DAEMON);
+    assertThat(dir.resolve("ready.stopped")).hasSameTextualContentAs(track);
+
+    assertThat(guard(SILENT)).isEqualTo(LAST_RESORT);
+    assertThat(guard(HELD)).isEqualTo(BEHIND);
+    assertThat(guard(HELD)).isEqualTo(HOLDER_WITHOUT_DAEMON);
+  }
+
+  @Test
+  void standbyLeavesFaultOnlyWhileTheVipHasBeenSilentForTheGracePeriod() throws Exception {
+    assertThat(guard(SILENT)).isEqualTo(FORCE_FAULT);
+    assertThat(guard(SILENT)).isEqualTo(FORCE_FAULT);
+    advanceSeconds(12);
+    assertThat(guard(SILENT)).isEqualTo(LAST_RESORT);
+
+    HttpServer holder = HttpServer.create(new InetSocketAddress("127.0.0.2", 0), 0);
+    holder.start();
+    try {
+      await()
+          .until(
+              () ->
+                  guard("http://127.0.0.2:" + holder.getAddress().getPort() + "/") == FORCE_FAULT);
+    } finally {
+      holder.stop(0);
+    }
+    assertThat(guard(SILENT)).as("a new grace period").isEqualTo(FORCE_FAULT);
+  }
+
+  @Test
+  void onlyALastingRecoveryOfTheDaemonRestartsTheGracePeriod() throws Exception {
+    guard(SILENT);
+    for (int lifetime : List.of(12, 31)) {
+      startDaemon();
+      advanceSeconds(lifetime);
+      guard(SILENT);
+      Files.delete(heartbeat);
+      assertThat(guard(SILENT)).isEqualTo(lifetime == 12 ? LAST_RESORT : FORCE_FAULT);
+    }
+  }
+
+  @Test
+  void maintenanceModeForbidsTheVip() throws Exception {
+    new MaintenanceModeFlag(dir).setEnabled(true);
+
+    assertThat(guard(HELD)).isEqualTo(FORCE_FAULT);
+  }
+
+  @Test
+  void ignoresADamagedStateFile() throws Exception {
+    Files.writeString(state, "08 x -1 *\n");
+
+    assertThat(guard(SILENT)).isEqualTo(FORCE_FAULT);
+    advanceSeconds(12);
+    assertThat(guard(SILENT)).isEqualTo(LAST_RESORT);
+  }
+
+  @Test
+  void writesEveryValueIfLeadershipFollowsTheVip() throws Exception {
+    assertThat(guard(HELD, heartbeat)).isEqualTo(BEHIND);
+    advanceSeconds(3);
+    assertThat(guard(HELD, heartbeat)).isEqualTo(HOLDER_WITHOUT_DAEMON);
+    startDaemon();
+    assertThat(guard(HELD, heartbeat)).isEqualTo(HOLDER_WITHOUT_DAEMON);
+    advanceSeconds(31);
+    assertThat(guard(HELD, heartbeat)).isEqualTo(NOT_READY);
+  }
+
+  @Test
+  void haproxyCheckFailsForASocketWithoutAProcess() throws Exception {
+    Path socket = dir.resolve("admin.sock");
+    ServerSocketChannel.open(StandardProtocolFamily.UNIX)
+        .bind(UnixDomainSocketAddress.of(socket))
+        .close();
+
+    assertThat(run(List.of("haproxy", socket, heartbeat))).isOne();
+  }
+
+  @Test
+  void daemonReportsAMissingOrMisconfiguredGuard() throws Exception {
+    assertThat(observe("127.0.0.1", dir).notice().text())
+        .contains("does not run the guard", "guard " + track + " http://127.0.0.1:80/ " + dir);
+
+    guard(HELD);
+    assertThat(observe("127.0.0.1", dir).notice()).isNull();
+    assertThat(observe("127.0.0.3", dir).notice().text()).contains("promotion.vip");
+    assertThat(observe("127.0.0.1", dir.resolve("other")).notice().text()).contains("maintenance");
+
+    guard("http://[::1]:1/");
+    assertThat(observe("0::0:1", dir).isRunning()).isTrue();
+    advanceSeconds(11);
+    assertThat(observe("0::0:1", dir).isRunning()).isFalse();
+  }
+
+  private Guard observe(String vip, Path dataDirectory) {
+    Guard guard =
+        new Guard(
+            RecordedKeepalived.settings(track.toString(), vip),
+            dataDirectory,
+            new HeartbeatFile(heartbeat));
+    guard.poll();
+    return guard;
+  }
+
+  /** Dates the heartbeat an hour ahead, so that no result depends on the speed of the test. */
+  private void startDaemon() throws IOException {
+    Files.writeString(heartbeat, (HeartbeatFile.readUptimeCentiseconds() + 360_000) + "\n");
+  }
+
+  /** Moves the times in the guard's state into the past. */
+  private void advanceSeconds(int seconds) throws IOException {
+    List<String> lines = new ArrayList<>(Files.readAllLines(state));
+    lines.set(
+        0,
+        Pattern.compile("\\d+")
+            .matcher(lines.get(0))
+            .replaceAll(time -> "" + Math.max(0, Long.parseLong(time.group()) - 100L * seconds)));
+    Files.write(state, lines);
+  }
+
+  /** Runs the guard once, and returns the track value. */
+  private int guard(String url, Path... heartbeatFile) throws Exception {
+    List<Object> arguments = new ArrayList<>(List.of("guard", track, url, dir));
+    arguments.addAll(List.of(heartbeatFile));
+    assertThat(run(arguments)).isZero();
+    return Integer.parseInt(Files.readString(track).strip());
+  }
+
+  private static int run(List<Object> arguments) throws Exception {
+    ProcessBuilder script = new ProcessBuilder("/bin/sh", "../deploy/keepalived/ssyncd-alive");
+    arguments.forEach(argument -> script.command().add(argument.toString()));
+    return script.redirectError(ProcessBuilder.Redirect.INHERIT).start().waitFor();
+  }
+}
