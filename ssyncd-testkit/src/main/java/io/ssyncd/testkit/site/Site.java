@@ -79,7 +79,7 @@ final class Site implements AutoCloseable {
     traffic = new Traffic(recorder, this::readHolders, intervalMs);
   }
 
-  synchronized void start() throws IOException, InterruptedException {
+  synchronized void start(Path certificates) throws IOException, InterruptedException {
     Files.createDirectories(directory);
     NetworkNamespace outside = createNamespace();
     outside.run(
@@ -97,23 +97,7 @@ final class Site implements AutoCloseable {
             .redirectErrorStream(true)
             .redirectOutput(directory.resolve("servers.log").toFile());
     servers = outside.callInNamespace(command::start);
-    if (!plain) {
-      ExternalCommand.run(
-              directory,
-              List.of(
-                  distribution.ssyncdPath().toString(),
-                  "tls",
-                  "init",
-                  "--cluster",
-                  "ssyncd",
-                  "--member",
-                  "lb1",
-                  "--member",
-                  "lb2",
-                  "--member",
-                  "lb3"))
-          .assertSuccess();
-    }
+
     for (int index = 0; index < Scenario.HOSTS; index++) {
       NetworkNamespace namespace = createNamespace();
       outside.run(
@@ -121,7 +105,7 @@ final class Site implements AutoCloseable {
           "-ec",
           "ip link add port%d up master br0 type veth peer name eth0 netns %s"
               .formatted(index, namespace.name()));
-      install(new Machine(index, directory, namespace));
+      install(new Machine(index, directory, namespace), certificates);
     }
     traffic.start(outside);
     repair();
@@ -133,7 +117,7 @@ final class Site implements AutoCloseable {
     return namespace;
   }
 
-  private void install(Machine host) throws IOException {
+  private void install(Machine host, Path certificates) throws IOException {
     hosts.add(host);
     host.mountFileSystems();
     SiteFiles files = new SiteFiles(distribution, host);
@@ -142,7 +126,7 @@ final class Site implements AutoCloseable {
     } else {
       DaemonUnit daemon = new DaemonUnit(host, distribution, log);
       daemons.add(daemon);
-      files.installSsyncd(directory.resolve("ssyncd-tls"), daemon.marker.uniqueProcessName());
+      files.installSsyncd(certificates, daemon.marker.uniqueProcessName());
     }
   }
 

@@ -33,6 +33,7 @@ public final class SiteDrill {
   private final UnpackedDistribution distribution = UnpackedDistribution.currentBuild();
   private final Path directory;
   private volatile List<Site> sites = List.of();
+  private volatile boolean shuttingDown;
 
   private SiteDrill(Path directory) {
     this.directory = directory;
@@ -77,7 +78,7 @@ public final class SiteDrill {
       System.exit(UNAVAILABLE);
     }
     SiteDrill drill = new SiteDrill(Files.createTempDirectory("ssyncd-sites"));
-    Runtime.getRuntime().addShutdownHook(new Thread(drill::removeSites, "remove-sites"));
+    Runtime.getRuntime().addShutdownHook(new Thread(drill::shutDown, "remove-sites"));
     System.out.printf(
         "peers-drill: seed %d, distribution %s, logs in %s%n",
         seed, drill.distribution.home(), drill.directory);
@@ -149,6 +150,9 @@ public final class SiteDrill {
           "The round could not be completed: "
               + (e instanceof CompletionException ? e.getCause() : e));
     }
+    if (shuttingDown) {
+      throw new InterruptedException("The drill was interrupted.");
+    }
     problems.addAll(round.verdict.violations());
     System.out.printf(
         "%s seed %d: %s, %d s; %s%n",
@@ -177,9 +181,35 @@ public final class SiteDrill {
     return text -> file.printf(Locale.ROOT, "%1$tT.%1$tL %2$s%n", System.currentTimeMillis(), text);
   }
 
-  private void startSites(Site first, Site second) {
+  private synchronized void startSites(Site first, Site second) {
+    if (shuttingDown) {
+      throw new IllegalStateException("The drill was interrupted.");
+    }
+    Path certificates = directory.resolve("ssyncd-tls");
+    if (!Files.exists(certificates)) {
+      ExternalCommand.run(
+              directory,
+              List.of(
+                  distribution.ssyncdPath().toString(),
+                  "tls",
+                  "init",
+                  "--cluster",
+                  "ssyncd",
+                  "--member",
+                  "lb1",
+                  "--member",
+                  "lb2",
+                  "--member",
+                  "lb3"))
+          .assertSuccess();
+    }
     sites = List.of(first, second);
-    Tasks.forAll(sites, Site::start);
+    Tasks.forAll(sites, site -> site.start(certificates));
+  }
+
+  private synchronized void shutDown() {
+    shuttingDown = true;
+    removeSites();
   }
 
   private void removeSites() {

@@ -31,7 +31,7 @@ final class SiteFiles {
           enable_script_security
       }
       vrrp_script haproxy_runs {
-          script "/etc/keepalived/haproxy-runs"
+          script "/etc/keepalived/pidof haproxy"
           user root
           interval 1
           fall 2
@@ -66,10 +66,7 @@ final class SiteFiles {
         replace(read("examples/haproxy.cfg"), "localpeer haproxy", "localpeer " + host);
     haproxy = replace(haproxy, "^peers ssyncd\n( .*\n)+", PLAIN_PEERS);
     installHaproxy(replace(haproxy, "^.*ssyncd-wait.*\n", ""));
-    write(
-        "keepalived/haproxy-runs",
-        "#!/bin/sh\nread -r pid </run/haproxy.pid && kill -0 $pid\n",
-        "rwxr-xr-x");
+
     installKeepalived(PLAIN_KEEPALIVED);
   }
 
@@ -87,9 +84,7 @@ final class SiteFiles {
       write("ssyncd/" + file, Files.readString(certificates.resolve(file)), "rw-------");
     }
     write("keepalived/ssyncd-alive", read("keepalived/ssyncd-alive"), "rwxr-xr-x");
-    // The real pidof would also find the proxies of the other hosts.
-    write(
-        "keepalived/pidof", "#!/bin/sh\nexec pgrep --ns $$ --nslist net -x \"$1\"\n", "rwxr-xr-x");
+
     installKeepalived(
         new KeepalivedExample(read("keepalived/vip-follows-leader-no-pound.conf"))
             .configText()
@@ -104,6 +99,11 @@ final class SiteFiles {
   }
 
   private void installKeepalived(String example) throws IOException {
+    // The real pidof would also find the proxies of the other hosts.
+    write(
+        "keepalived/pidof",
+        "#!/bin/sh\nread -r pid <\"/run/$1.pid\" && kill -0 $pid 2>/dev/null\n",
+        "rwxr-xr-x");
     String text = replace(example, "router_id lb1$", "router_id " + host);
     Matcher priority = Pattern.compile("(?m)^ +priority (\\d+)$").matcher(text);
     text =

@@ -111,7 +111,8 @@ final class Traffic implements AutoCloseable {
       turns.addAll(shuffled);
     }
     Client client = turns.poll();
-    if (client == null) {
+    // Two concurrent logins of one client could reach different servers.
+    if (client == null || (!recorder.isLoggedIn(client) && isWaiting(selector, client))) {
       return;
     }
     SocketChannel channel = SocketChannel.open(StandardProtocolFamily.INET);
@@ -126,6 +127,11 @@ final class Traffic implements AutoCloseable {
       // The recorder counts the missing response.
       channel.close();
     }
+  }
+
+  private static boolean isWaiting(Selector selector, Client client) {
+    return selector.keys().stream()
+        .anyMatch(key -> ((Request) key.attachment()).client().equals(client));
   }
 
   /** Returns whether the request has ended. */
