@@ -404,7 +404,10 @@ public final class LeadershipPolicy {
       }
       String why =
           "this member may have sessions that only it knows, and is waiting to become leader";
-      if (isFollower() && local.caughtUp() && now - state.quorumSince >= settings.settleTime()) {
+      if (isFollower()
+          && local.caughtUp()
+          && isAsReadyAsLeader()
+          && now - state.quorumSince >= settings.settleTime()) {
         transferAfterPause(
             settings.self(),
             "this member may have sessions that only it knows",
@@ -755,12 +758,17 @@ public final class LeadershipPolicy {
 
     /**
      * Returns whether this member has sessions that only it knows, and should lead to replicate
-     * them. It should not if it would lose more sessions than the leader.
+     * them. It should not if it would lose more sessions than the leader. A daemon that has just
+     * returned has until the deadline to reach its proxies.
      */
     private boolean needsLeadership() {
-      if (!state.hasUnreplicatedSessions() || local.stopping()) {
-        return false;
-      }
+      boolean reconnecting = now - state.guardHeldVipAt < settings.deadline() && !othersServeMore();
+      return state.hasUnreplicatedSessions()
+          && !local.stopping()
+          && (reconnecting || isAsReadyAsLeader());
+    }
+
+    private boolean isAsReadyAsLeader() {
       Peer leader = otherLeader();
       return leader == null || !hasFewerSevereProblems(leader.readiness(), local.readiness());
     }
@@ -836,7 +844,7 @@ public final class LeadershipPolicy {
      * reach hosts that it cannot.
      */
     private boolean othersServeMore() {
-      if (state.faults.isEmpty() || now < STARTUP_TIME) {
+      if (state.faults.isEmpty() || now - Math.max(0, state.guardHeldVipAt) < STARTUP_TIME) {
         return false;
       }
       Predicate<String> outages =
@@ -872,14 +880,17 @@ public final class LeadershipPolicy {
     }
 
     /**
-     * With the guard, the strict gate does not close on a VIP holder before a promoted leader has
-     * had time to take over.
+     * With the guard, a VIP holder waits to be preempted, because the next leader can fail before
+     * it takes the VIP. The strict gate closes only on a holder with an outage, which may tie with
+     * that leader at priority 1.
      */
     private boolean isBehindGate() {
       return settings.strictGate()
-          && !(vip.guarded()
-              && vip.here()
-              && now - state.otherLeaderPromotedSince < PREEMPTION_TIME);
+          && (!vip.guarded()
+              || !vip.here()
+              || (now - state.otherLeaderPromotedSince >= PREEMPTION_TIME
+                  && own.subjects().values().stream()
+                      .anyMatch(each -> each.impact() == Impact.OUTAGE)));
     }
 
     // The updates of the state, which precede the rules.
@@ -911,6 +922,9 @@ public final class LeadershipPolicy {
           since(
               stage == NodeState.VERIFIED || stage == NodeState.INGESTING,
               state.otherLeaderPromotedSince);
+      if (vip.leftToGuard() && vip.here()) {
+        state.guardHeldVipAt = now;
+      }
       state.peersReplicateSince =
           since(!anyPeer(Peer::mayServeUnreplicated), state.peersReplicateSince);
       if (vip.leftToGuard()
@@ -1085,6 +1099,9 @@ public final class LeadershipPolicy {
      * to NEVER.
      */
     private long replicatedAt = NEVER;
+
+    /** When the guard last held the VIP on this host, or a time in the distant past. */
+    private long guardHeldVipAt = -NEVER / 2;
 
     /** The start of each of this member's current faults. */
     private Map<Fault, Long> faults = Map.of();

@@ -124,7 +124,8 @@ final class Guard {
             + dataDirectory
             + (ownFile ? " " + heartbeatFile : "")
             + "\"', with a port for clients in the URL, 'timeout 3' and 'weight -60'. Remove"
-            + " vrrp_track_process ssyncd_runs and its line in track_process. "
+            + " ssyncd_runs from the instance's track_process, but keep its definition until"
+            + " keepalived restarts. "
             + (ownFile
                 ? "Add track_file ssyncd_guard from the example, and give the proxy's checks"
                     + " 'weight -253'."

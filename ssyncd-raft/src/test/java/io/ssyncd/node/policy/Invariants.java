@@ -73,7 +73,8 @@ final class Invariants {
   }
 
   void onVipReleased(SimulatedMember member) {
-    lastHolder = member.daemon == null ? null : member;
+    // A daemon that has not yet polled for a VIP that has just arrived can still close its gate.
+    lastHolder = member.daemon == null || !member.daemon.published.holdsVip() ? null : member;
     releasedAt = cluster.now;
   }
 
@@ -82,7 +83,9 @@ final class Invariants {
    */
   void beforeVipIsTaken(SimulatedMember taker) {
     vipTakenAt = cluster.now;
-    if (!cluster.vipFollowsLeader() || taker.hasRecords) {
+    if (!cluster.vipFollowsLeader()
+        || taker.hasRecords
+        || cluster.now < cluster.keepalived.silentUntil) {
       return;
     }
     for (SimulatedMember member : cluster.members) {

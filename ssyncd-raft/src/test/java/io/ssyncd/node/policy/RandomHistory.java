@@ -216,6 +216,7 @@ final class RandomHistory {
     if (!cluster.vipFollowsLeader()
         || leader == null
         || target == null
+        || (leader.webDownSince != NEVER && target.webDownSince != NEVER)
         || !cluster.keepalived.holdsVip(leader)
         || pickMember(member -> !member.faultsAsLeader.isEmpty()) != null) {
       return;

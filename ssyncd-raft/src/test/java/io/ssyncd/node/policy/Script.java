@@ -113,6 +113,7 @@ final class Script {
       case "crash" -> {
         member.killDaemon();
         member.powered = false;
+        cluster.keepalived.step();
       }
       case "wipe" -> {
         member.hasRecords = false;

@@ -48,7 +48,7 @@ final class SimulatedGuard {
       silentSince = NEVER;
       downSince = NEVER;
     }
-    if (!cluster.keepalived.holdsVip(host) && (now >= heartbeatExpiry || silentSince != NEVER)) {
+    if (!cluster.keepalived.holdsVip(host) && (now >= heartbeatExpiry || downSince != NEVER)) {
       silentSince = cluster.keepalived.vipRespondsTo(host) ? NEVER : Math.min(silentSince, now);
       if (cluster.keepalived.holders().isEmpty() && !host.maintenance) {
         requestEnd = now + 700;
@@ -61,7 +61,7 @@ final class SimulatedGuard {
   private void writeValue(long now) {
     boolean ownsFile = !host.settings.vipFollowsLeader();
     boolean holder =
-        cluster.keepalived.holdsVip(host) && (now >= heartbeatExpiry || silentSince != NEVER);
+        cluster.keepalived.holdsVip(host) && (now >= heartbeatExpiry || downSince != NEVER);
     silentSince = holder ? -NEVER : silentSince;
     if (host.maintenance) {
       write(TrackFile.FORCE_FAULT);
