@@ -65,6 +65,7 @@ final class HaproxyDemoBalancer {
             /* summedTables= */ new MapGlobs(activeActive ? List.of("rates") : List.of()),
             activeActive,
             /* perHostAddresses= */ new MapGlobs(List.of()),
+            /* ignoreHealth= */ new MapGlobs(List.of()),
             Duration.ofSeconds(1),
             /* refreshPercent= */ 10,
             MAX_ENTRIES,

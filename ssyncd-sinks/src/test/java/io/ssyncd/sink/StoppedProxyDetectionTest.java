@@ -57,6 +57,7 @@ class StoppedProxyDetectionTest {
             new MapGlobs(List.of()),
             false,
             all,
+            /* ignoreHealth= */ new MapGlobs(List.of()),
             Duration.ofSeconds(1),
             10,
             100,

@@ -115,7 +115,17 @@ public enum HaproxyWarning implements WarningType {
       "For five seconds, a backend has had no usable server on this member, while another"
           + " balancer's health checks pass. The member counts as unable to serve clients.",
       "Check the routes and firewall between this host and the servers. HAProxy's log says why"
-          + " their checks fail."),
+          + " their checks fail. To exempt a backend, list it in `haproxy.ignore-health`."),
+  HAPROXY_LOCAL_SERVICE(
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "A local service runs on few balancers",
+      "Start the service here, or list its backend in haproxy.ignore-health.",
+      "A backend is down on this member, and has a working local server on at most half of the"
+          + " balancers. ssyncd takes it for a helper, such as an ACME client, so the member stays"
+          + " ready.",
+      "If clients need the service on every balancer, start it. Otherwise list its backend in"
+          + " `haproxy.ignore-health`."),
   HAPROXY_TABLE_DIFFERS(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,

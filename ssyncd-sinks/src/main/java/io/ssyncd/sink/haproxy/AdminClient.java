@@ -10,7 +10,10 @@ import io.ssyncd.source.haproxy.HaproxyConfig;
 import io.ssyncd.source.haproxy.HaproxyRelease;
 import io.ssyncd.source.haproxy.LocalTables;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
 import java.net.SocketAddress;
+import java.net.SocketException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -20,6 +23,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -49,6 +53,7 @@ final class AdminClient {
   private volatile @Nullable List<Server> servers;
   private volatile @Nullable PeerEndpoints peers;
   private volatile boolean hasPlainPeers;
+  private volatile Set<InetAddress> hostAddresses = Set.of();
   private volatile List<String> unsharedTables = List.of();
   private volatile @Nullable HaproxyRelease haproxyRelease;
   private volatile @Nullable StickRules rules;
@@ -68,6 +73,11 @@ final class AdminClient {
   /** Returns the servers as last read, or null if they are unknown. */
   @Nullable List<Server> servers() {
     return servers;
+  }
+
+  /** Returns the addresses that this host had when ssyncd connected to the running HAProxy. */
+  Set<InetAddress> hostAddresses() {
+    return hostAddresses;
   }
 
   /** Returns the stick tables that do not use ssyncd's {@code peers} section. */
@@ -129,9 +139,21 @@ final class AdminClient {
               }
               if (rulesAreDue) {
                 haproxyRelease = socket.release();
+                readHostAddresses();
                 readRules(socket);
               }
             });
+  }
+
+  private void readHostAddresses() {
+    try {
+      hostAddresses =
+          NetworkInterface.networkInterfaces()
+              .flatMap(NetworkInterface::inetAddresses)
+              .collect(Collectors.toSet());
+    } catch (SocketException e) {
+      log.warn("Cannot list this host's addresses, so servers on them count as remote.", e);
+    }
   }
 
   /** Reads the files once for each process, because they can be edited at any later time. */

@@ -66,7 +66,7 @@ final class BalancerMonitor {
     this.config = config;
     this.link = link;
     this.admin = new AdminClient(config);
-    this.comparison = new ServerComparison(config.perHostAddresses());
+    this.comparison = new ServerComparison(config.perHostAddresses(), config.ignoreHealth());
   }
 
   /** Returns the ID to write with an entry's server, or 0. */
@@ -122,7 +122,8 @@ final class BalancerMonitor {
             admin.servers(),
             updateLookup(others, keys),
             rules == null ? null : rules.forTables(sizes::containsKey),
-            config.activeActive()));
+            config.activeActive(),
+            comparison.establishedServices()));
   }
 
   /** Returns whether this member lacks a table that it should have. */
@@ -166,6 +167,7 @@ final class BalancerMonitor {
     publish(tables, others, keys);
     comparison.compare(
         Objects.requireNonNullElse(servers, List.of()),
+        admin.hostAddresses(),
         lookup,
         others,
         keys,

@@ -94,6 +94,7 @@ public final class HaproxySection {
             new MapGlobs(summedTables),
             activeActive,
             new MapGlobs(readPatterns(section, "per-host-addresses", List.of())),
+            new MapGlobs(readPatterns(section, "ignore-health", List.of())),
             section.duration(
                 "interval", Duration.ofSeconds(1), Duration.ofMillis(10), Duration.ofMinutes(1)),
             section.integer("refresh-percent", 10, 1, 50),

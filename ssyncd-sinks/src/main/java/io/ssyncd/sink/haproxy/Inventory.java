@@ -9,10 +9,13 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.zip.DeflaterOutputStream;
 import java.util.zip.InflaterInputStream;
 import org.jspecify.annotations.Nullable;
@@ -26,15 +29,26 @@ import org.jspecify.annotations.Nullable;
  * @param formerServers servers that this balancer lacks, but that replicated entries still name
  * @param rules the rules of the replicated tables; null if they are unknown
  * @param activeActive whether {@code haproxy.mode} is active-active
+ * @param establishedServices see {@link LocalServices}; empty from release 1.2.0
  */
 record Inventory(
     SortedMap<String, Integer> tableSizes,
     @Nullable List<Server> servers,
     List<Server> formerServers,
     @Nullable StickRules rules,
-    boolean activeActive) {
+    boolean activeActive,
+    Set<String> establishedServices) {
   private static final int MAX_DECODED_BYTES = 16 << 20;
   private static final List<Server.Health> HEALTHS = List.of(Server.Health.values());
+
+  Inventory(
+      SortedMap<String, Integer> tableSizes,
+      @Nullable List<Server> servers,
+      List<Server> formerServers,
+      @Nullable StickRules rules,
+      boolean activeActive) {
+    this(tableSizes, servers, formerServers, rules, activeActive, Set.of());
+  }
 
   Inventory withoutServers() {
     return new Inventory(tableSizes, null, List.of(), null, activeActive);
@@ -55,6 +69,12 @@ record Inventory(
       to.writeBoolean(rules != null);
       writeRules(rules == null ? StickRules.NONE : rules, to);
       to.writeBoolean(activeActive);
+      if (!establishedServices.isEmpty()) {
+        to.writeInt(establishedServices.size());
+        for (String backend : new TreeSet<>(establishedServices)) {
+          to.writeUTF(backend);
+        }
+      }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -100,12 +120,18 @@ record Inventory(
     List<Server> formerServers = readServers(from);
     boolean hasRules = from.readBoolean();
     StickRules rules = readRules(from);
+    boolean activeActive = from.readBoolean();
+    Set<String> established = new HashSet<>();
+    for (int left = from.available() > 0 ? from.readInt() : 0; left > 0; left--) {
+      established.add(from.readUTF());
+    }
     return new Inventory(
         tableSizes,
         hasServers ? servers : null,
         formerServers,
         hasRules ? rules : null,
-        from.readBoolean());
+        activeActive,
+        established);
   }
 
   private static StickRules readRules(DataInputStream from) throws IOException {

@@ -1,8 +1,11 @@
 package io.ssyncd.sink.haproxy;
 
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 
 /**
  * One server of one backend on one balancer.
@@ -97,6 +100,19 @@ record Server(String backend, String name, int id, String address, Health health
   /** Returns whether the address means the same machine on every balancer. */
   boolean hasComparableAddress() {
     return !(host().isEmpty() || host().equals("127.0.0.1") || host().equals("::1"));
+  }
+
+  boolean isOnLoopbackOrSocket() {
+    return !hasComparableAddress() || address.startsWith("127.");
+  }
+
+  boolean isAtAnyOf(Set<InetAddress> addresses) {
+    try {
+      // HAProxy prints only numeric addresses, so this makes no DNS lookup.
+      return !host().isEmpty() && addresses.contains(InetAddress.getAllByName(host())[0]);
+    } catch (UnknownHostException e) {
+      return false;
+    }
   }
 
   boolean isOnSameHostAs(Server other) {

@@ -4,8 +4,11 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.sink.readiness.Findings;
 import io.ssyncd.source.nft.MapGlobs;
+import java.net.InetAddress;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -14,7 +17,9 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  * unready. Only a backend that is down on the leader and up elsewhere can move leadership.
  *
  * <p>Nothing is reported for a server that is down everywhere, or that an operator has put into
- * maintenance on the leader.
+ * maintenance on the leader. {@link LocalServices} decides about servers on the balancers
+ * themselves.
  *
  * <p>Addresses are compared in a table's own backend, in backends whose servers the entries name,
  * and in backends that have the same machines under the same names. Other backends are compared
@@ -38,40 +44,39 @@ final class ServerComparison {
   /** Exceeds the time by which two balancers' health checks differ with HAProxy's defaults. */
   static final Duration OUTAGE_DELAY = Duration.ofSeconds(5);
 
+  private static final String HOW_TO_EXEMPT =
+      "If clients do not need a backend on every balancer, list it in haproxy.ignore-health.";
+
   private final MapGlobs perHostAddresses;
+  private final MapGlobs ignoreHealth;
+  private final LocalServices localServices = new LocalServices();
+  private final Map<String, Long> helperSinceNanos = new HashMap<>();
   private final Map<String, Long> differentSinceNanos = new HashMap<>();
   private final Map<String, Long> downSinceNanos = new HashMap<>();
 
   /** How a server of the leader differs here, and whether {@code srvkey addr} would help. */
   private record Difference(String text, boolean sameAddressExists) {}
 
-  ServerComparison(MapGlobs perHostAddresses) {
+  ServerComparison(MapGlobs perHostAddresses, MapGlobs ignoreHealth) {
     this.perHostAddresses = perHostAddresses;
+    this.ignoreHealth = ignoreHealth;
   }
 
   /**
    * Adds the differences that have lasted long enough to the findings. Call about once a second.
    *
+   * @param ownAddresses the addresses of this host's interfaces
    * @param keysByTable the server keys that each table's replicated entries have
    */
   void compare(
       List<Server> servers,
+      Set<InetAddress> ownAddresses,
       ServerLookup lookup,
       OtherBalancers others,
       Map<String, Set<String>> keysByTable,
       long nowNanos,
       Findings to) {
-    SortedMap<String, String> down = findBackendsDownOnlyHere(servers, others);
-    retainLasting(down, downSinceNanos, OUTAGE_DELAY, nowNanos);
-    if (!down.isEmpty()) {
-      to.add(
-          HaproxyWarning.HAPROXY_BACKEND_DOWN,
-          "These backends have no usable server on this host, so their clients would get errors: %s."
-              .formatted(Findings.list(down.values())),
-          Readiness.unavailable(
-              "HAProxy backends are down on that member but up on another: "
-                  + Findings.list(down.keySet())));
-    }
+    compareHealth(servers, ownAddresses, others, nowNanos, to);
     SortedMap<String, Difference> differences = findDifferences(lookup, others, keysByTable);
     retainLasting(differences, differentSinceNanos, DIFFERENCE_DELAY, nowNanos);
     if (!differences.isEmpty()) {
@@ -103,11 +108,104 @@ final class ServerComparison {
             key -> nowNanos - sinceNanos.computeIfAbsent(key, k -> nowNanos) < delay.toNanos());
   }
 
-  private static SortedMap<String, String> findBackendsDownOnlyHere(
-      List<Server> servers, OtherBalancers others) {
-    Map<String, List<Server>> downHere =
+  /** Returns the backends whose local service every balancer needs. Thread-safe. */
+  Set<String> establishedServices() {
+    return localServices.established();
+  }
+
+  private void compareHealth(
+      List<Server> servers,
+      Set<InetAddress> ownAddresses,
+      OtherBalancers others,
+      long nowNanos,
+      Findings to) {
+    Set<String> onOwnAddress =
+        servers.stream()
+            .filter(server -> server.isAtAnyOf(ownAddresses))
+            .map(Server::fullName)
+            .collect(Collectors.toSet());
+    Predicate<Server> isLocal =
+        server ->
+            server.isOnLoopbackOrSocket()
+                || perHostAddresses.match(server.backend())
+                || onOwnAddress.contains(server.fullName());
+    // An unusable admin socket yields no servers, and must not erase the history.
+    if (!servers.isEmpty()) {
+      updateLocalServices(servers, isLocal, others, nowNanos);
+    }
+    Predicate<Server> isHelper =
+        server -> localServices.isHelper(server.backend()) && isLocal.test(server);
+    SortedMap<String, String> down = findBackendsDownOnlyHere(servers, others, isHelper.negate());
+    SortedMap<String, String> helpers = findBackendsDownOnlyHere(servers, others, isHelper);
+    helpers.keySet().removeAll(down.keySet());
+    retainLasting(down, downSinceNanos, OUTAGE_DELAY, nowNanos);
+    retainLasting(helpers, helperSinceNanos, OUTAGE_DELAY, nowNanos);
+    if (!down.isEmpty()) {
+      to.add(
+          HaproxyWarning.HAPROXY_BACKEND_DOWN,
+          "These backends have no usable server on this host, so their clients would get errors: "
+              + Findings.list(down.values())
+              + ". "
+              + HOW_TO_EXEMPT,
+          Readiness.unavailable(
+              "HAProxy backends are down on that member but up on another: "
+                  + Findings.list(down.keySet())));
+    }
+    if (!helpers.isEmpty()) {
+      to.add(
+          HaproxyWarning.HAPROXY_LOCAL_SERVICE,
+          "These local services run neither here nor on a majority of the balancers: "
+              + Findings.list(helpers.values())
+              + ". This balancer stays in service. "
+              + HOW_TO_EXEMPT,
+          Readiness.READY);
+    }
+  }
+
+  private void updateLocalServices(
+      List<Server> servers, Predicate<Server> isLocal, OtherBalancers others, long nowNanos) {
+    Set<String> backends = backendsOf(servers.stream().filter(isLocal));
+    List<List<Server>> balancers = new ArrayList<>(List.of(servers));
+    Set<String> established = new HashSet<>();
+    for (Inventory other : others.inventories().values()) {
+      balancers.add(Objects.requireNonNullElse(other.servers(), List.of()));
+      established.addAll(other.establishedServices());
+    }
+    others.silent().forEach(member -> balancers.add(List.of()));
+    localServices.update(
+        backends,
+        balancers.stream().map(all -> summarise(all, backends)).toList(),
+        established,
+        nowNanos);
+  }
+
+  private static LocalServices.Health summarise(List<Server> all, Set<String> backends) {
+    List<Server> relevant = all.stream().filter(each -> backends.contains(each.backend())).toList();
+    List<Server> unconfirmed =
+        all.stream().filter(each -> each.health() == Server.Health.UNCONFIRMED).toList();
+    return new LocalServices.Health(
+        backendsOf(relevant.stream().filter(each -> isProvenUp(each, unconfirmed))),
+        findDownBackends(relevant).keySet());
+  }
+
+  private static Set<String> backendsOf(Stream<Server> servers) {
+    return servers.map(Server::backend).collect(Collectors.toSet());
+  }
+
+  private static Map<String, List<Server>> findDownBackends(List<Server> servers) {
+    Map<String, List<Server>> down =
         new HashMap<>(servers.stream().collect(Collectors.groupingBy(Server::backend)));
-    downHere.values().removeIf(backend -> !backend.stream().allMatch(Server::staysDown));
+    down.values().removeIf(backend -> !backend.stream().allMatch(Server::staysDown));
+    return down;
+  }
+
+  /**
+   * @param counts selects the other balancers' servers that are compared
+   */
+  private SortedMap<String, String> findBackendsDownOnlyHere(
+      List<Server> servers, OtherBalancers others, Predicate<Server> counts) {
+    Map<String, List<Server>> downHere = findDownBackends(servers);
+    downHere.keySet().removeIf(ignoreHealth::match);
     SortedMap<String, String> found = new TreeMap<>();
     for (Map.Entry<String, Inventory> member : others.inventories().entrySet()) {
       List<Server> all = Objects.requireNonNullElse(member.getValue().servers(), List.of());
@@ -115,6 +213,7 @@ final class ServerComparison {
         List<Server> ours = downHere.get(theirs.backend());
         if (ours != null
             && !found.containsKey(theirs.backend())
+            && counts.test(theirs)
             && isProvenUp(theirs, all)
             && !(others.leading() && isDisabled(theirs, ours))) {
           found.put(
@@ -184,7 +283,7 @@ final class ServerComparison {
           there.hasComparableAddress() && here.hasComparableAddress()
               ? "is %s on the leader but %s here".formatted(there.address(), here.address())
               : "is replaced by " + here.name() + " here";
-    } else if (here.staysDown() && there.isUp()) {
+    } else if (here.staysDown() && there.isUp() && !ignoreHealth.match(here.backend())) {
       text = here.health() == Server.Health.DISABLED ? "is in maintenance here" : "is down here";
     } else {
       return null;

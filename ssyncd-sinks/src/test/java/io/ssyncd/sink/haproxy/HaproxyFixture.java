@@ -189,6 +189,7 @@ abstract class HaproxyFixture {
             new MapGlobs(summedTables),
             activeActive,
             new MapGlobs(List.of()),
+            /* ignoreHealth= */ new MapGlobs(List.of()),
             counterInterval,
             10,
             maxEntries,

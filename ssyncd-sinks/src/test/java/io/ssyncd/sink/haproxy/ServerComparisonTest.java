@@ -22,7 +22,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Drives the comparison of two balancers on a virtual clock. */
 class ServerComparisonTest {
-  private final ServerComparison comparison = new ServerComparison(new MapGlobs(List.of("cache*")));
+  private final ServerComparison comparison =
+      new ServerComparison(new MapGlobs(List.of("cache*")), new MapGlobs(List.of("acme")));
 
   /** Parses servers such as {@code shop/a=10.0.0.1:80!DOWN}, and numbers them in each backend. */
   private static List<Server> servers(String text) {
@@ -56,6 +57,7 @@ class ServerComparisonTest {
     Findings found = new Findings();
     comparison.compare(
         ours,
+        Set.of(),
         new ServerLookup(ours, theirs, keysByTable),
         others,
         keysByTable,
@@ -117,6 +119,7 @@ class ServerComparisonTest {
           s/a=!DOWN                       | s/a=!DOWN                                 | a
           s/a=!DOWN                       | s/a=!UNCONFIRMED                          | a
           s/a=!DOWN t/a=!DOWN             | s/a=!UNCHECKED t/a=!UNCONFIRMED           | none
+          acme/a=10.0.0.1:80!DOWN         | acme/a=10.0.0.1:80                        | a
           s/a=!RECOVERING                 | s/a=                                      | a
           """)
   void harmlessDifferencesAreNotReported(String here, String there, String keys) {
@@ -132,7 +135,7 @@ class ServerComparisonTest {
     "true, s/a=!DOWN s/b=!UNCONFIRMED, NONE"
   })
   void backendThatIsDownOnlyHereIsAnOutage(boolean leading, String here, Readiness.Impact impact) {
-    Findings found = compareLasting(leading, here, "s/a= s/b=!DOWN", "none");
+    Findings found = compareLasting(leading, here, "s/a=10.0.0.1:80 s/b=!DOWN", "none");
 
     assertThat(found.readiness().impact()).isEqualTo(impact);
     assertThat(text(found).contains("s (a is up on lb2)"))

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param summedTables selects the tables whose counters are summed instead
  * @param activeActive whether all balancers serve at once
  * @param perHostAddresses selects the backends whose servers' addresses are not compared
+ * @param ignoreHealth selects the backends whose servers' health is not compared
  * @param interval the minimum time between two commits of one entry's counters
  * @param refreshPercent how far an entry's last use must advance, as a percentage of the table's
  *     {@code expire}, before the new time alone is replicated
@@ -30,6 +31,7 @@ public record HaproxyConfig(
     MapGlobs summedTables,
     boolean activeActive,
     MapGlobs perHostAddresses,
+    MapGlobs ignoreHealth,
     Duration interval,
     int refreshPercent,
     int maxEntries,

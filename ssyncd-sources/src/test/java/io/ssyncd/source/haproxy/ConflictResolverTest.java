@@ -56,6 +56,7 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
                 none,
                 true,
                 none,
+                /* ignoreHealth= */ new MapGlobs(List.of()),
                 Duration.ofMillis(10),
                 10,
                 1_000_000,

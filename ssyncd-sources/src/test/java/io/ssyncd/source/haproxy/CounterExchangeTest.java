@@ -65,6 +65,7 @@ class CounterExchangeTest {
               all,
               false,
               all,
+              /* ignoreHealth= */ new MapGlobs(List.of()),
               Duration.ZERO,
               10,
               maxEntries,

@@ -57,6 +57,7 @@ class LocalTablesTest {
         none,
         /* activeActive= */ false,
         none,
+        /* ignoreHealth= */ new MapGlobs(List.of()),
         Duration.ofSeconds(1),
         10,
         1_000_000,

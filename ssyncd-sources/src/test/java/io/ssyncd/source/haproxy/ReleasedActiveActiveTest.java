@@ -120,6 +120,7 @@ class ReleasedActiveActiveTest {
             ALL,
             false,
             ALL,
+            /* ignoreHealth= */ new MapGlobs(List.of()),
             Duration.ZERO,
             10,
             100,
