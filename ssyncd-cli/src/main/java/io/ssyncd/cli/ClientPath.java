@@ -2,6 +2,8 @@ package io.ssyncd.cli;
 
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.StatusResponse.ProbeView;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.ProbeWarning;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
@@ -29,6 +31,10 @@ public record ClientPath(String state, String text) {
               + (all.isEmpty() ? "no probes are configured." : "no probe is passing."));
     }
     List<String> unchecked = names(all, probe -> !probe.isPassing(), ProbeView::member);
+    List<String> gaps = findGaps(status.warnings().stream().map(each -> each.toWarning()).toList());
+    if (unchecked.isEmpty() && !gaps.isEmpty()) {
+      return new ClientPath("partly-checked", describeGaps(gaps));
+    }
     return unchecked.isEmpty()
         ? new ClientPath("passing", "All probes pass on all balancers.")
         : new ClientPath(
@@ -36,6 +42,18 @@ public record ClientPath(String state, String text) {
             "The path to clients is not fully checked on "
                 + StatusSummary.joinNames(unchecked)
                 + ".");
+  }
+
+  /** Returns a sentence for each part of the path that the probes do not cover. */
+  public static List<String> findGaps(List<Warning> warnings) {
+    return warnings.stream()
+        .filter(ProbeWarning.PROBE_INCOMPLETE::matches)
+        .map(Warning::text)
+        .toList();
+  }
+
+  public static String describeGaps(List<String> gaps) {
+    return "The path to clients is only partly checked. " + String.join(" ", gaps);
   }
 
   public boolean isFailing() {

@@ -377,6 +377,7 @@ public record NodeConfig(
    * @param statuses the expected HTTP statuses; empty for any from 200 to 399
    * @param timeout the time allowed for the connection and the response's header together
    * @param standbys whether standbys are probed; false for a service that starts on promotion
+   * @param proxyProtocol the PROXY header that precedes all other bytes, including those of TLS
    */
   public record Probe(
       String name,
@@ -387,7 +388,8 @@ public record NodeConfig(
       String path,
       List<Integer> statuses,
       Duration timeout,
-      boolean standbys) {
+      boolean standbys,
+      ProxyProtocol proxyProtocol) {
     /** The default {@link #timeout}. It allows for one lost SYN, which costs a second. */
     public static final Duration TIMEOUT = Duration.ofSeconds(2);
 
@@ -406,6 +408,13 @@ public record NodeConfig(
       }
     }
 
+    /** The version of the PROXY protocol. */
+    public enum ProxyProtocol {
+      NONE,
+      V1,
+      V2
+    }
+
     public Probe {
       statuses = statuses.stream().distinct().sorted().toList();
       if (!name.matches("[A-Za-z0-9_.-]{1,32}")) {
@@ -421,6 +430,20 @@ public record NodeConfig(
         throw new IllegalArgumentException(
             "the path must start with a slash, and have up to 2048 ASCII characters and no space");
       }
+    }
+
+    /** Creates a probe that sends no PROXY header. */
+    public Probe(
+        String name,
+        Type type,
+        Optional<InetAddress> vip,
+        int port,
+        String host,
+        String path,
+        List<Integer> statuses,
+        Duration timeout,
+        boolean standbys) {
+      this(name, type, vip, port, host, path, statuses, timeout, standbys, ProxyProtocol.NONE);
     }
 
     /** Creates a probe of all balancers. */

@@ -72,6 +72,8 @@ final class ProbesSection {
     Duration timeout =
         probe.duration("timeout", Probe.TIMEOUT, Duration.ofMillis(100), Probe.MAX_TIMEOUT);
     boolean standbys = probe.bool("standbys", true);
+    Probe.ProxyProtocol proxyProtocol =
+        probe.word("proxy-protocol", Probe.ProxyProtocol.NONE, Probe.ProxyProtocol.class);
     probe.reportUnknownKeys();
     return new Probe(
         name,
@@ -82,6 +84,7 @@ final class ProbesSection {
         path,
         statuses,
         timeout,
-        standbys);
+        standbys,
+        proxyProtocol);
   }
 }

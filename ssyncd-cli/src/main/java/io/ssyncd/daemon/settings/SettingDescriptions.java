@@ -261,6 +261,9 @@ final class SettingDescriptions {
         "Chooses whether standbys are probed. Set it to false for a service that runs only on the"
             + " serving balancer.");
     describeKey(
+        "promotion.probes.NAME.proxy-protocol",
+        "Selects the PROXY header that the probe sends first, for a listener with accept-proxy.");
+    describeKey(
         "promotion.probe-addresses.NAME",
         "Sets the address at which the member NAME is probed. Use it if the member's Raft address"
             + " is not on the clients' network. List one address for each IP version of the VIPs.");

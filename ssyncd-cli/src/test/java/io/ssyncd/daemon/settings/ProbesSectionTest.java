@@ -79,6 +79,7 @@ class ProbesSectionTest {
           probes.a { type = tcp }                         | a.port is missing
           probes.a { type = tcp, port = 25, path = "/" }  | a.path requires the type http or https
           probes.a { type = udp }                         | a.type must be one of
+          probes.a { proxy-protocol = true }              | a.proxy-protocol must be one of
           probes.a { port = 0 }                           | a.port must be between
           probes.a { path = health }                      | the path must start with a slash
           probes.a { path = "/a\\r\\nX: y" }              | the path must start with a slash

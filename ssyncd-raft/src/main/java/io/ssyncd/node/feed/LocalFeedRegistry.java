@@ -8,6 +8,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.peer.ActiveActiveEndpoint;
+import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.session.Feed;
@@ -430,6 +431,21 @@ public final class LocalFeedRegistry implements HostRecords {
         .filter(ActiveActiveEndpoint.class::isInstance)
         .map(ActiveActiveEndpoint.class::cast)
         .findFirst();
+  }
+
+  /** Returns the ports of each proxy that is running. */
+  public List<ClientPorts> clientPorts() {
+    return allFeeds().stream()
+        .filter(LocalFeed::isConnectedToProxyOrKernel)
+        .map(
+            local ->
+                local.queryEndpoint(
+                    end ->
+                        end instanceof ClientPorts.Source proxy
+                            ? proxy.clientPorts()
+                            : ClientPorts.NONE,
+                    ClientPorts.NONE))
+        .toList();
   }
 
   public boolean isActiveActive() {

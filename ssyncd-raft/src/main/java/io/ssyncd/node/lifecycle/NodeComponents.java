@@ -282,6 +282,7 @@ public final class NodeComponents {
                         ? vipMonitor.vipWatch().holdsVip()
                         : promotion.snapshot().leads(),
                 feeds::isActiveActive,
+                feeds::clientPorts,
                 probed -> feeds.allFeeds().forEach(feed -> feed.setBeingProbed(probed)),
                 cause -> {
                   if (config.promotion().verifiesHandovers()) {

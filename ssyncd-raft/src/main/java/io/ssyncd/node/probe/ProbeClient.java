@@ -23,6 +23,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
@@ -59,6 +60,11 @@ final class ProbeClient {
   private static final Pattern SET_COOKIE =
       Pattern.compile("(?i)set-cookie:[ \t]*([!-~&&[^;=]]{1,128})=([ -~&&[^;]]{0,2048})(;.*)?");
 
+  /** Captures the scheme and port, if the URL has them. */
+  private static final Pattern LOCATION =
+      Pattern.compile(
+          "(?i)location:[ \t]*(?:(https?)://(?:\\[[^]]*]|[^/:?#]*)(?::([1-9]\\d{0,4}))?)?");
+
   private final NodeLoop timers;
   private final Map<Target, Map<String, String>> cookieJars = new ConcurrentHashMap<>();
 
@@ -93,6 +99,7 @@ final class ProbeClient {
     private String failedStep = "did not accept the connection";
     private ProbeResult.@Nullable Certificate certificate;
     private InputStream response = InputStream.nullInputStream();
+    private int ownRedirectPort;
     private int bytesLeft = MAX_RESPONSE_BYTES;
 
     Exchange(Target target, Duration timeout) throws IOException {
@@ -134,7 +141,10 @@ final class ProbeClient {
 
     private ProbeResult exchange(@Nullable SSLSocketFactory tls) {
       try {
-        socket.connect(new InetSocketAddress(target.address(), probe.port()));
+        InetSocketAddress remote = new InetSocketAddress(target.address(), probe.port());
+        socket.connect(remote);
+        InetSocketAddress local = (InetSocketAddress) socket.getLocalSocketAddress();
+        socket.getOutputStream().write(ProxyHeader.encode(probe.proxyProtocol(), local, remote));
         if (probe.type() == Probe.Type.TCP) {
           return result(Outcome.PASSED, "");
         }
@@ -182,6 +192,8 @@ final class ProbeClient {
       connection.getOutputStream().write(formatRequest(cookies).getBytes(ISO_8859_1));
       InputStream in = new BufferedInputStream(connection.getInputStream());
       int status;
+      boolean dated = false;
+      int redirectPort = 0;
       do {
         Matcher first = STATUS_LINE.matcher(readLine(in));
         if (!first.matches()) {
@@ -189,6 +201,11 @@ final class ProbeClient {
         }
         status = Integer.parseInt(first.group(1));
         for (String line = readLine(in); !line.isEmpty(); line = readLine(in)) {
+          dated |= line.toLowerCase(Locale.ROOT).startsWith("date:");
+          Matcher location = LOCATION.matcher(line);
+          if (location.lookingAt()) {
+            redirectPort = portOf(location);
+          }
           Matcher cookie = SET_COOKIE.matcher(line);
           if (cookie.matches()
               && (cookies.size() < MAX_COOKIES || cookies.containsKey(cookie.group(1)))) {
@@ -202,11 +219,23 @@ final class ProbeClient {
       }
       if (probe.expects(status)) {
         cookieJars.put(target, cookies);
+        // An origin server must date a redirect (RFC 9110, section 6.6.1). HAProxy and Pound do not
+        // date their own.
+        ownRedirectPort = status / 100 == 3 && !dated ? redirectPort : 0;
       } else {
         // The session must not tie the probe to a broken backend.
         cookieJars.remove(target);
       }
       return status;
+    }
+
+    private int portOf(Matcher location) {
+      if (location.group(1) == null) {
+        return probe.port();
+      }
+      return location.group(2) != null
+          ? Integer.parseInt(location.group(2))
+          : Probe.Type.valueOf(location.group(1).toUpperCase(Locale.ROOT)).defaultPort();
     }
 
     private String formatRequest(Map<String, String> cookies) {
@@ -249,7 +278,7 @@ final class ProbeClient {
 
     private ProbeResult result(Outcome outcome, String cause) {
       Duration duration = Duration.ofNanos(System.nanoTime() - startedNanos);
-      return new ProbeResult(probe.name(), outcome, cause, duration, certificate);
+      return new ProbeResult(probe.name(), outcome, cause, duration, certificate, ownRedirectPort);
     }
 
     private void close() {

@@ -28,6 +28,7 @@ final class ProbeCodec {
   static final byte TAG = 123;
   private static final int MAX_TEXT_BYTES = 255;
   private static final int MAX_MESSAGE_BYTES = 1024;
+  private static final int MAX_GAP_BYTES = 200;
   private static final int FINGERPRINT_BYTES = 32;
 
   /**
@@ -42,6 +43,9 @@ final class ProbeCodec {
 
   /** Returns a number that tells whether two members mean the same probe by one name. */
   static int checksum(Probe probe) {
+    // A probe without a PROXY header has the same checksum as in release 1.2.0.
+    String header =
+        probe.proxyProtocol() == Probe.ProxyProtocol.NONE ? "" : probe.proxyProtocol().name();
     return String.join(
             " ",
             probe.type().name(),
@@ -49,7 +53,7 @@ final class ProbeCodec {
             Integer.toString(probe.port()),
             probe.host(),
             probe.path(),
-            probe.statuses().toString())
+            probe.statuses() + header)
         .hashCode();
   }
 
@@ -68,7 +72,8 @@ final class ProbeCodec {
   static byte[] encode(ProbeResult result) {
     ByteBuffer to = ByteBuffer.allocate(MAX_MESSAGE_BYTES).put((byte) result.outcome().ordinal());
     putText(to, result.cause()).putLong(result.duration().toNanos());
-    return toArray(putCertificate(to, result.certificate()));
+    putCertificate(to, result.certificate());
+    return toArray(result.ownRedirectPort() == 0 ? to : to.putInt(result.ownRedirectPort()));
   }
 
   static ProbeResult decodeResult(String probe, byte[] bytes) {
@@ -78,11 +83,15 @@ final class ProbeCodec {
         Outcome.values()[from.get()],
         readText(from),
         Duration.ofNanos(from.getLong()),
-        readCertificate(from));
+        readCertificate(from),
+        from.remaining() >= Integer.BYTES ? from.getInt() : 0);
   }
 
-  /** Shortens the details, so that all reports together take less than 3 KiB. */
-  static Bytes encodeReports(List<ProbeReport> reports) {
+  /**
+   * Shortens the details, so that all reports together take less than 3 KiB. The gaps of {@link
+   * ProbeCoverage} follow the reports, where release 1.2.0 ignores them.
+   */
+  static Bytes encodeReports(List<ProbeReport> reports, List<String> gaps) {
     ByteBuffer to = ByteBuffer.allocate(MAX_MESSAGE_BYTES * 3).put((byte) reports.size());
     for (ProbeReport report : reports) {
       putText(to, report.probe()).putInt(report.checksum()).put((byte) report.state().ordinal());
@@ -96,12 +105,36 @@ final class ProbeCodec {
                   | (report.vipPassedBefore() ? 4 : 0)));
       putCertificate(to, report.certificate());
     }
+    if (!gaps.isEmpty()) {
+      to.put((byte) gaps.size());
+      gaps.forEach(gap -> putText(to, gap.substring(0, Math.min(gap.length(), MAX_GAP_BYTES))));
+    }
     return Bytes.of(to.array(), 0, to.position());
   }
 
   /** Returns no reports if the field is malformed. An unknown state is read as unchecked. */
   static List<ProbeReport> decodeReports(Bytes field) {
+    return readReports(ByteBuffer.wrap(field.toArray()));
+  }
+
+  /** Returns no gaps if the field is malformed. */
+  static List<String> decodeGaps(Bytes field) {
     ByteBuffer from = ByteBuffer.wrap(field.toArray());
+    if (readReports(from).isEmpty() || !from.hasRemaining()) {
+      return List.of();
+    }
+    try {
+      List<String> gaps = new ArrayList<>();
+      for (int left = from.get(); left > 0; left--) {
+        gaps.add(readText(from));
+      }
+      return gaps;
+    } catch (BufferUnderflowException e) {
+      return List.of();
+    }
+  }
+
+  private static List<ProbeReport> readReports(ByteBuffer from) {
     List<ProbeReport> reports = new ArrayList<>();
     try {
       for (int left = from.get(); left > 0; left--) {

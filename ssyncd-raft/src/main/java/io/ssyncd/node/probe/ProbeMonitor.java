@@ -6,6 +6,7 @@ import io.ssyncd.node.NodeStatus.ProbeStatus.State;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
+import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.node.probe.ProbeRound.Attempt;
 import io.ssyncd.node.probe.ProbeRound.Finding;
 import io.ssyncd.node.probe.ProbeRound.Kind;
@@ -18,6 +19,7 @@ import java.net.InetAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -68,6 +70,7 @@ public final class ProbeMonitor implements AutoCloseable {
       Supplier<MemberReadiness> readiness,
       BooleanSupplier servesWithoutKnownVip,
       BooleanSupplier activeActive,
+      Supplier<List<ClientPorts>> clientPorts,
       Consumer<Boolean> onBeingProbed,
       Consumer<String> onFailedOnVip) {}
 
@@ -134,12 +137,19 @@ public final class ProbeMonitor implements AutoCloseable {
   private void publish() {
     reports = watches.values().stream().map(Watch::report).toList();
     subjects = findSubjects();
-    encodedReports = runner.probes().isEmpty() ? null : ProbeCodec.encodeReports(reports);
+    encodedReports =
+        runner.probes().isEmpty() ? null : ProbeCodec.encodeReports(reports, findGaps());
     context
         .onBeingProbed()
         .accept(
             watches.values().stream().noneMatch(watch -> watch.serving)
                 && watches.values().stream().anyMatch(watch -> watch.running || watch.compared));
+  }
+
+  private List<String> findGaps() {
+    Map<Probe, Integer> redirects = new HashMap<>();
+    watches.forEach((probe, watch) -> redirects.put(probe, watch.ownRedirectPort));
+    return ProbeCoverage.findGaps(redirects, context.clientPorts().get());
   }
 
   /**
@@ -173,6 +183,7 @@ public final class ProbeMonitor implements AutoCloseable {
     private final int checksum;
     private final ProbeVerdict verdict = new ProbeVerdict();
     private boolean serving;
+    private int ownRedirectPort;
     private Listener listener = Listener.UNKNOWN;
     private ProbeResult.@Nullable Certificate certificate;
 
@@ -431,6 +442,10 @@ public final class ProbeMonitor implements AutoCloseable {
       }
       verdict.update(finding);
       certificate = round.certificate().orElse(null);
+      // A round that fails during a handover must not hide the redirect from the drill's report.
+      if (finding.kind() == Kind.PASSED) {
+        ownRedirectPort = round.ownRedirectPort();
+      }
       prober =
           round.attempts().stream()
               .filter(attempt -> finding.kind() == Kind.PASSED && attempt.result().passed())

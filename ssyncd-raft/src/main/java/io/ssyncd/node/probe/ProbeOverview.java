@@ -14,7 +14,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
+import java.util.SortedSet;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /**
  * The probes of all balancers, as their status messages report them. Every member therefore shows
@@ -28,6 +30,9 @@ public final class ProbeOverview {
 
   /** For each balancer, the reason to show for a probe that it does not report. */
   private final SortedMap<String, String> whyMissing = new TreeMap<>();
+
+  /** The balancers that report each gap in the coverage. */
+  private final SortedMap<String, SortedSet<String>> gaps = new TreeMap<>();
 
   /**
    * @param configured the names of this member's own probes
@@ -47,6 +52,12 @@ public final class ProbeOverview {
           runsProbes(member)
               ? "the member lacks this probe"
               : "the member has no probes, is starting, or runs a release before 1.2.0");
+      MemberStatusMessage message = member.statusMessage();
+      if (message != null && message.probes() != null) {
+        for (String gap : ProbeCodec.decodeGaps(message.probes())) {
+          gaps.computeIfAbsent(gap, key -> new TreeSet<>()).add(member.name());
+        }
+      }
       for (ProbeReport report : reportsOf(member)) {
         reports
             .computeIfAbsent(report.probe(), probe -> new TreeMap<>())
@@ -94,6 +105,11 @@ public final class ProbeOverview {
   /** A member that is not ready needs no warning here, because its readiness raises one. */
   public List<Warning> warnings(Instant now) {
     List<Warning> all = new ArrayList<>();
+    gaps.forEach(
+        (gap, members) ->
+            all.add(
+                ProbeWarning.PROBE_INCOMPLETE.createWarning(
+                    "On " + String.join(", ", members) + ", " + gap + ".")));
     reports.forEach(
         (probe, byMember) ->
             byMember.forEach(

@@ -12,13 +12,24 @@ import org.jspecify.annotations.Nullable;
  *     the probe passed
  * @param duration the time until the response or the failure, measured by the prober
  * @param certificate the server's certificate, if a TLS handshake completed
+ * @param ownRedirectPort the port to which the proxy itself redirected a passing probe, or 0
  */
 public record ProbeResult(
     String probe,
     Outcome outcome,
     String cause,
     Duration duration,
-    @Nullable Certificate certificate) {
+    @Nullable Certificate certificate,
+    int ownRedirectPort) {
+
+  public ProbeResult(
+      String probe,
+      Outcome outcome,
+      String cause,
+      Duration duration,
+      @Nullable Certificate certificate) {
+    this(probe, outcome, cause, duration, certificate, 0);
+  }
 
   /** The ordinals are sent to other members, so add new constants at the end. */
   public enum Outcome {

@@ -166,6 +166,14 @@ record ProbeRound(
         .findFirst();
   }
 
+  /** Returns the port to which this member's proxy itself redirected the probe, or 0. */
+  int ownRedirectPort() {
+    return remoteAttempts(target())
+        .mapToInt(each -> each.result().ownRedirectPort())
+        .max()
+        .orElse(0);
+  }
+
   /** Leaves out a witness that got through nowhere, because it may be on another network. */
   private Stream<Attempt> failures(String target) {
     return remoteAttempts(target)

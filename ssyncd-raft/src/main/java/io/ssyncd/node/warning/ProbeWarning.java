@@ -5,6 +5,7 @@ import java.util.List;
 /** The warnings about the probes of the path that clients use. */
 public enum ProbeWarning implements WarningType {
   PROBE_FAILING(
+      Severity.DEGRADED,
       "A probe keeps failing",
       "Check the backends, the listener, and the probe's type, port and path.",
       "A balancer has failed a probe six times in a row, but ssyncd has no evidence that another"
@@ -12,7 +13,16 @@ public enum ProbeWarning implements WarningType {
       "If the probe fails on all balancers, check the backends and `promotion.probes`. Otherwise"
           + " check the named balancer's proxy and firewall, and that the other members may"
           + " connect to it and to the VIP."),
+  PROBE_INCOMPLETE(
+      Severity.NOTICE,
+      "The probes miss part of the path to clients",
+      "Give each port a probe that reaches a backend, in promotion.probes.",
+      "A proxy listens for clients on a port without a probe, its ports are unknown, or a probe"
+          + " receives only the proxy's own redirect. A failover could break that path unnoticed.",
+      "Add a probe for each port, with a path that reaches a backend. See"
+          + " [Coverage](../operations/probes.md#coverage)."),
   PROBE_CERTIFICATE(
+      Severity.DEGRADED,
       "A balancer's HTTPS certificate needs attention",
       "Install the current certificate on that balancer, and reload its proxy.",
       "An HTTPS probe received a certificate that has expired, is about to expire, is not valid"
@@ -22,11 +32,11 @@ public enum ProbeWarning implements WarningType {
   @SuppressWarnings("ImmutableEnumChecker") // The record holds an unmodifiable list.
   private final Definition definition;
 
-  ProbeWarning(String title, String advice, String meaning, String remedy) {
+  ProbeWarning(Severity severity, String title, String advice, String meaning, String remedy) {
     definition =
         new Definition(
             WarningTopic.PROBES,
-            Severity.DEGRADED,
+            severity,
             WarningPrivacy.PUBLIC,
             title,
             advice,

@@ -11,16 +11,21 @@ import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.probe.ProbeRound.Listener;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.NetworkInterface;
 import java.net.ServerSocket;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ProbeClientTest {
   private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
@@ -86,6 +91,33 @@ class ProbeClientTest {
     assertThat(get().passed()).isTrue();
     assertThat(get(200).cause()).endsWith("status 302");
     assertThat(server.requests).hasSize(2).noneMatch(request -> request.contains("elsewhere"));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "https://shop.example/a:1, 443",
+    "HTTP://[::1]/, 80",
+    "https://[::1]:8443, 8443",
+    "/login,"
+  })
+  void takesOnlyAnUndatedRedirectForTheProxysOwn(String location, Integer port) throws IOException {
+    String head = "HTTP/1.1 302 Found\r\nLocation: " + location + "\r\n";
+    server.response = text(head + "\r\n");
+    assertThat(ProbeCodec.decodeResult("shop", ProbeCodec.encode(get())).ownRedirectPort())
+        .isEqualTo(port == null ? server.port() : port);
+    server.response = text(head + "date: Thu, 01 Jan 2026 00:00:00 GMT\r\n\r\n");
+    assertThat(get().ownRedirectPort()).isZero();
+  }
+
+  @Test
+  void proxyHeaderStatesIpv6AddressesWithoutTheirZone() {
+    var from = new InetSocketAddress("fe80::1%1", 65535);
+    var to = new InetSocketAddress("fe80::2%1", 443);
+    assertThat(ProxyHeader.encode(Probe.ProxyProtocol.V1, from, to))
+        .asString(StandardCharsets.US_ASCII)
+        .isEqualTo("PROXY TCP6 fe80:0:0:0:0:0:0:1 fe80:0:0:0:0:0:0:2 65535 443\r\n");
+    assertThat(HexFormat.of().formatHex(ProxyHeader.encode(Probe.ProxyProtocol.V2, from, to)))
+        .matches("0d0a0d0a000d0a515549540a21210024fe80{28}1fe80{28}2ffff01bb");
   }
 
   @Test

@@ -48,9 +48,10 @@ class ProbeOverviewTest {
   @Test
   void reportsSurviveEncodingAndFitIntoTheStatusMessage() {
     ProbeReport report = report(true, "x".repeat(200), certificate("a", -1, 1));
-    assertThat(ProbeCodec.decodeReports(ProbeCodec.encodeReports(List.of(report))))
+    assertThat(ProbeCodec.decodeReports(ProbeCodec.encodeReports(List.of(report), List.of())))
         .containsExactly(report);
-    Bytes most = ProbeCodec.encodeReports(Collections.nCopies(Probes.MAX_PROBES, report));
+    Bytes most =
+        ProbeCodec.encodeReports(Collections.nCopies(Probes.MAX_PROBES, report), List.of());
     assertThat(ProbeCodec.decodeReports(most)).hasSize(Probes.MAX_PROBES);
     for (int length = 0; length < most.length(); length += 7) {
       assertThat(ProbeCodec.decodeReports(Bytes.of(most.toArray(), 0, length))).isEmpty();
@@ -59,7 +60,7 @@ class ProbeOverviewTest {
 
   @Test
   void removesControlCharactersFromAnotherMembersText() {
-    Bytes field = ProbeCodec.encodeReports(List.of(report(true, "a\033[2J\n", null)));
+    Bytes field = ProbeCodec.encodeReports(List.of(report(true, "a\033[2J\n", null)), List.of());
     assertThat(ProbeCodec.decodeReports(field).get(0).detail()).isEqualTo("a?[2J?");
   }
 }

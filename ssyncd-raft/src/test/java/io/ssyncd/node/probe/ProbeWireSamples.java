@@ -56,8 +56,9 @@ public final class ProbeWireSamples {
             new ProbeReport("b", 2, State.PASSING, "", true, false, false, CERTIFICATE),
             new ProbeReport("c", 3, State.FAILING, "503", false, true, false, null),
             new ProbeReport("d", 4, State.NOT_READY, "refused", false, false, true, null));
-    assertThat(ProbeCodec.decodeReports(ProbeCodec.encodeReports(reports))).isEqualTo(reports);
-    encodings.put("probe-reports", ProbeCodec.encodeReports(reports).hex());
+    assertThat(ProbeCodec.decodeReports(ProbeCodec.encodeReports(reports, List.of())))
+        .isEqualTo(reports);
+    encodings.put("probe-reports", ProbeCodec.encodeReports(reports, List.of()).hex());
     return encodings;
   }
 }

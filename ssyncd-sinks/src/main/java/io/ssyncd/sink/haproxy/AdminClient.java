@@ -1,5 +1,6 @@
 package io.ssyncd.sink.haproxy;
 
+import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.session.Kind;
@@ -53,6 +54,8 @@ final class AdminClient {
   private volatile @Nullable List<Server> servers;
   private volatile @Nullable PeerEndpoints peers;
   private volatile boolean hasPlainPeers;
+  private volatile ClientPorts clientPorts =
+      ClientPorts.unknown("haproxy.cfg has not been read yet");
   private volatile Set<InetAddress> hostAddresses = Set.of();
   private volatile List<String> unsharedTables = List.of();
   private volatile @Nullable HaproxyRelease haproxyRelease;
@@ -98,6 +101,12 @@ final class AdminClient {
   /** Returns null if the rules are known, or if the socket itself is the problem. */
   @Nullable String whyRulesAreUnknown() {
     return servers == null ? null : whyRulesAreUnknown;
+  }
+
+  ClientPorts clientPorts() {
+    return address == null || problem != null
+        ? ClientPorts.unknown("haproxy.admin-socket is not set or not usable")
+        : clientPorts;
   }
 
   /** Returns why the socket is unusable, or null. */
@@ -161,11 +170,15 @@ final class AdminClient {
     Instant started = socket.process().started();
     if (!started.equals(rulesProcessStart)) {
       try {
-        rules = StickRuleReader.load(socket, started);
+        String text = StickRuleReader.load(socket, started);
+        rules = StickRuleReader.parse(text);
+        clientPorts = ListenerReader.parse(text, text.contains("$") ? socket.run("show env") : "");
         whyRulesAreUnknown = null;
       } catch (StickRuleReader.UnknownException e) {
         rules = null;
         whyRulesAreUnknown = e.getMessage();
+        clientPorts =
+            ClientPorts.unknown("haproxy.cfg cannot be interpreted (haproxy-rules-unchecked)");
       }
       rulesProcessStart = started;
     }

@@ -7,6 +7,7 @@ import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.peer.ActiveActiveEndpoint;
+import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.session.Kind;
@@ -40,7 +41,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** The source, the sink and the readiness check for the local HAProxy. */
-final class HaproxyEndpoint implements ActiveActiveEndpoint {
+final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source {
   private static final Logger log = LoggerFactory.getLogger(HaproxyEndpoint.class);
 
   private final HaproxyConfig config;
@@ -101,6 +102,11 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint {
     return sink.hasLostEntries(tables) || (link.isRefilling() && state.count(Kind.HAPROXY) > 0)
         ? Readiness.catchingUp("HAProxy has lost entries that must be restored", 0, Duration.ZERO)
         : Readiness.READY;
+  }
+
+  @Override
+  public ClientPorts clientPorts() {
+    return monitor.admin.clientPorts();
   }
 
   @Override

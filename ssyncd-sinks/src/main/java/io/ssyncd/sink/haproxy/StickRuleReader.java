@@ -35,7 +35,8 @@ final class StickRuleReader {
 
   private StickRuleReader() {}
 
-  static StickRules load(AdminSocket socket, Instant started)
+  /** Returns the text of all files that the process has loaded. */
+  static String load(AdminSocket socket, Instant started)
       throws IOException, InterruptedException, UnknownException {
     String variable = socket.run("show env " + FILES_VARIABLE).strip();
     if (!variable.startsWith(FILES_VARIABLE + "=")) {
@@ -45,7 +46,7 @@ final class StickRuleReader {
     for (String name : variable.substring(FILES_VARIABLE.length() + 1).split(";", -1)) {
       text.append(read(name, started, MAX_BYTES - text.length())).append('\n');
     }
-    return parse(text.toString());
+    return text.toString();
   }
 
   private static String read(String name, Instant started, int limit) throws UnknownException {
@@ -143,7 +144,7 @@ final class StickRuleReader {
   }
 
   /** Splits a line into words as HAProxy does, and removes quotes, backslashes and the comment. */
-  private static List<String> split(String line) {
+  static List<String> split(String line) {
     List<String> words = new ArrayList<>();
     StringBuilder word = new StringBuilder();
     char quote = 0;

@@ -8,6 +8,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
@@ -43,7 +44,7 @@ import org.slf4j.LoggerFactory;
  * Combines everything that ssyncd needs for one farm's Pound: the session reader and writer, their
  * shared connection, and a thread for periodic tasks.
  */
-public final class PoundEndpoint implements Endpoint {
+public final class PoundEndpoint implements Endpoint, ClientPorts.Source {
   private static final Logger log = LoggerFactory.getLogger(PoundEndpoint.class);
 
   /**
@@ -256,6 +257,16 @@ public final class PoundEndpoint implements Endpoint {
     if (source.reporting()) {
       source.resync();
     }
+  }
+
+  /** Internal API, which serves the probes. */
+  @Override
+  public ClientPorts clientPorts() {
+    PoundFarm known = link.farm().farm();
+    return known == null
+        ? ClientPorts.unknown("no pound.cfg is known for the farm " + config.farm())
+        : ClientPorts.parse(
+            known.config().listeners().stream().map(FarmConfig.Listener::name).toList());
   }
 
   /** Returns the connection to Pound, for status queries. */

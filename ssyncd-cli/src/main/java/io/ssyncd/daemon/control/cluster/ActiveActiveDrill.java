@@ -82,7 +82,7 @@ final class ActiveActiveDrill {
     result.put("result", failure.isEmpty() ? "passed" : "failed").put("text", text);
     reply.sendResult(
         failure.isEmpty() ? ExitCode.OK : ExitCode.DEGRADED,
-        result.put("serving", node.status().leader()));
+        DrillHandler.addGaps(result.put("serving", node.status().leader()), node));
   }
 
   /** Hands over to a balancer, and returns why its turn failed. */

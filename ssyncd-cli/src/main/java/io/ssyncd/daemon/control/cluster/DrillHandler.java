@@ -3,6 +3,7 @@ package io.ssyncd.daemon.control.cluster;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.ClientPath;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -12,6 +13,7 @@ import io.ssyncd.node.UnknownFarmException;
 import io.ssyncd.node.handover.HandoverReport;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Locale;
 
 /** Handles the {@code drill} request, which hands over to each standby and back. */
@@ -37,11 +39,20 @@ public final class DrillHandler implements ControlHandler {
     }
     HandoverReport report = node.verifiedHandovers().drill(timeout, reply::sendProgress);
     switch (report.outcome()) {
-      case PASSED -> reply.sendResult(ExitCode.OK, toJson(report));
-      case FAILED -> reply.sendResult(ExitCode.DEGRADED, toJson(report));
+      case PASSED -> reply.sendResult(ExitCode.OK, addGaps(toJson(report), node));
+      case FAILED -> reply.sendResult(ExitCode.DEGRADED, addGaps(toJson(report), node));
       case UNVERIFIABLE -> reply.sendError(ExitCode.CONFIGURATION, report.text());
       default -> reply.sendError(ExitCode.TRY_AGAIN, report.text());
     }
+  }
+
+  /** Adds what the probes, and therefore the drill, do not cover. */
+  static ObjectNode addGaps(ObjectNode result, SyncNode node) {
+    List<String> gaps = ClientPath.findGaps(node.status().warnings());
+    gaps.forEach(result.putArray("notCovered")::add);
+    return gaps.isEmpty()
+        ? result
+        : result.put("text", result.path("text").asText() + " " + ClientPath.describeGaps(gaps));
   }
 
   private static ObjectNode toJson(HandoverReport report) {

@@ -1,0 +1,80 @@
+package io.ssyncd.node.probe;
+
+import io.ssyncd.node.NodeConfig.Probe;
+import io.ssyncd.node.peer.ClientPorts;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+
+/** Finds the parts of the clients' path that one balancer's probes do not cover. It has no I/O. */
+final class ProbeCoverage {
+  private static final int MAX_PORTS = 10;
+  private static final int MAX_PROBES = 3;
+
+  private ProbeCoverage() {}
+
+  /**
+   * Returns at most three clauses for operators.
+   *
+   * @param redirects the {@link ProbeResult#ownRedirectPort} of every probe
+   */
+  static List<String> findGaps(Map<Probe, Integer> redirects, List<ClientPorts> proxies) {
+    List<String> gaps = new ArrayList<>();
+    List<String> ports =
+        proxies.stream()
+            .flatMap(proxy -> proxy.ranges().stream())
+            .filter(
+                range -> redirects.keySet().stream().map(Probe::port).noneMatch(range::contains))
+            .sorted(Comparator.comparingInt(ClientPorts.Range::first))
+            .map(ClientPorts.Range::toString)
+            .distinct()
+            .toList();
+    if (!ports.isEmpty()) {
+      gaps.add(
+          "no probe covers " + (ports.size() == 1 ? "port " : "ports ") + join(ports, MAX_PORTS));
+    }
+    List<String> redirected =
+        redirects.entrySet().stream()
+            .filter(
+                each ->
+                    each.getValue() != 0 && !isFollowed(each.getKey(), each.getValue(), redirects))
+            .map(each -> each.getKey().name())
+            .sorted()
+            .toList();
+    if (!redirected.isEmpty()) {
+      gaps.add(
+          (redirected.size() == 1 ? "the probe %s receives" : "the probes %s receive")
+                  .formatted(join(redirected, MAX_PROBES))
+              + " only the proxy's own redirect");
+    }
+    proxies.stream()
+        .map(ClientPorts::whyUnknown)
+        .filter(why -> !why.isEmpty())
+        .findFirst()
+        .ifPresent(why -> gaps.add("the proxy's ports are unknown, because " + why));
+    return gaps;
+  }
+
+  /**
+   * A port that only redirects to HTTPS is covered if another probe makes the client's next
+   * request.
+   */
+  private static boolean isFollowed(Probe probe, int port, Map<Probe, Integer> redirects) {
+    return port != probe.port()
+        && redirects.entrySet().stream()
+            .filter(each -> each.getValue() == 0)
+            .map(Map.Entry::getKey)
+            .anyMatch(
+                next ->
+                    next.port() == port
+                        && next.type() != Probe.Type.TCP
+                        && next.vip().equals(probe.vip()));
+  }
+
+  private static String join(List<String> items, int limit) {
+    return items.size() <= limit
+        ? String.join(", ", items)
+        : String.join(", ", items.subList(0, limit)) + " and " + (items.size() - limit) + " others";
+  }
+}
