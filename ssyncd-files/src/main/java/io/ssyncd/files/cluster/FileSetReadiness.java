@@ -92,7 +92,9 @@ final class FileSetReadiness {
 
   static Readiness determineReadiness(
       FileSetWorker worker, FileSetMemberState state, long currentVersion) {
-    if (!worker.scanError().isEmpty()) {
+    // A stray file that exceeds a limit hurts no client until it blocks a version.
+    boolean onlyUnpublished = worker.isScanRefused() && state.liveVersion() == currentVersion;
+    if (!worker.scanError().isEmpty() && !onlyUnpublished) {
       return Readiness.notReady(
           worker.isDirectoryMissing()
               ? "the file set's directory is missing"
@@ -118,7 +120,7 @@ final class FileSetReadiness {
         == FileSetRefusedException.RefusalReason.SHRUNK) {
       return Readiness.notReady("more than half of the files were deleted on this member");
     }
-    return state.matchesVersion() || state.digest() == null
+    return !onlyUnpublished && (state.matchesVersion() || state.digest() == null)
         ? Readiness.READY
         : Readiness.notReady(
                 "some local files are not replicated; session replication is not affected")

@@ -65,6 +65,7 @@ final class FileSetWorker implements AutoCloseable {
   private volatile boolean changed;
   private volatile String lastScanError = "";
   private volatile boolean directoryMissing;
+  private volatile boolean scanRefused;
   private volatile FileSetMemberState state;
   private volatile boolean stopRequested;
   private volatile boolean terminated;
@@ -170,6 +171,13 @@ final class FileSetWorker implements AutoCloseable {
   /** Returns why the last scan of the directory failed, or an empty string if it succeeded. */
   String scanError() {
     return lastScanError;
+  }
+
+  /**
+   * Returns whether the last scan could read the files, but found that they cannot be published.
+   */
+  boolean isScanRefused() {
+    return scanRefused;
   }
 
   /** Returns whether the last scan failed because the file set's directory is missing. */
@@ -373,14 +381,14 @@ final class FileSetWorker implements AutoCloseable {
       digest = ManifestCodec.digestIgnoringTimes(seen);
       lastScanError = "";
       directoryMissing = false;
+      scanRefused = false;
     } catch (IOException | FileSetRefusedException e) {
       directoryMissing =
           e instanceof FileSetRefusedException refusal
               && refusal.reason() == FileSetRefusedException.RefusalReason.SHRUNK;
+      scanRefused = e instanceof FileSetRefusedException && !directoryMissing;
       lastScanError =
-          (e instanceof IOException || directoryMissing
-                  ? "the files cannot be read: "
-                  : "edits cannot be published: ")
+          (scanRefused ? "edits cannot be published: " : "the files cannot be read: ")
               + SharedFileSetDependencies.errorMessage(e);
       // Advance the time of the last full scan even though this scan failed. Otherwise the member
       // that requested the scan would keep waiting, because it reads the result only after that

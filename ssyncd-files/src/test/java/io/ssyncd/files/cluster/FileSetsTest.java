@@ -74,6 +74,24 @@ class FileSetsTest {
   }
 
   @Test
+  void unpublishableFileMovesNoVipUntilTheMemberLacksAVersion() throws Exception {
+    startCluster(false, "a", "b", "w");
+    long next = cluster.editAndPublish("a", "index", "hello").number() + 1;
+    awaitReadiness("a", "");
+    cluster.host("a").setScanFailure("the set has too many files");
+    cluster.host("a").edit("dump", "large");
+
+    awaitReadiness("a", "some local files are not replicated");
+    assertThat(cluster.sets("a").readiness().get("files " + SET).isProblem()).isFalse();
+    assertThat(warningCodes("a")).contains("files-unpublished");
+    FileSetWorker worker = cluster.sets("a").localFileSetsOrThrow().workersByName().get(SET);
+    assertThat(
+            FileSetReadiness.determineReadiness(worker, worker.stateReportedToPeers(), next)
+                .isProblem())
+        .isTrue();
+  }
+
+  @Test
   void unpublishedLocalFilesDoNotMakeMemberCountAsLagging() throws Exception {
     startCluster(false, "a", "b", "w");
     long next = cluster.editAndPublish("a", "index", "hello").number() + 1;

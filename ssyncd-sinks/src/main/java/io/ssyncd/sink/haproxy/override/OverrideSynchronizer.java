@@ -365,7 +365,10 @@ final class OverrideSynchronizer implements AutoCloseable {
                   HaproxyConfig.describe(config.adminSocket()),
                   socketProblem,
                   config.settingName()),
-          Readiness.notReady("HAProxy's admin socket is not usable"));
+          // Without overrides, the leader's clients miss nothing, so the VIP stays.
+          channel.isLeader() && channel.state().count(config.kind()) == 0
+              ? Readiness.READY
+              : Readiness.notReady("HAProxy's admin socket is not usable"));
     } else if (socketProblem == null) {
       state.report(found);
       describeUnapplied(failed, found);

@@ -67,6 +67,17 @@ class ServerOverridesTest extends OverrideFixture {
   }
 
   @Test
+  void leaderWithoutAnAdminSocketIsReadyUntilItMissesAnOverride() throws Exception {
+    one.stopDaemon();
+    Files.delete(one.haproxy.adminSocket());
+    one.startDaemon();
+    eventually(() -> assertThat(one.warnings()).contains("cannot use HAProxy's admin socket"));
+    assertThat(one.isReady()).isTrue();
+    two.run("set server shop/a state drain");
+    eventually(() -> assertThat(one.isReady()).isFalse());
+  }
+
+  @Test
   void agentsAreExcludedAndNamed() throws Exception {
     one.run("disable server shop/agent");
     settle();
