@@ -50,6 +50,10 @@ public final class TrackFileUpdater {
     this.heartbeat = HeartbeatFile.fromConfig(config).orElse(null);
     this.guard =
         heartbeat == null ? null : new Guard(config.promotion(), config.dataDirectory(), heartbeat);
+    if (guard != null) {
+      // The policy's first value precedes start(), and must not replace the guard's.
+      writer.execute(guard::poll);
+    }
     boolean strict = config.promotion().gate() == NodeConfig.Gate.STRICT;
     IntSupplier afterExit =
         () ->

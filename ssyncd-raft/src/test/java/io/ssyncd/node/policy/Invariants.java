@@ -163,7 +163,14 @@ final class Invariants {
         && holder.webDownSince == SimulatedMember.NEVER) {
       return null;
     }
-    if (leader != null && !leader.equals(holder) && holder.daemon != null && !holder.maintenance) {
+    // A leader whose proxy fails keepalived's check has priority 1, which preempts no holder.
+    boolean outranked =
+        leader != null && leader.guard != null && leader.webDownSince != SimulatedMember.NEVER;
+    if (leader != null
+        && !outranked
+        && !leader.equals(holder)
+        && holder.daemon != null
+        && !holder.maintenance) {
       return leader.name + " leads, but " + holder.name + " holds the VIP";
     }
     if (cluster.vipFollowsLeader()
