@@ -93,7 +93,7 @@ final class FileSetReadiness {
   static Readiness determineReadiness(
       FileSetWorker worker, FileSetMemberState state, long currentVersion) {
     // A stray file that exceeds a limit hurts no client until it blocks a version.
-    boolean onlyUnpublished = worker.isScanRefused() && state.liveVersion() == currentVersion;
+    boolean onlyUnpublished = worker.isOverLimit() && state.liveVersion() == currentVersion;
     if (!worker.scanError().isEmpty() && !onlyUnpublished) {
       return Readiness.notReady(
           worker.isDirectoryMissing()

@@ -65,7 +65,7 @@ final class FileSetWorker implements AutoCloseable {
   private volatile boolean changed;
   private volatile String lastScanError = "";
   private volatile boolean directoryMissing;
-  private volatile boolean scanRefused;
+  private volatile boolean overLimit;
   private volatile FileSetMemberState state;
   private volatile boolean stopRequested;
   private volatile boolean terminated;
@@ -173,11 +173,9 @@ final class FileSetWorker implements AutoCloseable {
     return lastScanError;
   }
 
-  /**
-   * Returns whether the last scan could read the files, but found that they cannot be published.
-   */
-  boolean isScanRefused() {
-    return scanRefused;
+  /** Returns whether the last scan failed because the files exceed a limit. */
+  boolean isOverLimit() {
+    return overLimit;
   }
 
   /** Returns whether the last scan failed because the file set's directory is missing. */
@@ -381,14 +379,18 @@ final class FileSetWorker implements AutoCloseable {
       digest = ManifestCodec.digestIgnoringTimes(seen);
       lastScanError = "";
       directoryMissing = false;
-      scanRefused = false;
+      overLimit = false;
     } catch (IOException | FileSetRefusedException e) {
       directoryMissing =
           e instanceof FileSetRefusedException refusal
               && refusal.reason() == FileSetRefusedException.RefusalReason.SHRUNK;
-      scanRefused = e instanceof FileSetRefusedException && !directoryMissing;
+      overLimit =
+          e instanceof FileSetRefusedException excess
+              && excess.reason() == FileSetRefusedException.RefusalReason.BOUND;
       lastScanError =
-          (scanRefused ? "edits cannot be published: " : "the files cannot be read: ")
+          (e instanceof IOException || directoryMissing
+                  ? "the files cannot be read: "
+                  : "edits cannot be published: ")
               + SharedFileSetDependencies.errorMessage(e);
       // Advance the time of the last full scan even though this scan failed. Otherwise the member
       // that requested the scan would keep waiting, because it reads the result only after that

@@ -59,6 +59,8 @@ final class FakeHost {
 
   volatile boolean vimProbeNamePublishable;
 
+  volatile RefusalReason scanRefusalReason = RefusalReason.UNSAFE;
+
   /** If set, staging a version fails with this exception. */
   volatile @Nullable FileSetRefusedException stagingRefusal;
 
@@ -333,7 +335,7 @@ final class FakeHost {
         checkAlive();
         edited = false;
         if (!scanFailure.isEmpty()) {
-          throw new FileSetRefusedException(RefusalReason.UNSAFE, scanFailure);
+          throw new FileSetRefusedException(scanRefusalReason, scanFailure);
         }
         return manifest(live);
       }

@@ -78,6 +78,7 @@ class FileSetsTest {
     startCluster(false, "a", "b", "w");
     long next = cluster.editAndPublish("a", "index", "hello").number() + 1;
     awaitReadiness("a", "");
+    cluster.host("a").scanRefusalReason = FileSetRefusedException.RefusalReason.BOUND;
     cluster.host("a").setScanFailure("the set has too many files");
     cluster.host("a").edit("dump", "large");
 
