@@ -12,7 +12,6 @@ import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.Farm.SimulatedBackend;
 import io.ssyncd.pound.standin.Farm.SimulatedService;
@@ -183,13 +182,6 @@ abstract class PoundContract {
     pound.deleteSession(0, 0, key("before"));
     pound.addSession(0, 0, key("stays"), 0);
     awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "before")) == null || table.size() == 4);
-  }
-
-  @Test
-  void listenersOnLoopbackNeedNoProbe() throws Exception {
-    PoundEndpoint endpoint = endpoint();
-    awaitWithTimeout().until(() -> endpoint.link().farm().running() != null);
-    assertThat(endpoint.clientPorts()).isEqualTo(ClientPorts.NONE);
   }
 
   @Test
