@@ -43,6 +43,7 @@ ssyncd_rollout_differences:
   - haproxy-mode-differs
   - haproxy-sums-incomplete
   - keepalived-differs
+  - vrrp-not-received
   - files-differ
   - directory-differs
   - directory-unknown-member

@@ -270,6 +270,7 @@ public record NodeConfig(
    *     its low VRRP priority
    * @param following the settings that keep Raft leadership and the VIP on the same host
    * @param probes the requests with which members check each other's path to clients
+   * @param checksKeepalived whether to signal keepalived for a dump of its configuration
    */
   public record Promotion(
       List<Kind> write,
@@ -278,7 +279,8 @@ public record NodeConfig(
       Duration deadline,
       Gate gate,
       Following following,
-      Probes probes) {
+      Probes probes,
+      boolean checksKeepalived) {
     /**
      * The default time that a new leader has to write the replicated records to its proxy and
      * kernel, see {@link #deadline}.
@@ -288,6 +290,18 @@ public record NodeConfig(
     public Promotion {
       write = List.copyOf(write);
       vip = List.copyOf(vip);
+    }
+
+    /** Creates promotion settings with which keepalived's configuration is checked. */
+    public Promotion(
+        List<Kind> write,
+        List<InetAddress> vip,
+        Optional<Path> trackFile,
+        Duration deadline,
+        Gate gate,
+        Following following,
+        Probes probes) {
+      this(write, vip, trackFile, deadline, gate, following, probes, /* checksKeepalived= */ true);
     }
 
     /** Creates promotion settings without probes. */

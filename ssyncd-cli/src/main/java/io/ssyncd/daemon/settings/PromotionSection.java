@@ -53,8 +53,10 @@ final class PromotionSection {
     }
     Following following = readLeaderFollowsVipSettings(promotion, vip, trackFile);
     Probes probes = ProbesSection.read(promotion, vip);
+    boolean checksKeepalived = promotion.bool("check-keepalived", true);
     promotion.reportUnknownKeys();
-    return new Promotion(write, vip, trackFile, deadline, gate, following, probes);
+    return new Promotion(
+        write, vip, trackFile, deadline, gate, following, probes, checksKeepalived);
   }
 
   /** Parses IP addresses without a DNS lookup, and reports the invalid ones under the key. */

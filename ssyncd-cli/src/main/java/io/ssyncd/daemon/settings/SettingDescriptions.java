@@ -227,6 +227,10 @@ final class SettingDescriptions {
         "Lists the VRRP instances whose state changes ssyncd reads from promotion.notify-fifo."
             + " Other instances are ignored.");
     describeKey(
+        "promotion.check-keepalived",
+        "Chooses whether ssyncd checks the configuration that keepalived has loaded. If false,"
+            + " ssyncd sends keepalived no signal, but still listens for VRRP advertisements.");
+    describeKey(
         "promotion.follow-vip",
         "Chooses whether a member requests leadership when it gets the VIP. The default is true if"
             + " promotion.vip or promotion.notify-fifo is set and promotion.track-file is not."

@@ -195,6 +195,7 @@ final class HandoverAttempt {
                       + " member. While it leads, run ssyncdctl switch master on it to verify it."
                   : ""));
     }
+    String blocked = comeBack ? run.findVrrpFailure(standby) : null;
     if (!observer.tell(standby, Step.PASS, "")) {
       return onFailed(SILENT);
     }
@@ -227,6 +228,12 @@ final class HandoverAttempt {
               + ". "
               + origin
               + " is serving again.");
+    }
+    if (blocked != null) {
+      record(Outcome.FAILED, blocked, complete);
+      return run.report(
+          Outcome.FAILED,
+          standby + " served clients, but " + blocked + ". " + origin + " is serving again.");
     }
     record(Outcome.PASSED, "", complete);
     return null;

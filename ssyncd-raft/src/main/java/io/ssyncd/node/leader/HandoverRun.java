@@ -11,6 +11,7 @@ import io.ssyncd.node.probe.ProbeRunner;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -35,8 +36,12 @@ final class HandoverRun {
   /** The previous handover can make a member look unready for this long. */
   private static final long SETTLE_TIME = 2_000;
 
+  /** How long a drill waits for the members' results on one holder's advertisements. */
+  private static final long VRRP_TIMEOUT = 30_000;
+
   private static final Logger log = LoggerFactory.getLogger(HandoverRun.class);
 
+  private final Set<String> vrrpUnchecked = new TreeSet<>();
   final PlannedHandovers handovers;
   final HandoverTrials trials;
   final ProbeRunner probes;
@@ -195,10 +200,19 @@ final class HandoverRun {
         failure = rehearse(standby, timeout);
       }
     }
+    String blocked = failure == null ? findVrrpFailure(origin) : null;
+    if (blocked != null) {
+      return report(Outcome.FAILED, origin + " is serving again, but " + blocked + ".");
+    }
+    String vrrpNotice =
+        vrrpUnchecked.isEmpty()
+            ? ""
+            : " Whether VRRP reaches " + String.join(" and ", vrrpUnchecked) + " is unchecked.";
     return failure != null
         ? report(Outcome.FAILED, failure.text())
         : report(
-            Outcome.PASSED, "The drill passed. " + origin + " is serving again." + leftOutNotice);
+            Outcome.PASSED,
+            "The drill passed. " + origin + " is serving again." + leftOutNotice + vrrpNotice);
   }
 
   /** Returns null if the standby passed. */
@@ -218,7 +232,11 @@ final class HandoverRun {
       }
       LeadershipTransferDecision check = handovers.check(standby, false, /* retry= */ true);
       if (check.verdict() == Verdict.PROCEED) {
-        return new HandoverAttempt(this, standby).run(/* comeBack= */ true);
+        List<String> blocked =
+            trials.members().keepalivedAgreement().deliveryFrom(origin).failures();
+        return !blocked.isEmpty()
+            ? notStarted(standby, blocked.get(0))
+            : new HandoverAttempt(this, standby).run(/* comeBack= */ true);
       }
       refusedSince =
           check.verdict() == Verdict.REFUSE
@@ -229,6 +247,30 @@ final class HandoverRun {
         return notStarted(standby, check.reason());
       }
       step = check.reason();
+      observer.pause();
+    }
+  }
+
+  /**
+   * Waits until the other balancers have received the holder's advertisements, and returns null if
+   * all that can tell have. A handover alone succeeds without VRRP, because the strict gate moves
+   * the VIP.
+   */
+  @Nullable String findVrrpFailure(String holder) throws InterruptedException {
+    long start = observer.now();
+    while (true) {
+      var delivery = trials.members().keepalivedAgreement().deliveryFrom(holder);
+      if (!delivery.failures().isEmpty()) {
+        return delivery.failures().get(0);
+      }
+      if (delivery.pending().isEmpty()) {
+        vrrpUnchecked.addAll(delivery.unchecked());
+        return null;
+      }
+      if (!holder.equals(observer.leader()) || observer.now() - start > VRRP_TIMEOUT) {
+        return delivery.pending().get(0) + " did not confirm the VRRP advertisements of " + holder;
+      }
+      step = "waiting for the VRRP advertisements of " + holder;
       observer.pause();
     }
   }

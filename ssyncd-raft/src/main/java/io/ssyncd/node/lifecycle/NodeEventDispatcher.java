@@ -126,7 +126,8 @@ public final class NodeEventDispatcher {
         .threads
         .vipPoller()
         .scheduleRepeating(components.tuning.vipPollInterval(), components.vipMonitor::poll);
-    components.vipMonitor.startCheckingKeepalived(components.threads.keepalivedChecker());
+    components.vipMonitor.startCheckingKeepalived(
+        components.threads.keepalivedChecker(), components.members::keepalivedAgreement);
     components.stallWatch.start();
     components.probeMonitor.applyConfiguration();
     Duration statusInterval = components.tuning.memberStatusInterval();

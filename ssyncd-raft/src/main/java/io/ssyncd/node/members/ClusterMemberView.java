@@ -14,6 +14,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.readiness.Withdrawal;
 import io.ssyncd.node.vip.KeepalivedAgreement;
+import io.ssyncd.node.vip.KeepalivedReport;
 import io.ssyncd.session.Bytes;
 import java.time.Duration;
 import java.time.Instant;
@@ -531,11 +532,12 @@ public final class ClusterMemberView {
     List<KeepalivedAgreement.Member> all = new ArrayList<>();
     for (MemberInfo each : listMembers()) {
       MemberStatusMessage message = each.statusMessage();
-      if (message != null) {
+      if (!each.member().witness()) {
         all.add(
             new KeepalivedAgreement.Member(
                 each.name(),
-                message.keepalived(),
+                each.member().address(),
+                message == null ? KeepalivedReport.NONE : message.keepalived(),
                 each.member().reachable(),
                 each.holdsVip(),
                 each.name().equals(leader)));

@@ -45,6 +45,7 @@ public record FaultReport(List<Fault> listed, int total) {
           ClusterWarning.RESTORE_UNFINISHED,
           ClusterWarning.CLOCK_OFFSET,
           VipWarning.VIP_TWICE,
+          VipWarning.VRRP_FOREIGN_ROUTER,
           PoundWarning.CONFIGURATION_DIFFERS,
           RecordWarning.TABLE_FULL,
           RecordWarning.STATE_TOO_LARGE,

@@ -4,6 +4,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.vip.KeepalivedReport;
+import io.ssyncd.node.vip.VrrpReport;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -90,6 +91,11 @@ public final class MemberStatusCodec {
   private static final int KEEPALIVED_RUNNING = 30;
 
   /**
+   * The tag of a {@link VrrpReport}: its four texts and then its sources, each with a length (u8).
+   */
+  private static final int VRRP = 36;
+
+  /**
    * The maximum number of bytes that the record digests of all farms, tables and maps may occupy in
    * one status message. The limit leaves space for the configuration digests in the same message.
    */
@@ -162,6 +168,7 @@ public final class MemberStatusCodec {
     }
     putTextIfItFits(to, KEEPALIVED_SUMMARY, message.keepalived().summary());
     putTextIfItFits(to, KEEPALIVED_UNCHECKED, message.keepalived().uncheckedReason());
+    putVrrpIfItFits(to, message.keepalived().vrrp());
     message
         .maintenance()
         .forEach(
@@ -213,6 +220,34 @@ public final class MemberStatusCodec {
         putFieldHeader(to, tag, bytes.length).put(bytes);
       }
     }
+  }
+
+  private static void putVrrpIfItFits(ByteBuffer to, @Nullable VrrpReport report) {
+    if (report == null) {
+      return;
+    }
+    List<String> texts =
+        new ArrayList<>(
+            List.of(
+                report.receivedFrom(),
+                report.missing(),
+                report.uncheckedReason(),
+                report.foreignRouter()));
+    texts.addAll(report.sources());
+    ByteBuffer body = ByteBuffer.allocate(256 * texts.size());
+    texts.forEach(text -> ReadinessCodec.putText(body, text));
+    if (to.remaining() >= 3 + body.position()) {
+      putFieldHeader(to, VRRP, body.position()).put(body.flip());
+    }
+  }
+
+  private static VrrpReport readVrrp(ByteBuffer body) {
+    List<String> texts = new ArrayList<>();
+    while (body.hasRemaining()) {
+      texts.add(readName(body));
+    }
+    return new VrrpReport(
+        texts.get(0), texts.get(1), texts.get(2), texts.get(3), texts.subList(4, texts.size()));
   }
 
   private static void putFarmProblem(
@@ -302,6 +337,7 @@ public final class MemberStatusCodec {
     String keepalivedSummary = null;
     String keepalivedUnchecked = null;
     boolean keepalivedRunning = false;
+    VrrpReport vrrp = null;
     String release = null;
     List<FaultReport.Fault> faults = new ArrayList<>();
     int faultCount = 0;
@@ -346,6 +382,7 @@ public final class MemberStatusCodec {
         case KEEPALIVED_SUMMARY -> keepalivedSummary = readText(body);
         case KEEPALIVED_UNCHECKED -> keepalivedUnchecked = readText(body);
         case KEEPALIVED_RUNNING -> keepalivedRunning = true;
+        case VRRP -> vrrp = readVrrp(body);
         case RELEASE -> release = readName(body);
         case FAULT_COUNT -> faultCount = body.getInt();
         case FAULT ->
@@ -383,7 +420,7 @@ public final class MemberStatusCodec {
         readiness == null ? health.toReadiness() : readiness,
         probes,
         parts,
-        new KeepalivedReport(keepalivedSummary, keepalivedUnchecked, keepalivedRunning),
+        new KeepalivedReport(keepalivedSummary, keepalivedUnchecked, keepalivedRunning, vrrp),
         release,
         new FaultReport(faults, faultCount),
         hasRecords,

@@ -6,12 +6,14 @@ import io.ssyncd.node.warning.VipWarning;
 import io.ssyncd.node.warning.WarningField;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 
 /**
- * Compares the members' router IDs and addresses, without I/O.
+ * Compares the members' router IDs, addresses and reports on VRRP, without I/O.
  *
  * <p>The configuration of the most members is taken as right. In a tie, that of the VIP holder is,
  * and then that of the leader. A VIP holder stays ready even if it is outvoted, provided that it
@@ -24,8 +26,16 @@ import java.util.Optional;
  *     does not turn a majority into a tie
  */
 public record KeepalivedAgreement(List<Member> members) {
+  /**
+   * @param address its Raft address as host:port
+   */
   public record Member(
-      String name, KeepalivedReport report, boolean reachable, boolean holdsVip, boolean leads) {}
+      String name,
+      String address,
+      KeepalivedReport report,
+      boolean reachable,
+      boolean holdsVip,
+      boolean leads) {}
 
   /** Returns a reachable member, other than the named one, whose keepalived is running. */
   public Optional<String> findPeerWithKeepalived(String name) {
@@ -34,6 +44,58 @@ public record KeepalivedAgreement(List<Member> members) {
         .map(Member::name)
         .filter(other -> !other.equals(name))
         .min(Comparator.naturalOrder());
+  }
+
+  VrrpCheck.Cluster clusterSeenBy(String name) {
+    List<String> holders = new ArrayList<>();
+    Set<String> addresses = new HashSet<>();
+    boolean holdsVip = false;
+    // A member that is still joining knows neither a leader nor all balancers.
+    boolean noPeerHoldsVip = members.stream().anyMatch(Member::leads);
+    for (Member member : members) {
+      VrrpReport vrrp = member.report().vrrp();
+      addresses.add(member.address().replaceFirst(":\\d+$", ""));
+      addresses.addAll(vrrp == null ? List.of() : vrrp.sources());
+      if (member.name().equals(name)) {
+        holdsVip = member.holdsVip();
+      } else {
+        noPeerHoldsVip &= member.reachable() && vrrp != null && !member.holdsVip();
+        if (member.reachable() && member.holdsVip() && member.report().running()) {
+          holders.add(member.name());
+        }
+      }
+    }
+    return new VrrpCheck.Cluster(holders, holdsVip, noPeerHoldsVip, addresses);
+  }
+
+  /**
+   * Whether the other balancers receive one VIP holder's advertisements.
+   *
+   * @param failures a clause for each balancer that does not
+   * @param pending the balancers that have no result yet
+   * @param unchecked the balancers that cannot tell; empty if no member checks VRRP at all
+   */
+  public record Delivery(List<String> failures, List<String> pending, List<String> unchecked) {}
+
+  public Delivery deliveryFrom(String holder) {
+    Delivery delivery = new Delivery(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+    boolean isChecked = members.stream().anyMatch(each -> each.report().vrrp() != null);
+    boolean advertises =
+        members.stream().anyMatch(each -> each.name().equals(holder) && each.report().running());
+    for (Member member : members) {
+      VrrpReport vrrp = member.report().vrrp();
+      if (!isChecked || member.name().equals(holder)) {
+        continue;
+      }
+      if (!advertises || !member.reachable() || vrrp == null || !vrrp.uncheckedReason().isEmpty()) {
+        delivery.unchecked.add(member.name());
+      } else if (!vrrp.missing().isEmpty()) {
+        delivery.failures.add(member.name() + " does not receive " + vrrp.missing());
+      } else if (!vrrp.receivedFrom().equals(holder)) {
+        delivery.pending.add(member.name());
+      }
+    }
+    return delivery;
   }
 
   public Readiness readinessOf(String name) {
@@ -66,8 +128,38 @@ public record KeepalivedAgreement(List<Member> members) {
             VipWarning.KEEPALIVED_UNCHECKED.createWarning(
                 "The configuration of " + keepalived + " is unchecked: " + why + ".", field));
       }
+      VrrpReport vrrp = member.report().vrrp();
+      if (vrrp != null) {
+        addVrrpWarnings(member.name(), vrrp, warnings);
+      }
     }
     return warnings;
+  }
+
+  private static void addVrrpWarnings(String name, VrrpReport vrrp, List<Warning> warnings) {
+    var field = WarningField.MEMBER.withValue(name);
+    if (!vrrp.missing().isEmpty()) {
+      warnings.add(
+          VipWarning.VRRP_NOT_RECEIVED.createWarning(
+              name
+                  + " does not receive "
+                  + vrrp.missing()
+                  + ". Two hosts can therefore hold the VIP at once.",
+              field));
+    }
+    if (!vrrp.uncheckedReason().isEmpty()) {
+      warnings.add(
+          VipWarning.KEEPALIVED_UNCHECKED.createWarning(
+              "Whether " + name + " receives VRRP is unchecked: " + vrrp.uncheckedReason() + ".",
+              field));
+    }
+    String text =
+        vrrp.foreignRouter()
+            + ", but is not a member. Either router can lose its VIP to the other.";
+    if (!vrrp.foreignRouter().isEmpty()
+        && warnings.stream().noneMatch(each -> each.text().equals(text))) {
+      warnings.add(VipWarning.VRRP_FOREIGN_ROUTER.createWarning(text, field));
+    }
   }
 
   private Optional<String> describeDifference(Member member) {

@@ -50,6 +50,14 @@ final class KeepalivedConfigMonitor {
     return verdict;
   }
 
+  /** Returns the instances that move the VIP, if known. Only the polling thread may call this. */
+  List<KeepalivedDump.Instance> vipInstances() {
+    KeepalivedVerdict last = verdict;
+    return dump == null || last == null
+        ? List.of()
+        : dump.instances().stream().filter(each -> last.instances().contains(each.name())).toList();
+  }
+
   KeepalivedReport report(boolean running) {
     KeepalivedVerdict last = verdict;
     return last == null
@@ -83,6 +91,9 @@ final class KeepalivedConfigMonitor {
   }
 
   private void refreshDumpIfDue(long nowNanos) throws IOException, InterruptedException {
+    if (!settings.checksKeepalived()) {
+      throw new IOException("promotion.check-keepalived is false");
+    }
     Set<String> open = source.vrrpSockets();
     if (open.isEmpty()) {
       if (sockets.isEmpty() && !settings.vip().isEmpty()) {

@@ -1,5 +1,6 @@
 package io.ssyncd.node.vip;
 
+import io.ssyncd.node.vip.VrrpAdvertisement.Channel;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
@@ -25,6 +26,8 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
   private static final Pattern ADDRESS =
       Pattern.compile(
           "(\\d+(?:\\.\\d+){3}|[0-9a-f]*:[0-9a-f:.]+)(?:/(\\d+))?.*? dev ([^ @]+)(?:@(\\S+))?.*");
+  private static final Pattern IP = Pattern.compile("\\d+(?:\\.\\d+){3}|[0-9a-f]*:[0-9a-f:.]+");
+  private static final Pattern DEVICES = Pattern.compile("([^ ,]+)(?:, \\w+ on ([^ ,]+).*)?");
   private static final Pattern TRACKER = Pattern.compile("(.+), weight (-?\\d+)( reverse)?.*");
 
   /**
@@ -35,18 +38,24 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
    * @param disabled whether a configuration error keeps it in FAULT
    * @param addresses includes those of {@code virtual_ipaddress_excluded}
    * @param hasWeightedChecks whether a script, process, file or BFD session changes its priority
+   * @param source the address from which it advertises; empty if its interface has none yet
    */
   record Instance(
       String name,
       String syncGroup,
-      int routerId,
+      Channel channel,
+      Optional<InetAddress> source,
       int priority,
       boolean disabled,
       boolean preempts,
       double preemptDelaySeconds,
       List<VirtualAddress> addresses,
       List<TrackedFile> trackedFiles,
-      boolean hasWeightedChecks) {}
+      boolean hasWeightedChecks) {
+    int routerId() {
+      return channel.routerId();
+    }
+  }
 
   /**
    * @param device the interface to which keepalived adds the address
@@ -131,7 +140,8 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
     return new Instance(
         name,
         values.getOrDefault("Sync group", ""),
-        Integer.parseInt(block.require("Virtual Router ID")),
+        parseChannel(block),
+        parseLeadingAddress(values.getOrDefault("Using src_ip", "")),
         Integer.parseInt(block.require("Priority")),
         !values.getOrDefault("Number of config faults", "0").equals("0"),
         !block.require("Preempt").equals("disabled"),
@@ -139,6 +149,32 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
         List.copyOf(addresses),
         List.copyOf(files),
         weighted);
+  }
+
+  private static Channel parseChannel(Block block) throws UnknownHostException {
+    Map<String, String> values = block.values();
+    // A unicast instance listens on its source address, and may have no interface.
+    String destination =
+        values.getOrDefault("Multicast address", values.getOrDefault("Using src_ip", ""));
+    boolean listensOnKnownAddress =
+        values.containsKey("Multicast address") || !block.itemsOf("Unicast Peer").isEmpty();
+    Matcher devices = DEVICES.matcher(values.getOrDefault("Interface", ""));
+    int version = Integer.parseInt(block.require("VRRP Version"));
+    long interval = Long.parseLong(block.require("Advert interval").split(" ", 2)[0]);
+    return new Channel(
+        Integer.parseInt(block.require("Virtual Router ID")),
+        parseLeadingAddress(listensOnKnownAddress ? destination : "").orElse(null),
+        devices.matches()
+            ? Set.copyOf(List.of(devices.group(1), devices.group(devices.group(2) == null ? 1 : 2)))
+            : Set.of(),
+        version,
+        version == 2 ? interval * 1_000 : interval);
+  }
+
+  private static Optional<InetAddress> parseLeadingAddress(String text)
+      throws UnknownHostException {
+    Matcher ip = IP.matcher(text);
+    return ip.lookingAt() ? Optional.of(InetAddress.getByName(ip.group())) : Optional.empty();
   }
 
   private static Matcher match(Pattern pattern, String line) {
@@ -187,7 +223,7 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
         blocks.add(block);
       }
       heading = line.strip();
-      String[] pair = heading.split(" = ", 2);
+      String[] pair = heading.replace("Multicast address ", "Multicast address = ").split(" = ", 2);
       if (pair.length == 2) {
         block.values().put(pair[0], pair[1]);
       }

@@ -2,6 +2,7 @@ package io.ssyncd.node.vip;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
+import static java.nio.file.StandardOpenOption.CREATE;
 
 import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.log.process.ProcessLauncher;
@@ -15,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -49,7 +51,10 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
   /** The bit of SIGUSR1, signal 10, in the signal masks of /proc/PID/status. */
   private static final long SIGUSR1 = 1L << 9;
 
-  /** A real-time process with a lower limit, in microseconds, could be killed during a dump. */
+  /**
+   * A real-time process with a lower limit, in microseconds, could be killed during a dump. This is
+   * the soft limit, which keepalived sets to half of {@code vrrp_rlimit_rttime}.
+   */
   private static final long MIN_REALTIME_LIMIT = 100_000;
 
   private static final Pattern STATUS =
@@ -63,6 +68,19 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
   /** Every host that uses a VMAC for the same router ID has the same MAC address on it. */
   private static final String VMAC_PREFIX = "00:00:5e:";
 
+  /** While this file exists, no dump is requested, even after a restart of the daemon. */
+  private static final String CRASH_MARK = "keepalived-died-during-dump";
+
+  /** keepalived can still crash after it has written the part of the dump that ssyncd needs. */
+  private static final Duration CRASH_WAIT = Duration.ofMillis(100);
+
+  private static final Pattern DYING = Pattern.compile("\nState:\t[ZX]|\nCoreDumping:\t1");
+
+  /** Whether keepalived died during a dump, and {@link #CRASH_MARK} could not be written. */
+  private boolean hasUnmarkedCrash;
+
+  private boolean diedDuringLastDump;
+
   /** keepalived blocks the signals that it handles, because it reads them from a signalfd. */
   private record KeepalivedProcess(Path directory, Path parent, boolean handlesSignal) {}
 
@@ -75,16 +93,74 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
   @Override
   public KeepalivedDump requestDump(List<Path> extraDirectories)
       throws IOException, InterruptedException {
+    Path crashMark = extraDirectories.get(0).resolve(CRASH_MARK);
+    refuseAfterCrash(crashMark);
+    List<KeepalivedProcess> all = findProcesses();
     Set<Link> links = readLinks();
     List<KeepalivedDump.Instance> instances = new ArrayList<>();
-    for (Path process : findMainProcesses()) {
+    for (Path process : findMainProcesses(all)) {
       Set<Path> directories = findDumpDirectories(process);
       directories.addAll(extraDirectories);
       Map<Path, Map<String, Object>> before = listDumps(directories);
+      List<Path> children =
+          all.stream()
+              .filter(each -> each.parent().equals(process))
+              .map(KeepalivedProcess::directory)
+              .filter(child -> !hasDied(child))
+              .toList();
       signal(process);
-      instances.addAll(awaitDump(directories, before, links, instances, TIMEOUT).instances());
+      try {
+        instances.addAll(awaitDump(directories, before, links, instances, TIMEOUT).instances());
+      } catch (IOException e) {
+        stopDumpsIfAnyDied(process, children, crashMark);
+        throw e;
+      }
+      Thread.sleep(CRASH_WAIT.toMillis());
+      stopDumpsIfAnyDied(process, children, crashMark);
     }
     return new KeepalivedDump(List.copyOf(instances), links);
+  }
+
+  /**
+   * The main process normally survives a crash. If it has ended too, an operator has probably
+   * stopped keepalived, so that counts only the second time in a row.
+   */
+  private void stopDumpsIfAnyDied(Path main, List<Path> children, Path crashMark)
+      throws IOException, InterruptedException {
+    boolean diedBefore = diedDuringLastDump;
+    diedDuringLastDump = children.stream().anyMatch(KeepalivedDumpReader::hasDied);
+    if (diedDuringLastDump && (diedBefore || keepsRunning(main))) {
+      log.warn("keepalived died while it wrote a dump, so ssyncd requests no more dumps.");
+      try {
+        Files.write(crashMark, new byte[0], CREATE, NOFOLLOW_LINKS);
+      } catch (IOException e) {
+        hasUnmarkedCrash = true;
+        log.warn(
+            "Cannot create {}, so a restarted daemon will request a dump again.", crashMark, e);
+      }
+      refuseAfterCrash(crashMark);
+    }
+  }
+
+  private void refuseAfterCrash(Path crashMark) throws IOException {
+    if (hasUnmarkedCrash || Files.exists(crashMark)) {
+      throw new IOException(
+          "keepalived died during a dump; to try again, "
+              + (hasUnmarkedCrash ? "restart ssyncd" : "delete " + crashMark));
+    }
+  }
+
+  private static boolean keepsRunning(Path process) throws InterruptedException {
+    Thread.sleep(CRASH_WAIT.toMillis());
+    return !hasDied(process);
+  }
+
+  private static boolean hasDied(Path process) {
+    try {
+      return DYING.matcher(read(process.resolve("status"))).find();
+    } catch (IOException e) {
+      return !Files.exists(process);
+    }
   }
 
   /**
@@ -92,17 +168,22 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
    * child is never signalled, because it may be about to become a check script, which SIGUSR1 would
    * kill.
    */
-  private List<Path> findMainProcesses() throws IOException {
+  private static List<Path> findMainProcesses(List<KeepalivedProcess> all) throws IOException {
     if (!Files.readSymbolicLink(SELF).toString().equals("" + ProcessHandle.current().pid())) {
       throw new IOException("/proc belongs to another PID namespace");
     }
-    List<KeepalivedProcess> all = findProcesses();
     List<Path> main = new ArrayList<>();
     for (KeepalivedProcess process : all) {
       if (all.stream().anyMatch(other -> other.directory().equals(process.parent()))) {
         refuseIfDumpCouldKill(process.directory());
       } else if (process.handlesSignal()
           && all.stream().anyMatch(other -> other.parent().equals(process.directory()))) {
+        long pid = Long.parseLong(String.valueOf(process.directory().getFileName()));
+        KeepalivedRelease.requireSafeToDump(
+            process.directory(),
+            ProcessHandle.of(pid)
+                .flatMap(each -> each.info().startInstant())
+                .orElse(Instant.EPOCH));
         main.add(process.directory());
       }
     }

@@ -16,7 +16,8 @@ public interface KeepalivedDumpSource {
   /**
    * Makes keepalived write its dump, and waits a few seconds for it. keepalived logs each request.
    *
-   * @param extraDirectories where to look for the dump besides the usual directories
+   * @param extraDirectories where to look for the dump besides the usual directories. The first one
+   *     also keeps the record of a crash.
    * @throws IOException with a message for operators, if the dump is unavailable
    */
   KeepalivedDump requestDump(List<Path> extraDirectories) throws IOException, InterruptedException;

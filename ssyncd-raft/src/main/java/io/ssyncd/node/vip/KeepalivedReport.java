@@ -9,10 +9,23 @@ import org.jspecify.annotations.Nullable;
  *     the configuration is faulty. Members compare this text, so its format must not change.
  * @param uncheckedReason why keepalived's dump is unavailable, or null
  * @param running whether the member is configured for a VIP and has a running keepalived
+ * @param vrrp null if keepalived is not running, or the member runs a release before 1.3.0
  */
 public record KeepalivedReport(
-    @Nullable String summary, @Nullable String uncheckedReason, boolean running) {
+    @Nullable String summary,
+    @Nullable String uncheckedReason,
+    boolean running,
+    @Nullable VrrpReport vrrp) {
   /** The report of a member that does not use keepalived, or runs a release before 1.2.0. */
   public static final KeepalivedReport NONE =
       new KeepalivedReport(null, null, /* running= */ false);
+
+  public KeepalivedReport(
+      @Nullable String summary, @Nullable String uncheckedReason, boolean running) {
+    this(summary, uncheckedReason, running, null);
+  }
+
+  KeepalivedReport with(@Nullable VrrpReport received) {
+    return new KeepalivedReport(summary, uncheckedReason, running, received);
+  }
 }

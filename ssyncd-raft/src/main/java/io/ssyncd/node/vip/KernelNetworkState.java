@@ -1,5 +1,7 @@
 package io.ssyncd.node.vip;
 
+import io.ssyncd.node.vrrp.VrrpReceiver;
+import io.ssyncd.node.vrrp.VrrpReceiver.Transport;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
@@ -19,13 +21,13 @@ import java.util.regex.Pattern;
 /** Reads the state of this network namespace from the kernel. It needs no privileges. */
 final class KernelNetworkState implements VipWatch.HostNetworkState {
   /**
-   * Matches a VRRP socket in /proc/net/raw and captures its columns rx_queue and inode. A raw
-   * socket's local port is its IP protocol: 0x70 is VRRP, and 0x33 is VRRP in AH.
+   * Matches a VRRP socket in /proc/net/raw and captures its local port, rx_queue, uid and inode. A
+   * raw socket's local port is its IP protocol: 0x70 is VRRP, and 0x33 is VRRP in AH.
    */
   private static final Pattern VRRP_SOCKET =
       Pattern.compile(
-          "(?m)^ *\\d+: [0-9A-F]+:00(?:70|33) \\S+ \\S+ [0-9A-F]+:([0-9A-F]+)(?: +\\S+){4}"
-              + " +(\\d+) ");
+          "(?m)^ *\\d+: [0-9A-F]+:00(70|33) \\S+ \\S+ [0-9A-F]+:([0-9A-F]+)(?: +\\S+){2}"
+              + " +(\\d+) +\\S+ +(\\d+) ");
 
   @Override
   public boolean hasAddress(InetAddress address) throws SocketException {
@@ -46,13 +48,34 @@ final class KernelNetworkState implements VipWatch.HostNetworkState {
    */
   static Map<String, Long> unreadBytesByVrrpSocket(Path process) throws IOException {
     Map<String, Long> unread = new HashMap<>();
+    listVrrpSockets(process).forEach(each -> unread.put(each.inode, each.unreadBytes));
+    return unread;
+  }
+
+  @Override
+  public Map<String, Transport> transportsByVrrpSocket() throws IOException {
+    Map<String, Transport> transports = new HashMap<>();
+    listVrrpSockets(Path.of("/proc/self"))
+        .forEach(each -> transports.put(each.inode, each.transport));
+    return transports;
+  }
+
+  private record VrrpSocket(String inode, Transport transport, long unreadBytes) {}
+
+  /** Omits the sockets with which ssyncd itself listens. */
+  private static List<VrrpSocket> listVrrpSockets(Path process) throws IOException {
+    List<VrrpSocket> sockets = new ArrayList<>();
     for (Path table : List.of(process.resolve("net/raw"), process.resolve("net/raw6"))) {
-      Matcher socket = VRRP_SOCKET.matcher(Files.exists(table) ? Files.readString(table) : "");
-      while (socket.find()) {
-        unread.put(socket.group(2), Long.parseLong(socket.group(1), 16));
+      Matcher row = VRRP_SOCKET.matcher(Files.exists(table) ? Files.readString(table) : "");
+      while (row.find()) {
+        if (Long.parseLong(row.group(3)) != VrrpReceiver.SOCKET_OWNER) {
+          Transport v4 = row.group(1).equals("33") ? Transport.IPV4_AH : Transport.IPV4;
+          Transport transport = table.endsWith("raw6") ? Transport.IPV6 : v4;
+          sockets.add(new VrrpSocket(row.group(4), transport, Long.parseLong(row.group(2), 16)));
+        }
       }
     }
-    return unread;
+    return sockets;
   }
 
   @Override

@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -39,6 +40,8 @@ public final class LocalVipMonitor implements AutoCloseable {
 
   private final @Nullable KeepalivedHealthProbe keepalivedProbe;
   private final @Nullable KeepalivedConfigMonitor keepalivedConfig;
+  private final VrrpMonitor vrrp;
+  private final String self;
   private final VipIneligibilityDetector refusal;
   private volatile @Nullable String refusalReason;
 
@@ -70,6 +73,8 @@ public final class LocalVipMonitor implements AutoCloseable {
             .filter(source -> talksToKeepalived)
             .map(source -> new KeepalivedConfigMonitor(config.promotion(), host, source))
             .orElse(null);
+    this.self = config.name();
+    this.vrrp = new VrrpMonitor(host, () -> new VrrpCheck(addresses, talksToKeepalived));
     this.refusal =
         new VipIneligibilityDetector(
             states == null ? new VrrpStateTracker(List.of()) : states,
@@ -87,12 +92,21 @@ public final class LocalVipMonitor implements AutoCloseable {
   }
 
   /**
-   * Starts checking the configuration that keepalived has loaded.
+   * Starts checking the configuration that keepalived has loaded, and the advertisements that it
+   * receives.
    *
    * @param loop a thread that may block for seconds
    */
-  public void startCheckingKeepalived(NodeLoop loop) {
+  public void startCheckingKeepalived(NodeLoop loop, Supplier<KeepalivedAgreement> members) {
     KeepalivedConfigMonitor monitor = keepalivedConfig;
+    if (keepalivedProbe != null) {
+      loop.scheduleRepeating(
+          Duration.ofMillis(VrrpCheck.POLL_MS),
+          () ->
+              vrrp.poll(
+                  monitor == null ? List.of() : monitor.vipInstances(),
+                  () -> members.get().clusterSeenBy(self)));
+    }
     if (monitor != null) {
       loop.scheduleRepeating(
           KeepalivedConfigMonitor.POLL_INTERVAL, () -> monitor.poll(System.nanoTime()));
@@ -102,8 +116,8 @@ public final class LocalVipMonitor implements AutoCloseable {
   public KeepalivedReport keepalivedReport() {
     boolean running = keepalivedProbe != null && keepalivedProbe.isRunning();
     return keepalivedConfig == null
-        ? new KeepalivedReport(null, null, running)
-        : keepalivedConfig.report(running);
+        ? new KeepalivedReport(null, null, running, vrrp.report())
+        : keepalivedConfig.report(running).with(vrrp.report());
   }
 
   private @Nullable KeepalivedVerdict keepalivedVerdict() {
@@ -249,6 +263,7 @@ public final class LocalVipMonitor implements AutoCloseable {
 
   @Override
   public void close() {
+    vrrp.close();
     if (fifo != null) {
       fifo.close();
     }

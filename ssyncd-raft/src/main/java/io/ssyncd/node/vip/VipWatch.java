@@ -1,6 +1,7 @@
 package io.ssyncd.node.vip;
 
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.vrrp.VrrpReceiver.Transport;
 import io.ssyncd.node.warning.VipWarning;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -8,6 +9,7 @@ import java.net.SocketException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
@@ -47,6 +49,11 @@ public final class VipWatch {
      */
     default OptionalLong unreadBytesInVrrpSockets() throws IOException {
       return OptionalLong.of(0);
+    }
+
+    /** Returns those sockets' transports, by inode number. */
+    default Map<String, Transport> transportsByVrrpSocket() throws IOException {
+      return Map.of();
     }
 
     default List<HostInterface> interfaces() throws SocketException {

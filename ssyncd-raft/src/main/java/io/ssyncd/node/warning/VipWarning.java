@@ -58,10 +58,11 @@ public enum VipWarning implements WarningType {
   KEEPALIVED_UNCHECKED(
       Severity.NOTICE,
       WarningPrivacy.PUBLIC,
-      "keepalived's configuration is unchecked",
+      "keepalived is not fully checked",
       "Remove the cause that the message names, and reload keepalived.",
       "A member cannot read keepalived's dump, so a wrong address, interface, track file or"
-          + " `nopreempt` would go unnoticed there. The member's readiness rests on the other"
+          + " `nopreempt` would go unnoticed there. Or it cannot tell whether VRRP"
+          + " advertisements arrive. The member's readiness rests on the other"
           + " checks.",
       "See [the requirements of the check](../guides/keepalived.md#if-the-dump-is-unavailable)."),
   KEEPALIVED_UNGUARDED(
@@ -74,6 +75,26 @@ public enum VipWarning implements WarningType {
           + " one with a dead proxy.",
       "Make the changes that the message lists, or run the Ansible role. See [When daemons"
           + " fail](../guides/keepalived.md#when-daemons-fail)."),
+  VRRP_NOT_RECEIVED(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A balancer does not receive VRRP",
+      "Allow IP protocol 112 between the balancers, or use unicast_peer.",
+      "The VIP holder's advertisements do not reach a balancer's keepalived. That balancer also"
+          + " takes the VIP whenever it is not in FAULT. It stays ready, because it can still take"
+          + " over.",
+      "Allow IP protocol 112 in the firewalls of both hosts and of the network. If the network"
+          + " drops multicast, list all other balancers in `unicast_peer`. tcpdump also shows"
+          + " packets that the host's firewall or `rp_filter` then drops."),
+  VRRP_FOREIGN_ROUTER(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A foreign router uses the same router ID",
+      "Change virtual_router_id on that router or on all balancers.",
+      "A host outside the cluster has advertised the cluster's `virtual_router_id` on the same"
+          + " network. The router with the lower priority can lose its VIP.",
+      "Give one side an unused router ID. If that host is already gone, reload keepalived on all"
+          + " balancers to [clear the warning](../guides/keepalived.md#the-check-of-vrrp)."),
   VIP_FLAPS(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,

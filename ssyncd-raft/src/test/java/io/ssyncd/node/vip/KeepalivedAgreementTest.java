@@ -38,6 +38,7 @@ class KeepalivedAgreementTest {
       members.add(
           new Member(
               Character.toString('a' + members.size()),
+              "host:7777",
               each.startsWith("?")
                   ? KeepalivedReport.NONE
                   : new KeepalivedReport(each.substring(0, 1), null, /* running= */ true),

@@ -88,6 +88,9 @@ class KeepalivedConfigCheckTest {
         () ->
             cluster.statuses().stream()
                 .noneMatch(each -> each.path("warnings").toString().contains("keepalived")));
+    cluster.awaitThat(
+        "the other VRRP version is reported",
+        () -> leader.status().toString().contains("VRRP version or advert_int differs"));
     assertThat(standby.readDaemonLog()).doesNotContain("hunter2");
     assertThat(balancers.awaitServingLeader()).isSameAs(leader);
     assertThat(countDumps(bystander)).isEqualTo(dumpsOfBystander);
