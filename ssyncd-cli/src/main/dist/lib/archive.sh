@@ -23,18 +23,18 @@ make_archive() {
   work=$(mktemp -d "$home/lib/cds/making.XXXXXX")
   if rehearse "$1" >"$work/log" 2>&1 9>&- \
     && "$java" -Xshare:dump -XX:+UseG1GC -Xmx512m "-XX:SharedClassListFile=$work/classes" \
-      "-XX:SharedArchiveFile=$work/archive" -cp "$class_path" >>"$work/log" 2>&1 9>&-; then
+      "-XX:SharedArchiveFile=$work/archive" -cp "$archived_path" >>"$work/log" 2>&1 9>&-; then
     chmod 0644 "$work/archive"
     mv -f "$work/archive" "$archive"
+    echo "$archive_of" >"$work/of"
+    mv -f "$work/of" "$archive.of"
   else
-    # Not tried again with this Java.
-    rm -f "$archive"
-    echo "ssyncd: $java could not create a class data archive, so $1 will start more slowly. Java reported:" >&2
+    rm -f "$archive" "$archive.of"
+    echo "ssyncd: $java could not create a class data archive, so $1 will start more slowly." \
+      "The first ssyncdctl command after an hour tries again. Java reported:" >&2
     tail -n 5 "$work/log" >&2
     status=1
   fi
-  echo "$archive_of" >"$work/of"
-  mv -f "$work/of" "$archive.of"
   rm -rf "$work"
 }
 
@@ -60,6 +60,8 @@ rm -rf "$home"/lib/cds/making.*
 trap 'rm -rf "$home"/lib/cds/making.*' EXIT
 trap 'exit 1' HUP INT TERM
 status=0
+touch "$unfinished"
 make_archive ssyncdctl
 make_archive ssyncd
+if [ $status = 0 ]; then rm -f "$unfinished"; fi
 exit $status

@@ -5,19 +5,27 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipFile;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -86,6 +94,73 @@ class ClassArchiveTest {
       assertThat(archives()).hasSize(2);
       assertThat(keepalived.readLog()).doesNotContain("Printing VRRP data");
     }
+  }
+
+  /** JDK-8342303 crashes the JVM only with archived classes that are older than Java 6. */
+  @Test
+  @Tag("short")
+  void daemonArchivesNoJarWithOldClasses() throws Exception {
+    String script =
+        "home=$0; . \"$home/lib/cds.sh\"; classes_of ssyncd; printf %s \"$archived_path\"";
+    String[] jars =
+        runExpectingExit(new ProcessBuilder("sh", "-c", script, home.toString()), 0).split(":", -1);
+    assertThat(jars).hasSizeGreaterThan(40);
+    for (String jar : jars) {
+      try (ZipFile zip = new ZipFile(jar)) {
+        for (ZipEntry entry :
+            zip.stream().filter(each -> each.getName().endsWith(".class")).toList()) {
+          try (InputStream in = zip.getInputStream(entry)) {
+            int majorVersion = ByteBuffer.wrap(in.readNBytes(8)).getShort(6);
+            assertThat(majorVersion)
+                .as("the format of %s; list %s in lib/cds.sh", entry, jar)
+                .isGreaterThanOrEqualTo(50);
+          }
+        }
+      }
+    }
+  }
+
+  @Test
+  void daemonsSurviveHandoversDuringAFlightRecording() throws Exception {
+    String jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
+    ClusterSpec spec =
+        ClusterSpec.inDirectory(dir)
+            .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "-Djava.io.tmpdir=" + dir);
+    run(List.of("sh", UnpackedDistribution.currentBuild().home() + "/lib/archive.sh"), 0);
+    try (DaemonCluster cluster = spec.build().start()) {
+      cluster.awaitLeader();
+      for (TestClusterMember member : cluster.members()) {
+        String pid = Long.toString(member.daemonProcess().pid());
+        assertThat(Files.readString(Path.of("/proc", pid, "maps"))).contains("/cds/ssyncd-");
+        assertThat(runExpectingExit(new ProcessBuilder(jcmd, pid, "JFR.start"), 0))
+            .contains("Started recording");
+      }
+      for (TestClusterMember member : cluster.members()) {
+        cluster.awaitThat("a handover", () -> member.runCtl("switch", "master").exitCode() == 0);
+      }
+      cluster.awaitReplicatedStateConvergence();
+      assertThat(cluster.members()).allMatch(TestClusterMember::isAlive);
+    }
+  }
+
+  @Test
+  void failedBuildIsRetriedAfterAnHour() throws Exception {
+    ProcessBuilder starved = new ProcessBuilder("sh", home.resolve("lib/archive.sh").toString());
+    starved.environment().put("_JAVA_OPTIONS", "-Xmx1k");
+    assertThat(runExpectingExit(starved, 1)).contains("tries again");
+    assertThat(archives()).isEmpty();
+    Path unfinished = home.resolve("lib/cds/unfinished-" + Runtime.version().feature());
+    FileTime failedAt = Files.getLastModifiedTime(unfinished);
+    assertProgramsPrintVersion();
+    assertThat(Files.getLastModifiedTime(unfinished)).as("the last attempt").isEqualTo(failedAt);
+
+    Files.setLastModifiedTime(
+        unfinished, FileTime.from(failedAt.toInstant().minus(Duration.ofMinutes(62))));
+    assertProgramsPrintVersion();
+
+    await().atMost(Duration.ofMinutes(3)).until(() -> Files.notExists(unfinished));
+    assertThat(classLoadLogLine("ssyncd", "io.ssyncd.daemon.Main")).contains("shared objects file");
+    assertThat(classLoadLogLine("ssyncd", " picocli.CommandLine ")).contains("/lib/picocli-");
   }
 
   private boolean isArchiveCreationRunning() throws IOException {
