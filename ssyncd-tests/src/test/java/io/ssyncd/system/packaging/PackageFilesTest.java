@@ -3,6 +3,7 @@ package io.ssyncd.system.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.nio.file.FileSystems;
 import java.nio.file.Files;
@@ -66,7 +67,28 @@ class PackageFilesTest {
   @Test
   void configurationFileIsMarkedAsConffile() throws IOException {
     assertThat(DebianPackage.fromCurrentBuild("ssyncd").readControlFile("conffiles"))
-        .isEqualTo("/etc/ssyncd/ssyncd.conf\n");
+        .isEqualTo("/etc/ssyncd/ssyncd.conf\n/etc/needrestart/conf.d/ssyncd.conf\n");
+  }
+
+  /** needrestart evaluates the file as Perl, and matches each unit against the keys of a hash. */
+  @Test
+  void needrestartSkipsSsyncdAndKeepsItsOtherRules() throws IOException {
+    String rule =
+        DebianPackage.fromCurrentBuild("ssyncd").readFile("etc/needrestart/conf.d/ssyncd.conf");
+    String script =
+        """
+        use strict;
+        my %nrconf = (override_rc => {qr(^dbus) => 0});
+        eval shift;
+        die $@ if $@;
+        my $rules = $nrconf{override_rc};
+        for my $unit (qw(dbus.service haproxy.service ssyncd.service ssyncd-other.service)) {
+          print "$unit " if grep { $unit =~ $_ && !$rules->{$_} } keys %$rules;
+        }
+        """;
+
+    assertThat(ExternalCommand.run(List.of("perl", "-e", script, rule)).assertSuccess().stdout())
+        .isEqualTo("dbus.service ssyncd.service ");
   }
 
   /**
