@@ -86,6 +86,7 @@ final class DemoHaproxy {
     process =
         new ProcessLauncher(
                 List.of(program, "-db", "-f", directory.resolve("haproxy.cfg").toString()))
+            .killWhenThisProcessEnds()
             .mergeErrorsIntoOutput()
             .redirectOutputTo(directory.resolve("haproxy.log"))
             .start()

@@ -18,6 +18,7 @@ import java.util.function.Consumer;
 public final class ProcessLauncher {
   private final ProcessBuilder builder;
   private boolean trackDescendants;
+  private boolean killWithThisProcess;
 
   /** The first element of the command is the program, and the others are its arguments. */
   public ProcessLauncher(List<String> command) {
@@ -89,6 +90,15 @@ public final class ProcessLauncher {
   }
 
   /**
+   * Kills the program and its descendants if this process ends first, even by SIGKILL. Use this for
+   * every program that does not end by itself. Implies {@link #trackDescendantsForLaterKill}.
+   */
+  public ProcessLauncher killWhenThisProcessEnds() {
+    killWithThisProcess = true;
+    return trackDescendantsForLaterKill();
+  }
+
+  /**
    * Starts the program. The program runs until it exits, or until the returned {@link ChildProcess}
    * is killed or closed.
    */
@@ -98,6 +108,7 @@ public final class ProcessLauncher {
     }
     ProcessTracker tracker = new ProcessTracker();
     tracker.prepareChildEnvironment(builder.environment());
-    return new ChildProcess(builder.start(), tracker);
+    return new ChildProcess(
+        killWithThisProcess ? tracker.startGuarded(builder) : builder.start(), tracker);
   }
 }

@@ -26,6 +26,11 @@ public final class ProcessTracker {
 
   private static final long SCAN_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
 
+  /** Waits for the end of its input, and then kills the processes that have the marker $1. */
+  private static final String GUARD_SCRIPT =
+      "read -r _; for f in $(grep -lsF \"$1\" /proc/[0-9]*/environ);"
+          + " do f=${f%/*}; kill -s KILL ${f##*/}; done";
+
   private final String runId = UUID.randomUUID().toString();
   private final String marker = MARKER_VARIABLE + "=" + runId;
 
@@ -39,6 +44,27 @@ public final class ProcessTracker {
   public void prepareChildEnvironment(Map<String, String> environment) {
     environment.keySet().removeIf(name -> name.matches("NOTIFY_SOCKET|WATCHDOG_.*"));
     environment.put(MARKER_VARIABLE, runId);
+  }
+
+  /**
+   * Starts the program beside a shell that reads a pipe from this process. The kernel closes the
+   * pipe however this process ends. PR_SET_PDEATHSIG would miss the children of a wrapper script.
+   */
+  Process startGuarded(ProcessBuilder program) throws IOException {
+    Process guard =
+        new ProcessLauncher(List.of("/bin/sh", "-c", GUARD_SCRIPT, "guard", marker))
+            .useRootAsWorkingDirectory()
+            .discardOutput()
+            .start()
+            .process();
+    try {
+      Process started = program.start();
+      var unused = started.onExit().thenRun(guard::destroyForcibly);
+      return started;
+    } catch (IOException e) {
+      guard.destroyForcibly();
+      throw e;
+    }
   }
 
   /**

@@ -2,6 +2,7 @@ package io.ssyncd.log.process;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -87,5 +88,41 @@ class ChildProcessTest {
     child.process().getOutputStream().close();
     assertThat(child.process().waitFor()).isZero();
     assertThat(child.hasKillTimeoutExpired()).isFalse();
+  }
+
+  /** Starts a wrapper script, reports that its child runs, and waits. */
+  static final class Parent {
+    private Parent() {}
+
+    public static void main(String[] arguments) throws Exception {
+      try (ChildProcess child =
+          shell("sleep 1000 & echo started; wait").killWhenThisProcessEnds().start()) {
+        System.out.println(child.process().inputReader(UTF_8).readLine());
+        child.process().waitFor();
+      }
+    }
+  }
+
+  @Test
+  void guardedProgramAndItsChildrenEndWhenTheParentIsKilled() throws Exception {
+    String java = System.getProperty("java.home") + "/bin/java";
+    try (ChildProcess parent =
+        new ProcessLauncher(
+                List.of(java, "-cp", System.getProperty("java.class.path"), Parent.class.getName()))
+            .start()) {
+      assertThat(parent.process().inputReader(UTF_8).readLine()).isEqualTo("started");
+      List<ProcessHandle> descendants = parent.process().descendants().toList();
+      try {
+        assertThat(descendants).as("the guard, the script and its child").hasSize(3);
+        parent.process().destroyForcibly();
+        await()
+            .until(
+                () ->
+                    descendants.stream()
+                        .noneMatch(each -> Files.exists(Path.of("/proc/" + each.pid() + "/exe"))));
+      } finally {
+        descendants.forEach(ProcessHandle::destroyForcibly);
+      }
+    }
   }
 }

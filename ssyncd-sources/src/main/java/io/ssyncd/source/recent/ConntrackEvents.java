@@ -33,8 +33,8 @@ import org.slf4j.LoggerFactory;
  * file is world-writable; see {@link ProgramFile}.
  *
  * <p>If conntrack exits, it is restarted with a backoff from one second to one minute. If it
- * ignores SIGTERM when stopped, it is killed together with its descendants. If the daemon is
- * killed, conntrack exits at the next event because its pipe is broken.
+ * ignores SIGTERM when stopped, it is killed together with its descendants. The same happens if the
+ * daemon is killed.
  */
 final class ConntrackEvents {
   static final int READ_BYTES = 8 * 1024;
@@ -281,7 +281,7 @@ final class ConntrackEvents {
           new ConntrackProcess(
               new ProcessLauncher(List.of(program.toString(), "-E", "-e", "NEW"))
                   .mergeErrorsIntoOutput()
-                  .trackDescendantsForLaterKill()
+                  .killWhenThisProcessEnds()
                   .start());
       // Kill any remaining descendants when the process exits. The configured program may be a
       // wrapper script, whose child would keep the output pipe open and block the reader thread.
