@@ -200,7 +200,7 @@ record DirectoryHealth(String self, DirectoryConfig config, List<Member> others)
       all.add(
           warning(
               DIRECTORY_WATCHES,
-              "inotify has no watches left, so changes in "
+              "ssyncd has used its share of the inotify watches, so changes in "
                   + status.unwatched()
                   + " of the subdirectories are found up to a minute late. Run sysctl -w"
                   + " fs.inotify.max_user_watches=$(($(sysctl -n fs.inotify.max_user_watches) + "

@@ -58,6 +58,8 @@ public interface SystemCalls {
 
   int utimensat(int directory, @In byte[] name, @In long[] times, int flags);
 
+  int fallocate(int fd, int mode, long offset, long length);
+
   int fsync(int fd);
 
   int inotify_init1(int flags);

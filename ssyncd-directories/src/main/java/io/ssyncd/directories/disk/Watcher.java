@@ -3,6 +3,8 @@ package io.ssyncd.directories.disk;
 import static io.ssyncd.directories.disk.SystemCalls.LIBC;
 
 import io.ssyncd.directories.RawPaths;
+import io.ssyncd.files.tree.InotifyBudget;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.HashMap;
@@ -30,6 +32,7 @@ public final class Watcher implements AutoCloseable {
   private static final int IN_MOVED_TO = 0x80;
   private static final int IN_CREATE = 0x100;
   private static final int IN_DELETE = 0x200;
+  private static final int IN_DELETE_SELF = 0x400;
   private static final int IN_UNMOUNT = 0x2000;
   private static final int IN_Q_OVERFLOW = 0x4000;
   private static final int IN_IGNORED = 0x8000;
@@ -55,6 +58,12 @@ public final class Watcher implements AutoCloseable {
 
   private static final int BYTES_PER_DIRECTORY = 150;
 
+  /** Files that always exist. Watching them briefly proves that other programs can get watches. */
+  private static final List<String> PROBE_FILES =
+      List.of("cmdline", "comm", "limits", "maps", "mounts", "stat", "statm", "status");
+
+  private static final long PROBE_NANOS = 1_000_000_000;
+
   private final byte[] events = new byte[64 * 1024];
   private final Map<Integer, String> paths = new HashMap<>();
   private final NavigableMap<String, Integer> watches = new TreeMap<>();
@@ -64,8 +73,9 @@ public final class Watcher implements AutoCloseable {
   private int refusedInLastScan;
 
   private int refused;
-  private int fd =
-      LIBC.inotify_init1(OpenFlags.O_CLOEXEC.intValue() | OpenFlags.O_NONBLOCK.intValue());
+  private final InotifyBudget.Share share = InotifyBudget.PROCESS.newShare();
+  private int fd = -1;
+  private long probedNanos = System.nanoTime();
 
   /** Receives events. They only name paths to inspect, and are never replayed. */
   public interface Listener {
@@ -82,11 +92,17 @@ public final class Watcher implements AutoCloseable {
   }
 
   public Watcher() {
-    if (fd < 0) {
+    try {
+      share.acquireInstance();
+      fd = LIBC.inotify_init1(OpenFlags.O_CLOEXEC.intValue() | OpenFlags.O_NONBLOCK.intValue());
+      if (fd < 0) {
+        throw new IOException(Errno.valueOf(SystemCalls.errno()).description());
+      }
+    } catch (IOException e) {
       log.warn(
           "Cannot use inotify ({}), so a shared directory is scanned every minute. Raise the sysctl"
               + " fs.inotify.max_user_instances, and restart the daemon.",
-          Errno.valueOf(SystemCalls.errno()).description());
+          e.getMessage());
     }
   }
 
@@ -96,11 +112,9 @@ public final class Watcher implements AutoCloseable {
       refused++;
       return;
     }
-    int watch =
-        Math.max(
-            UNWATCHED,
-            LIBC.inotify_add_watch(
-                fd, Descriptor.cString(directory.pinnedPath().toString()), MASK));
+    boolean allowed =
+        share.spareWatches(paths.size()) > 0 || watches.getOrDefault(path, UNWATCHED) != UNWATCHED;
+    int watch = allowed ? addWatch(directory.pinnedPath().toString(), MASK) : UNWATCHED;
     Integer replaced = watches.put(path, watch);
     if (replaced == null) {
       bytes += cost(path);
@@ -111,6 +125,42 @@ public final class Watcher implements AutoCloseable {
     String formerPath = watch == UNWATCHED ? null : paths.put(watch, path);
     if (formerPath != null && !formerPath.equals(path)) {
       remove(formerPath);
+    }
+    releaseExcessWatches();
+  }
+
+  private int addWatch(String file, int mask) {
+    int watch = LIBC.inotify_add_watch(fd, Descriptor.cString(file), mask);
+    if (watch < 0 && SystemCalls.errno() == Errno.ENOSPC.intValue()) {
+      share.onWatchRefused();
+    }
+    return Math.max(UNWATCHED, watch);
+  }
+
+  /** The periodic scan takes over the directories that lose their watch. */
+  private void releaseExcessWatches() {
+    long excess = -share.spareWatches(paths.size());
+    for (var rest = watches.descendingMap().entrySet().iterator(); excess > 0 && rest.hasNext(); ) {
+      int watch = rest.next().setValue(UNWATCHED);
+      if (watch != UNWATCHED) {
+        release(watch);
+        excess--;
+      }
+    }
+  }
+
+  /** Notices a shortage that other programs have caused since the tree was watched. */
+  private synchronized void leaveWatchesToOthers() {
+    if (System.nanoTime() - probedNanos >= PROBE_NANOS) {
+      probedNanos = System.nanoTime();
+      if (share.canReleaseWatches()) {
+        List<Integer> probes =
+            PROBE_FILES.stream()
+                .map(name -> addWatch("/proc/self/" + name, IN_DELETE_SELF))
+                .toList();
+        probes.forEach(watch -> LIBC.inotify_rm_watch(fd, watch));
+      }
+      releaseExcessWatches();
     }
   }
 
@@ -182,6 +232,7 @@ public final class Watcher implements AutoCloseable {
     ByteBuffer request = ByteBuffer.allocate(8).order(ByteOrder.nativeOrder());
     // poll(2) ignores a negative descriptor, and then only sleeps.
     LIBC.poll(request.putInt(fd).putShort(POLLIN).array(), 1, 1000);
+    leaveWatchesToOthers();
     ByteBuffer in = ByteBuffer.wrap(events).order(ByteOrder.nativeOrder());
     long size;
     do {
@@ -215,5 +266,6 @@ public final class Watcher implements AutoCloseable {
   public synchronized void close() {
     LIBC.close(fd);
     fd = -1;
+    share.release();
   }
 }

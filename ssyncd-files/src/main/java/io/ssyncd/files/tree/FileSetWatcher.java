@@ -27,6 +27,7 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
@@ -34,6 +35,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -80,6 +82,7 @@ final class FileSetWatcher implements Closeable {
   private final FileSetExcludeRules excludes;
   private final Duration settle;
   private final LongSupplier nanoClock;
+  private final InotifyBudget.Share share = InotifyBudget.PROCESS.newShare();
   private final @Nullable WatchService service;
   private final Queue<WatchKey> signalledKeys = new ConcurrentLinkedQueue<>();
   private Set<WatchKey> keys = new HashSet<>();
@@ -142,15 +145,16 @@ final class FileSetWatcher implements Closeable {
     this.nanoClock = nanoClock;
     this.scanDelay = new Backoff(settle, WATCHED_SCAN_INTERVAL, Duration.ofMillis(100));
     this.limitNanos = Math.max(MIN_HOLD_LIMIT.toNanos(), SETTLES_PER_LIMIT * settle.toNanos());
-    this.service = open(root);
+    this.service = open(root, share);
     this.directoryKey = readRootDeviceAndInode();
     this.scannedNanos = nanoClock.getAsLong();
     // Backdate the last change by one quiet period, so that the first scan is due immediately.
     this.changedNanos = scannedNanos - settle.toNanos();
   }
 
-  private static @Nullable WatchService open(Path root) {
+  private static @Nullable WatchService open(Path root, InotifyBudget.Share share) {
     try {
+      share.acquireInstance();
       return FileSystems.getDefault().newWatchService();
     } catch (IOException e) {
       log.warn(
@@ -346,14 +350,29 @@ final class FileSetWatcher implements Closeable {
     if (service == null) {
       return;
     }
-    Set<WatchKey> next = new HashSet<>();
+    Set<WatchKey> next = new LinkedHashSet<>();
     boolean all = true;
+    // The watches of former directories end first, so that the old and the new never add up.
+    Set<Path> wanted = directories.stream().map(root::resolve).collect(Collectors.toSet());
+    keys.stream().filter(key -> !wanted.contains((Path) key.watchable())).forEach(WatchKey::cancel);
+    long allowed = keys.size() + share.spareWatches(keys.size());
+    // Claim the watches in advance, so that another tree does not count on them too.
+    share.setWatches((int) Math.min(allowed, directories.size()));
     try {
       for (String each : directories) {
+        if (next.size() >= allowed) {
+          throw new IOException("the remaining watches are left to other programs");
+        }
         registerDirectory(service, root.resolve(each), next);
       }
     } catch (IOException e) {
       all = false;
+      // Java reports ENOSPC only through this text.
+      if (String.valueOf(e.getMessage()).contains("limit of inotify watches")) {
+        keys.stream().filter(WatchKey::isValid).forEach(next::add);
+        share.setWatches(next.size());
+        share.onWatchRefused();
+      }
       if (fullyWatched || keys.isEmpty()) {
         log.warn(
             "Cannot watch all directories below {} with inotify, so they are scanned more often:"
@@ -362,6 +381,13 @@ final class FileSetWatcher implements Closeable {
             e.toString());
       }
     }
+    long kept = next.size() + share.spareWatches(next.size());
+    for (WatchKey excess : next.stream().skip(kept).toList()) {
+      excess.cancel();
+      next.remove(excess);
+      all = false;
+    }
+    share.setWatches(next.size());
     if (!keys.containsAll(next)) {
       recordChangeAndRestartQuietPeriod();
     }
@@ -433,6 +459,7 @@ final class FileSetWatcher implements Closeable {
 
   @Override
   public void close() {
+    share.release();
     try {
       if (service != null) {
         service.close();

@@ -29,8 +29,9 @@ public enum DirectoryWarning implements WarningType {
       "A shared directory has too little free space",
       "Free up space. ssyncdctl directories trash NAME lists deleted files.",
       "This member has paused fetching files, because the file system of a shared directory has"
-          + " less free space than `min-free`. If `data-dir`, which holds the index, has less than"
-          + " `cluster.min-free`, this member also stops publishing. The other members continue.",
+          + " less free space than `min-free`, or than twice `cluster.min-free` if it also holds"
+          + " the Raft log. If `data-dir`, which holds the index, has less than `cluster.min-free`,"
+          + " this member also stops publishing. The other members continue.",
       "Enlarge the file system or free up space; fetching then resumes. Deleted files still use"
           + " space for the time set in `trash`. `ssyncdctl directories trash NAME` lists them."),
   DIRECTORY_BEHIND(
@@ -112,8 +113,8 @@ public enum DirectoryWarning implements WarningType {
       WarningPrivacy.PUBLIC,
       "The inotify watches are exhausted",
       "Raise the sysctl fs.inotify.max_user_watches.",
-      "A shared directory needs one inotify watch for each subdirectory, and the kernel has none"
-          + " left. The daemon scans the unwatched subdirectories every minute, so their changes"
+      "A shared directory needs one inotify watch for each subdirectory, and ssyncd has used its"
+          + " share. The daemon scans the unwatched subdirectories every minute, so their changes"
           + " are replicated late.",
       "Raise `fs.inotify.max_user_watches` with `sysctl -w`, and save the value in"
           + " `/etc/sysctl.d`."),

@@ -105,10 +105,12 @@ public enum FileSetWarning implements WarningType {
   FILES_UNWATCHED(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
-      "The kernel has no inotify watches left",
+      "ssyncd has used its share of the inotify watches",
       "Raise fs.inotify.max_user_watches. Files are polled every 10 s.",
-      "The kernel has no inotify watches left, so directories are polled every 10 s instead.",
-      "Raise `fs.inotify.max_user_watches`."),
+      "ssyncd has used its share of the inotify watches or instances, so directories are polled"
+          + " every 10 s instead.",
+      "Raise `fs.inotify.max_user_watches`. If the log names the instances, raise"
+          + " `fs.inotify.max_user_instances` and restart the daemon."),
   FILES_SANDBOX(
       Severity.DEGRADED,
       WarningPrivacy.PRIVATE,
