@@ -18,6 +18,7 @@ import io.ssyncd.log.atomix.disk.CorruptLogRecoveryAdvice;
 import io.ssyncd.log.io.DiskErrors;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.log.net.HostLookup;
+import io.ssyncd.log.space.DiskReserve;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.HostWarning;
 import java.io.IOException;
@@ -270,6 +271,13 @@ public final class Main implements Callable<Integer> {
 
   private static int runDaemon(Settings settings, @Nullable Path configFile)
       throws InterruptedException {
+    try {
+      // The native libraries and the lock file need space, even if a shared directory has filled
+      // the disk.
+      new DiskReserve(settings.node().log().directory()).makeRoom(8 << 20);
+    } catch (IOException e) {
+      logger().warn("Cannot write to the data directory, so the start may fail: {}", e.toString());
+    }
     NativeLibraryCheck.findProblem().ifPresent(problem -> logger().error("{}", problem));
     FilePermissionMonitor files = FilePermissionMonitor.forDaemon(settings, configFile);
     // Check that the configuration file's settings, such as member addresses, work on this host. A

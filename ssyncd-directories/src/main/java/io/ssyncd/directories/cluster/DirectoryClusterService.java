@@ -4,6 +4,7 @@ import io.ssyncd.data.stream.DataPort;
 import io.ssyncd.directories.Directories;
 import io.ssyncd.directories.DirectoryConfig;
 import io.ssyncd.directories.DirectoryStatus;
+import io.ssyncd.directories.disk.LogReserveKeeper;
 import io.ssyncd.directories.replica.SharedDirectory;
 import io.ssyncd.files.cluster.StickySessionActivityDetector;
 import io.ssyncd.files.tree.FileProcessingThrottle;
@@ -124,6 +125,17 @@ public final class DirectoryClusterService implements ClusterService, Directorie
       cluster.serve(endpoints);
       var unused =
           scheduler.scheduleWithFixedDelay(() -> tick(cluster), 0, TICK_MS, TimeUnit.MILLISECONDS);
+      List<Path> paths =
+          configured.stream()
+              .filter(each -> held.containsKey(each.name()))
+              .map(DirectoryConfig::path)
+              .toList();
+      var unusedReserve =
+          scheduler.scheduleWithFixedDelay(
+              new LogReserveKeeper(logConfig.directory(), paths, indexMinFreeBytes),
+              0,
+              TICK_MS,
+              TimeUnit.MILLISECONDS);
     }
   }
 

@@ -10,6 +10,7 @@ import io.ssyncd.directories.DirectoryStatus;
 import io.ssyncd.directories.DirectoryStatus.State;
 import io.ssyncd.directories.RawPaths;
 import io.ssyncd.directories.disk.ContentReader;
+import io.ssyncd.directories.disk.LogReserveKeeper;
 import io.ssyncd.directories.index.DirectoryIndex;
 import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import io.ssyncd.directories.index.IndexException;
@@ -169,8 +170,13 @@ public final class SharedDirectory implements AutoCloseable {
         index.set(Variable.RESTORED, System.currentTimeMillis());
       }
       requireWritable();
+      // Fetching stops before the log would warn of low space.
+      long minFreeBytes =
+          LogReserveKeeper.shareSpace(config.path(), indexFile) ? 2 * indexMinFreeBytes : 0;
       return new Replica(
-          new Store(config, self, index, throttle, wakeUp), networks.get(), fetchedBytes);
+          new Store(config, self, index, minFreeBytes, throttle, wakeUp),
+          networks.get(),
+          fetchedBytes);
     } catch (IOException | RuntimeException | LinkageError e) {
       index.close();
       throw e;

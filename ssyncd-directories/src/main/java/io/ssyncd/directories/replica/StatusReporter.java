@@ -43,6 +43,7 @@ final class StatusReporter {
       boolean firstCopy,
       boolean braked,
       boolean full,
+      String minFree,
       Counts counts) {}
 
   /**
@@ -65,6 +66,7 @@ final class StatusReporter {
   /** Reads the index, and returns the number of received entries that have failed. */
   long refresh() {
     long spare = store.spareBytes();
+    String minFree = store.describeMinFree();
     // The peers are read before the tables, to which their last pages may have added files.
     boolean readAll =
         peers.stream()
@@ -101,6 +103,7 @@ final class StatusReporter {
                   index.get(Variable.FIRST_COPY) != 0,
                   index.get(Variable.BRAKE) != 0,
                   full,
+                  minFree,
                   counts);
           return counts.pending.failed();
         });
@@ -156,11 +159,7 @@ final class StatusReporter {
         config.name(),
         config.path(),
         state,
-        now.full
-            ? "new files would leave less than "
-                + config.minFreePercent()
-                + "% of the file system free (min-free)"
-            : "",
+        now.full ? "new files would leave less than " + now.minFree : "",
         store.receiveOnly,
         now.files,
         now.bytes,

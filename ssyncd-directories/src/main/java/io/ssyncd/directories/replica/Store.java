@@ -13,7 +13,6 @@ import io.ssyncd.directories.merge.Version;
 import io.ssyncd.directories.replica.StopException.Cause;
 import io.ssyncd.files.tree.FileProcessingThrottle;
 import io.ssyncd.files.tree.FileSetExcludeRules;
-import java.io.File;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.util.List;
@@ -51,6 +50,7 @@ final class Store implements AutoCloseable {
 
   private final ReentrantLock lock = new ReentrantLock(true);
   private final FileSetExcludeRules excludeRules;
+  private final long minFreeBytes;
   private final EntryStat root;
   private final Signal stopped;
   private final Object commits = new Object();
@@ -73,12 +73,14 @@ final class Store implements AutoCloseable {
   /**
    * Takes over an index, and checks or creates the tree's marker.
    *
+   * @param minFreeBytes the free space that fetched files must leave to the Raft log
    * @param stopped is raised when the store stops
    */
   Store(
       DirectoryConfig config,
       String self,
       DirectoryIndex index,
+      long minFreeBytes,
       FileProcessingThrottle throttle,
       Signal stopped)
       throws IOException {
@@ -86,6 +88,7 @@ final class Store implements AutoCloseable {
     this.self = self;
     this.receiveOnly = config.receiveOnly().contains(self);
     this.index = index;
+    this.minFreeBytes = minFreeBytes;
     this.throttle = throttle;
     this.stopped = stopped;
     this.excludeRules =
@@ -304,8 +307,18 @@ final class Store implements AutoCloseable {
 
   /** Returns how many bytes may be fetched before the free space falls below {@code min-free}. */
   long spareBytes() {
-    File directory = config.path().toFile();
-    return directory.getUsableSpace() - directory.getTotalSpace() / 100 * config.minFreePercent();
+    return config.path().toFile().getUsableSpace() - Math.max(minFreeBytes, ownMinFreeBytes());
+  }
+
+  private long ownMinFreeBytes() {
+    return config.path().toFile().getTotalSpace() / 100 * config.minFreePercent();
+  }
+
+  /** Names the limit of {@link #spareBytes}. */
+  String describeMinFree() {
+    return minFreeBytes > ownMinFreeBytes()
+        ? (minFreeBytes >> 20) + " MiB free for the Raft log (twice cluster.min-free)"
+        : config.minFreePercent() + "% of the file system free (min-free)";
   }
 
   /** Stops all work. The first cause is kept. */

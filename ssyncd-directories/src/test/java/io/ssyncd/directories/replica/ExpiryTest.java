@@ -40,6 +40,7 @@ class ExpiryTest {
             DirectoryConfig.withDefaults("uploads", root),
             "a",
             index,
+            0,
             new FileProcessingThrottle(),
             new Signal());
   }

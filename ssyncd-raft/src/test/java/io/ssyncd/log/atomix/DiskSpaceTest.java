@@ -11,11 +11,13 @@ import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
+import io.ssyncd.log.space.DiskReserve;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
@@ -23,6 +25,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests full and frozen file systems. With plain Atomix, a leader whose disk is full hangs and
@@ -59,15 +63,19 @@ class DiskSpaceTest {
     return process.exitValue() == 0;
   }
 
-  @Test
-  void idleMemberNoticesAFrozenFileSystem() throws Exception {
+  private void mountExt4() throws Exception {
     String image = directory.resolve("ext4.img").toString();
     unmount();
     assumeTrue(
         run("mkfs.ext4", "-q", image, "256M")
             && run("mount", "-o", "loop", image, mountPoint.toString()),
-        "NOT TESTED: a frozen file system, because no loop device can be mounted");
+        "NOT TESTED: a frozen or full ext4, because no loop device can be mounted");
     Files.delete(mountPoint.resolve("lost+found"));
+  }
+
+  @Test
+  void idleMemberNoticesAFrozenFileSystem() throws Exception {
+    mountExt4();
     try (LogCluster cluster = cluster(MIB).startAll()) {
       Node member = cluster.node("m1");
       AtomicLong index = new AtomicLong();
@@ -151,6 +159,54 @@ class DiskSpaceTest {
       Node again = cluster.start("m1");
       cluster.awaitConvergence();
       assertThat(again.machine().entries()).containsExactly("one", "two", "three");
+    }
+  }
+
+  /** The disk is filled again after each round, as by uploads that take whatever is freed. */
+  @ParameterizedTest
+  @ValueSource(strings = {"tmpfs", "ext4", "no inodes"})
+  void reserveCarriesTheLogThroughSegmentsSnapshotsAndRestarts(String disk) throws Exception {
+    if (disk.equals("ext4")) {
+      mountExt4();
+    } else {
+      assertThat(run("mount", "-o", "remount,size=160m,nr_inodes=300", mountPoint.toString()))
+          .isTrue();
+    }
+    Callable<?> fill =
+        () ->
+            run(
+                "sh",
+                "-c",
+                disk.equals("no inodes")
+                    ? "cd $0; seq -f $$-%g 300 | xargs touch"
+                    : "dd if=/dev/zero bs=4k >>$0/filler",
+                mountPoint.toString());
+    DiskReserve reserve = new DiskReserve(mountPoint);
+    try (LogCluster cluster = cluster(8L * MIB).startAll()) {
+      for (int i = 0; i < 120; i++) {
+        reserve.grow(file -> Files.write(file, new byte[DiskReserve.FILE_BYTES]));
+      }
+      for (int round = 0; round < 30; round++) {
+        fill.call();
+        cluster.leader().propose(round + "x".repeat(100_000));
+      }
+      fill.call();
+      cluster.node("m1").log().snapshot().get(30, TimeUnit.SECONDS);
+      assertThat(cluster.node("m1").listener().haltReason()).isNull();
+
+      // The member restarts from its own snapshot, and then receives the leader's.
+      cluster.stop("m1");
+      for (int round = 0; round < 25; round++) {
+        cluster.leader().propose(round + "y".repeat(100_000));
+      }
+      cluster.leader().log().snapshot().get(30, TimeUnit.SECONDS);
+      fill.call();
+      Node restarted = cluster.start("m1");
+      cluster.leader().propose("last");
+      cluster.awaitConvergence();
+      assertThat(restarted.listener().haltReason()).isNull();
+      assertThat(restarted.machine().entries().size()).isEqualTo(56);
+      assertThat(reserve.bytes()).isBetween(60L * MIB, 119L * MIB);
     }
   }
 

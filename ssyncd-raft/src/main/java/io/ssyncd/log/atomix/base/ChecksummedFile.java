@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix.base;
 
 import io.ssyncd.log.atomix.disk.CorruptLogRecoveryAdvice;
 import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.log.space.DiskReserve;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -72,7 +73,12 @@ public final class ChecksummedFile {
     ByteBuffer all = ByteBuffer.allocate(Integer.BYTES + content.length);
     all.putInt(checksum(content)).put(content);
     try {
-      AtomicFile.replace(file, tempFile, all.array(), AtomicFile.FsyncMode.CONTENT);
+      new DiskReserve(directory)
+          .write(
+              () -> {
+                AtomicFile.replace(file, tempFile, all.array(), AtomicFile.FsyncMode.CONTENT);
+                return file;
+              });
     } catch (IOException e) {
       throw new UncheckedIOException(file + " cannot be written: " + e.getMessage(), e);
     }

@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix.disk;
 
 import io.ssyncd.log.Audience;
+import io.ssyncd.log.space.DiskReserve;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NotDirectoryException;
@@ -22,7 +23,7 @@ public record FreeSpace(Path directory, long minFreeBytes, Audience audience) {
 
   public enum FreeSpaceLevel {
     ENOUGH,
-    /** The free space is below twice the minimum, which raises a warning. */
+    /** The free space outside the reserve is below twice the minimum, which raises a warning. */
     LOW,
     /** The free space is below the minimum, so the member must stop. */
     BELOW_MINIMUM
@@ -31,7 +32,7 @@ public record FreeSpace(Path directory, long minFreeBytes, Audience audience) {
   /**
    * The result of one free space check.
    *
-   * @param freeBytes the free space available to this user
+   * @param freeBytes the free space available to this user, plus the {@link DiskReserve}
    */
   public record Measurement(FreeSpaceLevel level, long freeBytes) {}
 
@@ -44,21 +45,24 @@ public record FreeSpace(Path directory, long minFreeBytes, Audience audience) {
     if (bytes == 0 && !Files.isDirectory(directory)) {
       throw new NotDirectoryException(directory.toString());
     }
-    return new Measurement(classifyFreeBytes(bytes), bytes);
+    long reserved = new DiskReserve(directory).bytes();
+    return new Measurement(classifyFreeBytes(bytes, reserved), bytes + reserved);
   }
 
-  private FreeSpaceLevel classifyFreeBytes(long bytes) {
-    if (bytes < minFreeBytes) {
+  private FreeSpaceLevel classifyFreeBytes(long bytes, long reserved) {
+    if (bytes + reserved < minFreeBytes) {
       return FreeSpaceLevel.BELOW_MINIMUM;
     }
     return bytes / 2 < minFreeBytes ? FreeSpaceLevel.LOW : FreeSpaceLevel.ENOUGH;
   }
 
   public String describeFreeAndRequiredSpace(long freeBytes) {
+    long reserved = Math.min(freeBytes, new DiskReserve(directory).bytes());
     return String.format(
-        "the disk of %s has %d MiB free, and the required minimum%s is %d MiB",
+        "the disk of %s has %d MiB free%s, and the required minimum%s is %d MiB",
         directory,
-        freeBytes / MIB,
+        (freeBytes - reserved) / MIB,
+        reserved == 0 ? "" : " plus " + reserved / MIB + " MiB in the Raft log's reserve",
         audience.choose(" (cluster.min-free)", ""),
         (minFreeBytes + MIB - 1) / MIB);
   }

@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix.disk;
 
 import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.space.DiskReserve;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -141,7 +142,7 @@ public final class SegmentPreallocator implements AutoCloseable {
     }
     while (zeroedTo < endOffset) {
       zeros.clear().limit((int) Math.min(PAGE_BYTES, endOffset - zeroedTo));
-      zeroedTo += openChannel.write(zeros, zeroedTo);
+      zeroedTo += new DiskReserve(directory).write(() -> openChannel.write(zeros, zeroedTo));
     }
   }
 

@@ -61,7 +61,7 @@ final class CrashSafeSnapshot extends Snapshot {
   public SnapshotWriter openWriter() {
     checkWriter();
     try {
-      Buffer buffer = FileBuffer.allocate(tempFile.toFile(), SnapshotDescriptor.BYTES);
+      Buffer buffer = ReserveBackedFiles.createSnapshotFile(tempFile, SnapshotDescriptor.BYTES);
       OwnFiles.closeOne(tempFile);
       return openWriter(
           new HaltOnFailureWriter(buffer.position(CONTENT_OFFSET).mark()), descriptor);

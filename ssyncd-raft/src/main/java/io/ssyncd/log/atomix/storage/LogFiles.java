@@ -131,7 +131,7 @@ public final class LogFiles {
   public RaftStorage buildStorage(int segmentBytes) {
     return RaftStorage.builder()
         .withPrefix(PREFIX)
-        .withDirectory(directory.toFile())
+        .withDirectory(new ReserveBackedFiles.LogDirectory(directory))
         .withStorageLevel(StorageLevel.MAPPED)
         .withMaxSegmentSize(segmentBytes)
         .withMaxEntrySize(MAX_ENTRY_BYTES)

@@ -1,0 +1,106 @@
+package io.ssyncd.directories.disk;
+
+import static io.ssyncd.directories.disk.SystemCalls.LIBC;
+
+import io.ssyncd.log.space.DiskReserve;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import jnr.constants.platform.Errno;
+import jnr.constants.platform.OpenFlags;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps a {@link DiskReserve} while a shared directory is on the Raft log's file system. Uploads
+ * would otherwise halt the leader, and then each member that takes over the VIP. Not thread-safe.
+ */
+public final class LogReserveKeeper implements Runnable {
+  private static final Logger log = LoggerFactory.getLogger(LogReserveKeeper.class);
+
+  /** This much stays free, so that a refill does not take back what the log has just released. */
+  private static final long HEADROOM_BYTES = 16L << 20;
+
+  /** Covers the log's growth until its compaction, and a snapshot. */
+  private static final long GROWTH_BYTES = 416L << 20;
+
+  private static final int AT_FDCWD = -100;
+
+  private final DiskReserve reserve;
+  private final List<Path> sharedDirectories;
+  private final long minFreeBytes;
+  private final long targetBytes;
+  private long wantedBytes;
+  private boolean failureLogged;
+
+  /**
+   * @param minFreeBytes the free space below which the log halts
+   */
+  public LogReserveKeeper(Path logDirectory, List<Path> sharedDirectories, long minFreeBytes) {
+    this.reserve = new DiskReserve(logDirectory);
+    this.sharedDirectories = sharedDirectories;
+    this.minFreeBytes = minFreeBytes;
+    this.targetBytes = Math.min(minFreeBytes + GROWTH_BYTES, 16L << 30);
+  }
+
+  /**
+   * Compares sizes, because the subvolumes of btrfs share their space but not their device number.
+   * A false match only keeps more space free.
+   */
+  public static boolean shareSpace(Path one, Path other) {
+    return one.toFile().getTotalSpace() == other.toFile().getTotalSpace();
+  }
+
+  @Override
+  public void run() {
+    Path directory = reserve.logDirectory();
+    try {
+      long held = reserve.bytes();
+      if (sharedDirectories.stream().anyMatch(each -> shareSpace(each, directory))) {
+        long free = directory.toFile().getUsableSpace();
+        // A new reserve takes at most half of the space above the threshold of disk-low. It then
+        // takes back whatever a compaction frees.
+        wantedBytes =
+            Math.min(
+                targetBytes,
+                Math.max(Math.max(wantedBytes, held), (held + free - 2 * minFreeBytes) / 2));
+        for (long missing = Math.min(wantedBytes - held, free - HEADROOM_BYTES);
+            missing >= DiskReserve.FILE_BYTES && !Thread.currentThread().isInterrupted();
+            missing -= DiskReserve.FILE_BYTES) {
+          reserve.grow(LogReserveKeeper::allocate);
+        }
+      } else if (sharedDirectories.stream().allMatch(Files::isDirectory)) {
+        while (held > 0 && reserve.shrink()) {
+          held -= DiskReserve.FILE_BYTES;
+        }
+      }
+    } catch (IOException e) {
+      if (!failureLogged) {
+        failureLogged = true;
+        log.warn(
+            "Cannot reserve disk space in {} ({}), so a full shared directory can halt the Raft"
+                + " log. Move data-dir to another file system.",
+            directory,
+            e.getMessage());
+      }
+    }
+  }
+
+  /** Writes no data, which would delay the log's flushes. */
+  private static void allocate(Path file) throws IOException {
+    int flags =
+        OpenFlags.O_CREAT.intValue()
+            | OpenFlags.O_WRONLY.intValue()
+            | OpenFlags.O_CLOEXEC.intValue();
+    int fd = LIBC.openat(AT_FDCWD, (file + "\0").getBytes(StandardCharsets.UTF_8), flags, 0600);
+    try {
+      if (fd < 0 || LIBC.fallocate(fd, 0, 0, DiskReserve.FILE_BYTES) < 0) {
+        throw new IOException(Errno.valueOf(SystemCalls.errno()).description());
+      }
+    } finally {
+      LIBC.close(fd);
+    }
+  }
+}

@@ -1,0 +1,107 @@
+package io.ssyncd.log.space;
+
+import java.io.IOException;
+import java.nio.channels.ClosedChannelException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/**
+ * Placeholder files that hold blocks and inodes for the Raft log while others fill its file system.
+ * A write that fails deletes one placeholder and is retried. Releasing them all at once would only
+ * give the space to the program that fills the disk.
+ *
+ * <p>The files are numbered from 0. Without any, this class has no effect. Thread-safe.
+ */
+public record DiskReserve(Path logDirectory) {
+  public static final int FILE_BYTES = 1 << 20;
+
+  private static final Object LOCK = new Object();
+
+  /** A write that can be repeated after a failure. */
+  public interface Write<T> {
+    T run() throws IOException;
+  }
+
+  /** Creates a file with {@link #FILE_BYTES} of allocated space. */
+  public interface Allocator {
+    void create(Path file) throws IOException;
+  }
+
+  private Path directory() {
+    return logDirectory.resolve("reserve");
+  }
+
+  private Path file(int number) {
+    return directory().resolve(Integer.toString(number));
+  }
+
+  /** Bisects, because listing the directory at every check of the free space would cost more. */
+  private int count() {
+    int low = 0;
+    for (int high = file(0).toFile().exists() ? 1 << 16 : 0; low < high; ) {
+      int middle = (low + high) / 2;
+      if (file(middle).toFile().exists()) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return low;
+  }
+
+  public long bytes() {
+    return (long) count() * FILE_BYTES;
+  }
+
+  /** Adds one placeholder. */
+  public void grow(Allocator allocator) throws IOException {
+    if (!Files.isDirectory(directory())) {
+      Files.createDirectory(directory());
+    }
+    Path next = directory().resolve("next");
+    try {
+      allocator.create(next);
+      synchronized (LOCK) {
+        Files.move(next, file(count()));
+      }
+    } finally {
+      Files.deleteIfExists(next);
+    }
+  }
+
+  /** Deletes one placeholder, and returns false if none was left. */
+  public boolean shrink() throws IOException {
+    synchronized (LOCK) {
+      int count = count();
+      return count > 0 && Files.deleteIfExists(file(count - 1));
+    }
+  }
+
+  /** Retries after any I/O error, because Java reports a full disk only as translated text. */
+  public <T> T write(Write<T> write) throws IOException {
+    while (true) {
+      try {
+        return write.run();
+      } catch (IOException e) {
+        if (e instanceof ClosedChannelException || !shrink()) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  /**
+   * Prepares for a new file whose write cannot be retried. A trial write is used, because the
+   * reported free space omits the blocks that only root may use.
+   */
+  public void makeRoom(int bytes) throws IOException {
+    if (count() > 0) {
+      Path trial = directory().resolve("trial");
+      try {
+        write(() -> Files.write(trial, new byte[bytes]));
+      } finally {
+        Files.deleteIfExists(trial);
+      }
+    }
+  }
+}
