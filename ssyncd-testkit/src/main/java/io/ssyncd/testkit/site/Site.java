@@ -236,8 +236,8 @@ final class Site implements AutoCloseable {
 
   /** Replaces all clients by new ones, and waits until every proxy has their sessions. */
   void establishClients() throws IOException, InterruptedException {
-    traffic.clients.clear();
     awaitReplication();
+    traffic.clients.clear();
     awaitInAllTables(addClients(CLIENTS_PER_GROUP, false));
   }
 
