@@ -295,7 +295,10 @@ public final class LeadershipPolicy {
      */
     private void noData() {
       long timeWithVip = vip.here() || vip.absent() ? now - state.vipHereSince : now;
-      if (!settings.vipFollowsLeader() || !lacksData() || timeWithVip >= MINUTE) {
+      if (!settings.vipFollowsLeader()
+          || !lacksData()
+          || timeWithVip >= MINUTE
+          || hasJustReturnedToVip()) {
         return;
       }
       Peer peer = peerWithRecords();
@@ -762,10 +765,15 @@ public final class LeadershipPolicy {
      * returned has until the deadline to reach its proxies.
      */
     private boolean needsLeadership() {
-      boolean reconnecting = now - state.guardHeldVipAt < settings.deadline() && !othersServeMore();
+      boolean reconnecting = hasJustReturnedToVip() && !othersServeMore();
       return state.hasUnreplicatedSessions()
           && !local.stopping()
           && (reconnecting || isAsReadyAsLeader());
+    }
+
+    /** Such a daemon may still be reading its log, while its proxies have the newest sessions. */
+    private boolean hasJustReturnedToVip() {
+      return vip.here() && now - state.guardHeldVipAt < settings.deadline();
     }
 
     private boolean isAsReadyAsLeader() {

@@ -16,8 +16,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Observes the guard, {@code ssyncd-alive guard}, which keepalived runs once a second to write the
- * track file while the daemon does not work. Each run rewrites a state file of three lines: the
- * uptime and the guard's timers, the VIP, and the data directory.
+ * track file while the daemon does not work. Each run rewrites a state file of four lines: the
+ * uptime and the guard's timers, the VIP, the data directory, and a program that it lacks.
  *
  * <p>One thread calls {@link #poll}; any thread may call the other methods.
  */
@@ -57,6 +57,10 @@ final class Guard {
               + " when its daemon stops";
     } else if (!isDataDirectory(state.get(2))) {
       problem = "The guard does not name data-dir, so it ignores maintenance mode";
+    } else if (!state.get(3).isEmpty()) {
+      problem =
+          "The guard lacks curl or ip, so a standby without a daemon can take the VIP from a"
+              + " working holder";
     } else {
       problem = null;
     }
@@ -67,7 +71,7 @@ final class Guard {
     try {
       List<String> lines =
           Files.isRegularFile(stateFile) ? Files.readAllLines(stateFile) : List.of();
-      if (lines.size() >= 3) {
+      if (lines.size() >= 4) {
         long age =
             HeartbeatFile.readUptimeCentiseconds() - Long.parseLong(lines.get(0).split(" ", 2)[0]);
         return age >= 0 && age < MAX_STATE_AGE ? lines : List.of();
@@ -115,20 +119,21 @@ final class Guard {
         found
             + ". "
             + (vips.isEmpty() ? "Set promotion.vip. " : "")
-            + "Install the current ssyncd-alive in /etc/keepalived. In vrrp_script ssyncd_alive,"
-            + " set 'script \"/etc/keepalived/ssyncd-alive guard "
+            + "Install curl, iproute2 and the current /etc/keepalived/ssyncd-alive. In vrrp_script"
+            + " ssyncd_alive, set 'script \"/etc/keepalived/ssyncd-alive guard "
             + trackFile
             + " http://"
             + host
             + ":80/ "
             + dataDirectory
             + (ownFile ? " " + heartbeatFile : "")
-            + "\"', with a port for clients in the URL, 'timeout 3' and 'weight -60'. Remove"
-            + " ssyncd_runs from the instance's track_process, but keep its definition until"
-            + " keepalived restarts. "
+            + "\"', with a port for clients in the URL, 'timeout 3' and 'weight -60'. "
             + (ownFile
-                ? "Add track_file ssyncd_guard from the example, and give the proxy's checks"
-                    + " 'weight -253'."
-                : "With HAProxy, add vrrp_script haproxy_works from the example."));
+                ? "Add track_file ssyncd_guard from the example. Give ssyncd_runs 'weight -24', and"
+                      + " the proxy's checks 'weight -253'."
+                : "Remove ssyncd_runs from the instance's track_process, but keep its definition"
+                      + " until keepalived restarts. With HAProxy, add vrrp_script haproxy_works"
+                      + " from the example.")
+            + " Use priorities from 100 to 154 that are less than 12 apart.");
   }
 }

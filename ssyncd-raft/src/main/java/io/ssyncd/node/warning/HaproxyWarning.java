@@ -122,7 +122,7 @@ public enum HaproxyWarning implements WarningType {
       "A local service runs on few balancers",
       "Start the service here, or list its backend in haproxy.ignore-health.",
       "A backend is down on this member, and has a working local server on at most half of the"
-          + " balancers. ssyncd takes it for a helper, such as an ACME client, so the member stays"
+          + " balancers. ssyncd treats it as a helper, such as an ACME client, so the member stays"
           + " ready.",
       "If clients need the service on every balancer, start it. Otherwise list its backend in"
           + " `haproxy.ignore-health`."),

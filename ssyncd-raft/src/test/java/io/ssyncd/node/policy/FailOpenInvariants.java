@@ -13,10 +13,10 @@ final class FailOpenInvariants {
   private static final long REACTION_TIME = 3_000;
 
   /**
-   * Allows for a gate that opens after twice the deadline, or for a late promotion and a failed
-   * one.
+   * Allows for the grace period after a boot, and for a daemon that crashes just before its gate
+   * opens.
    */
-  private static final long MAX_OUTAGE = 30_000;
+  private static final long MAX_OUTAGE = SimulatedGuard.BOOT_GRACE_PERIOD + 15_000;
 
   /** A VIP that moves through FAULT is on no host for 3.6 advertisement intervals. */
   private static final long MAX_GAP = 500;

@@ -100,7 +100,7 @@ final class RandomHistory {
                       "lose-adverts 200ms"))
               : "boot " + host.name);
     }
-    script.execute("wait 35s");
+    script.execute("wait 46s");
   }
 
   /**

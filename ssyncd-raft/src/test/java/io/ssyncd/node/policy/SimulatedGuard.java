@@ -10,6 +10,7 @@ import io.ssyncd.node.vip.TrackFile;
 final class SimulatedGuard {
   static final long HEARTBEAT_LIMIT = 1_750;
   static final long GRACE_PERIOD = 12_000;
+  static final long BOOT_GRACE_PERIOD = 30_000;
   private static final long RECOVERY_TIME = 30_000;
 
   private final SimulatedCluster cluster;
@@ -43,13 +44,18 @@ final class SimulatedGuard {
       nextRun = heartbeatExpiry;
       return;
     }
-    nextRun = now + (nextRun == 0 ? 750 + cluster.delay(250) : 1_000);
+    boolean afterBoot = nextRun == 0;
+    nextRun = now + (afterBoot ? 750 + cluster.delay(250) : 1_000);
     if (now - downUntil > RECOVERY_TIME) {
       silentSince = NEVER;
       downSince = NEVER;
     }
-    if (!cluster.keepalived.holdsVip(host) && (now >= heartbeatExpiry || downSince != NEVER)) {
-      silentSince = cluster.keepalived.vipRespondsTo(host) ? NEVER : Math.min(silentSince, now);
+    if (afterBoot && now >= heartbeatExpiry) {
+      silentSince = now + BOOT_GRACE_PERIOD - GRACE_PERIOD;
+    } else if (!cluster.keepalived.holdsVip(host)
+        && (now >= heartbeatExpiry || downSince != NEVER)) {
+      silentSince =
+          cluster.keepalived.vipRespondsTo(host) ? NEVER : silentSince == NEVER ? now : silentSince;
       if (cluster.keepalived.holders().isEmpty() && !host.maintenance) {
         requestEnd = now + 700;
         return;
@@ -60,26 +66,27 @@ final class SimulatedGuard {
 
   private void writeValue(long now) {
     boolean ownsFile = !host.settings.vipFollowsLeader();
+    int holderValue = ownsFile ? 36 : TrackFile.HOLDER_WITHOUT_DAEMON;
     boolean holder =
         cluster.keepalived.holdsVip(host) && (now >= heartbeatExpiry || downSince != NEVER);
     silentSince = holder ? -NEVER : silentSince;
     if (host.maintenance) {
       write(TrackFile.FORCE_FAULT);
     } else if (now >= heartbeatExpiry) {
-      downSince = Math.min(downSince, now);
+      downSince = now - downUntil < 2_500 ? downSince : now;
       downUntil = now;
       if (!holder) {
         write(now - silentSince >= GRACE_PERIOD ? TrackFile.LAST_RESORT : TrackFile.FORCE_FAULT);
-      } else if (host.track == TrackFile.LAST_RESORT || (ownsFile && now - downSince < 3_000)) {
+      } else if (host.track == TrackFile.LAST_RESORT) {
         write(TrackFile.BEHIND);
+      } else if (ownsFile && host.track != holderValue && now - downSince < 2_500) {
+        write(
+            now - downSince < 900 && host.daemon == null ? TrackFile.NOT_READY : TrackFile.BEHIND);
       } else {
-        write(TrackFile.HOLDER_WITHOUT_DAEMON);
+        write(holderValue);
       }
     } else if (ownsFile) {
-      write(
-          holder && host.track == TrackFile.HOLDER_WITHOUT_DAEMON
-              ? TrackFile.HOLDER_WITHOUT_DAEMON
-              : TrackFile.NOT_READY);
+      write(holder && host.track == holderValue ? holderValue : TrackFile.NOT_READY);
     }
   }
 

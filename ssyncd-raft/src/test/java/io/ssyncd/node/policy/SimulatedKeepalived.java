@@ -170,7 +170,12 @@ final class SimulatedKeepalived {
       boolean proxyDown = cluster.now - member.webDownSince >= checkTime;
       return member.track == TrackFile.FORCE_FAULT
           ? FAULT
-          : proxyDown ? 1 : 103 - member.index + member.track;
+          : proxyDown
+              ? 1
+              : 103
+                  - member.index
+                  + member.track
+                  - (member.daemon == null && member.settings.leaderFollowsVip() ? 24 : 0);
     }
     SimulatedMember.Daemon daemon = member.daemon;
     boolean hung =

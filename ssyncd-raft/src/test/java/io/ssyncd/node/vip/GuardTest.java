@@ -18,6 +18,7 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -68,7 +69,9 @@ class GuardTest {
   void standbyLeavesFaultOnlyWhileTheVipHasBeenSilentForTheGracePeriod() throws Exception {
     assertThat(guard(SILENT)).isEqualTo(FORCE_FAULT);
     assertThat(guard(SILENT)).isEqualTo(FORCE_FAULT);
-    advanceSeconds(12);
+    advanceSeconds(15);
+    assertThat(guard(SILENT)).as("the longer period after a boot").isEqualTo(FORCE_FAULT);
+    advanceSeconds(15);
     assertThat(guard(SILENT)).isEqualTo(LAST_RESORT);
 
     HttpServer holder = HttpServer.create(new InetSocketAddress("127.0.0.2", 0), 0);
@@ -82,10 +85,13 @@ class GuardTest {
       holder.stop(0);
     }
     assertThat(guard(SILENT)).as("a new grace period").isEqualTo(FORCE_FAULT);
+    advanceSeconds(12);
+    assertThat(guard(SILENT)).isEqualTo(LAST_RESORT);
   }
 
   @Test
   void onlyALastingRecoveryOfTheDaemonRestartsTheGracePeriod() throws Exception {
+    Files.writeString(state, "1 - - -\n");
     guard(SILENT);
     for (int lifetime : List.of(12, 31)) {
       startDaemon();
@@ -114,11 +120,17 @@ class GuardTest {
 
   @Test
   void writesEveryValueIfLeadershipFollowsTheVip() throws Exception {
-    assertThat(guard(HELD, heartbeat)).isEqualTo(BEHIND);
-    advanceSeconds(3);
-    assertThat(guard(HELD, heartbeat)).isEqualTo(HOLDER_WITHOUT_DAEMON);
+    Files.writeString(dir.resolve("ready.pid"), ProcessHandle.current().pid() + "\n");
+    assertThat(guard(HELD, heartbeat)).as("a hung daemon yields at once").isEqualTo(BEHIND);
     startDaemon();
-    assertThat(guard(HELD, heartbeat)).isEqualTo(HOLDER_WITHOUT_DAEMON);
+    assertThat(guard(HELD, heartbeat)).isEqualTo(NOT_READY);
+    advanceSeconds(20);
+    Files.delete(heartbeat);
+    assertThat(guard(HELD, heartbeat)).as("and does so again").isEqualTo(BEHIND);
+
+    await().until(() -> guard(HELD, heartbeat) > NOT_READY);
+    startDaemon();
+    assertThat(guard(HELD, heartbeat)).isPositive();
     advanceSeconds(31);
     assertThat(guard(HELD, heartbeat)).isEqualTo(NOT_READY);
   }
@@ -131,6 +143,24 @@ class GuardTest {
         .close();
 
     assertThat(run(List.of("haproxy", socket, heartbeat))).isOne();
+  }
+
+  @Test
+  void haproxyCheckFailsForAHungProcessWhoseDaemonCannotHandOver() throws Exception {
+    Path socket = dir.resolve("admin.sock");
+    Path program =
+        Files.copy(Path.of("/bin/cat"), dir.resolve("haproxy"), StandardCopyOption.COPY_ATTRIBUTES);
+    Process haproxy = new ProcessBuilder(program.toString()).start();
+    try (ServerSocketChannel mute = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
+      mute.bind(UnixDomainSocketAddress.of(socket));
+      startDaemon();
+      assertThat(run(List.of("haproxy", socket, heartbeat))).as("a ready leader").isZero();
+
+      Files.writeString(track, TrackFile.DEGRADED + "\n");
+      assertThat(run(List.of("haproxy", socket, heartbeat))).isOne();
+    } finally {
+      haproxy.destroy();
+    }
   }
 
   @Test

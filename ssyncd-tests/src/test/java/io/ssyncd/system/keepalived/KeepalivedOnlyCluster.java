@@ -74,7 +74,7 @@ final class KeepalivedOnlyCluster implements AutoCloseable {
     String text =
         example
             .replace("/run/ssyncd", own.toString())
-            .replace("        ssyncd_alive\n", "")
+            .replaceAll("(?m)^ +ssyncd_(alive|runs)\n", "")
             .replace(" process pound\n", " process \"" + pound + "\"\n    full_command\n")
             .replace(" priority 103\n", " priority " + (103 - number) + "\n");
     return new Host(
