@@ -37,6 +37,9 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("packaging")
 class ClassArchiveTest {
+  /** The daemon's main class is not archived, because verifying it needs picocli. */
+  private static final String DAEMON_CLASS = "io.ssyncd.log.LogRefusedException";
+
   @TempDir Path dir;
   private Path home;
 
@@ -59,7 +62,7 @@ class ClassArchiveTest {
         .atMost(Duration.ofMinutes(5))
         .until(() -> archives().size() == 2 && !isArchiveCreationRunning());
     assertThat(classLoadLogLine("ssyncdctl", "io.ssyncd.ctl.Main")).contains("shared objects file");
-    assertThat(classLoadLogLine("ssyncd", "io.ssyncd.daemon.Main")).contains("shared objects file");
+    assertThat(classLoadLogLine("ssyncd", DAEMON_CLASS)).contains("shared objects file");
   }
 
   /** Each package upgrade creates the archives beside the balancer's running keepalived. */
@@ -159,7 +162,7 @@ class ClassArchiveTest {
     assertProgramsPrintVersion();
 
     await().atMost(Duration.ofMinutes(3)).until(() -> Files.notExists(unfinished));
-    assertThat(classLoadLogLine("ssyncd", "io.ssyncd.daemon.Main")).contains("shared objects file");
+    assertThat(classLoadLogLine("ssyncd", DAEMON_CLASS)).contains("shared objects file");
     assertThat(classLoadLogLine("ssyncd", " picocli.CommandLine ")).contains("/lib/picocli-");
   }
 
