@@ -13,6 +13,9 @@ final class Recorder {
   /** A longer time between two responses is an outage. */
   private static final long OUTAGE_MS = 200;
 
+  /** The hosts run their checks up to a second apart, so a failover can have a second move. */
+  private static final long SETTLE_MS = 1_000;
+
   /**
    * @param late whether the client logs in while daemons are down
    */
@@ -87,7 +90,7 @@ final class Recorder {
    * outage.
    */
   synchronized boolean hasServed(List<Client> clients, long sinceMs) {
-    long startMs = Math.max(sinceMs, steadySinceMs);
+    long startMs = Math.max(sinceMs, steadySinceMs + SETTLE_MS);
     return holders.size() == 1
         && clients.stream()
             .map(lastResponses::get)

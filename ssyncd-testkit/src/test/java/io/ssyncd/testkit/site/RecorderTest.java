@@ -45,13 +45,16 @@ class RecorderTest {
   }
 
   @Test
-  void requiresTheCurrentHolderToServeEveryClient() {
+  void requiresASettledHolderToServeEveryClient() {
     recorder.onHolders(0, Set.of(0));
-    recorder.onResponse(10, ESTABLISHED, "web1");
+
     recorder.onHolders(20, Set.of(1));
-    recorder.onResponse(30, LATE, "web1");
+    for (long ms = 100; ms <= 1_000; ms += 100) {
+      recorder.onResponse(ms, ESTABLISHED, "web1");
+    }
+    recorder.onResponse(1_030, LATE, "web1");
     assertThat(recorder.hasServed(List.of(ESTABLISHED, LATE), 0)).isFalse();
-    recorder.onResponse(40, ESTABLISHED, "web1");
+    recorder.onResponse(1_040, ESTABLISHED, "web1");
     assertThat(recorder.hasServed(List.of(ESTABLISHED, LATE), 0)).isTrue();
   }
 }
