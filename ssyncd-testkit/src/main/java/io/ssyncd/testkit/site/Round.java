@@ -3,6 +3,7 @@ package io.ssyncd.testkit.site;
 import io.ssyncd.testkit.site.Scenario.Event;
 import io.ssyncd.testkit.site.Scenario.Failure;
 import io.ssyncd.testkit.site.Verdict.HostState;
+import io.ssyncd.testkit.site.Verdict.Loss;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -45,33 +46,33 @@ final class Round {
     if (scenario.failures().isEmpty()) {
       for (Event event : scenario.events()) {
         runEvent(event);
-        runStep("repair", 1, false, this::repair);
+        runStep("repair", 1, Loss.NONE, this::repair);
       }
       return;
     }
     runStep(
         "daemons-fail",
         EVENT_SECONDS,
-        false,
+        Loss.NONE,
         () ->
             Tasks.forAll(
                 scenario.failures(),
                 failure -> ssyncd.daemons.get(failure.host()).inject(failure.fault(), seed)));
-    runStep("daemons-stay-down", scenario.quietSeconds(), false, () -> {});
+    runStep("daemons-stay-down", scenario.quietSeconds(), Loss.NONE, () -> {});
     for (Event event : scenario.events()) {
       runEvent(event);
     }
-    runStep("clients-log-in", 0, false, () -> sites.forEach(Site::addLateClients));
-    runStep("daemons-return", 1, false, this::repair);
+    runStep("clients-log-in", 0, Loss.NONE, () -> sites.forEach(Site::addLateClients));
+    runStep("daemons-return", 1, Loss.NONE, this::repair);
     // Only another holder can show that the late sessions were replicated.
-    runStep("switch", 0, false, () -> ssyncd.switchTo(ssyncd.standby()));
+    runStep("switch", 0, Loss.NONE, () -> ssyncd.switchTo(ssyncd.standby()));
   }
 
   private void runEvent(Event event) throws IOException, InterruptedException {
     runStep(
         Scenario.label(event),
         EVENT_SECONDS,
-        event.removesHolder(),
+        event.loss(),
         () ->
             Tasks.forAll(
                 sites,
@@ -108,12 +109,12 @@ final class Round {
   }
 
   /** Acts, and observes both sites for the given time and until they serve again. */
-  private void runStep(String name, int seconds, boolean removesHolder, Tasks.Task action)
+  private void runStep(String name, int seconds, Loss loss, Tasks.Task action)
       throws IOException, InterruptedException {
     timeline.accept(name);
     Set<Integer> barred = new HashSet<>();
     // While the daemons fail, one may still hand over to another, which is no preemption.
-    if (!removesHolder && !ssyncd.daemons.stream().allMatch(DaemonUnit::works)) {
+    if (loss == Loss.NONE && !ssyncd.daemons.stream().allMatch(DaemonUnit::works)) {
       ssyncd.hosts.forEach(host -> barred.add(host.index));
       barred.removeAll(ssyncd.recorder.holders());
     }
@@ -123,7 +124,7 @@ final class Round {
     } finally {
       barred.removeIf(host -> !ssyncd.daemons.get(host).isOutOfService());
       Set<Integer> holders = ssyncd.recorder.holders();
-      long allowanceMs = Verdict.allowanceMs(hostStates(), removesHolder, holders);
+      long allowanceMs = Verdict.allowanceMs(hostStates(), loss, holders);
       verdict.add(
           new Verdict.Step(
               name, plain.finishStep(), ssyncd.finishStep(), allowanceMs, comparesMoves, barred));

@@ -1,5 +1,6 @@
 package io.ssyncd.testkit.site;
 
+import io.ssyncd.testkit.site.Verdict.Loss;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -43,10 +44,12 @@ record Scenario(int firstHolder, List<Failure> failures, int quietSeconds, List<
     STANDBY_BOOTS_WITHOUT_DAEMON,
     ALL_BOOT_WITHOUT_DAEMONS;
 
-    boolean removesHolder() {
-      return this == HOLDER_PROXY_CRASHES
-          || this == HOLDER_HOST_CRASHES
-          || this == ALL_BOOT_WITHOUT_DAEMONS;
+    Loss loss() {
+      return switch (this) {
+        case HOLDER_PROXY_CRASHES, HOLDER_HOST_CRASHES -> Loss.HOLDER;
+        case ALL_BOOT_WITHOUT_DAEMONS -> Loss.ALL_HOSTS;
+        default -> Loss.NONE;
+      };
     }
 
     boolean disablesDaemon() {

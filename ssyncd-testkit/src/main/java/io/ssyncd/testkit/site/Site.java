@@ -28,7 +28,7 @@ final class Site implements AutoCloseable {
   static final String ROUTER = "10.0.0.254";
 
   /** Longer than all documented waits of one failover together. */
-  static final Duration TIMEOUT = Duration.ofSeconds(45);
+  static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   private static final int CLIENTS_PER_GROUP = 15;
 
@@ -174,7 +174,8 @@ final class Site implements AutoCloseable {
         return List.of(holder);
       }
       case STANDBY_BOOTS_WITHOUT_DAEMON, ALL_BOOT_WITHOUT_DAEMONS -> {
-        List<Machine> booting = event.removesHolder() ? hosts : List.of(standby());
+        List<Machine> booting =
+            event == Event.ALL_BOOT_WITHOUT_DAEMONS ? hosts : List.of(standby());
         Tasks.forAll(booting, this::crash);
         Tasks.forAll(booting, this::bootWithoutDaemon);
         return booting;

@@ -18,6 +18,19 @@ final class Verdict {
   /** The grace period of 12 s, which keepalived checks once a second. */
   static final long GRACE_MS = 13_000;
 
+  /** The grace period is 30 s on a host that has had no response from the VIP since its boot. */
+  static final long BOOT_GRACE_MS = 31_000;
+
+  /** What a step takes down. */
+  enum Loss {
+    /** Neither the VIP holder's proxy nor its host. */
+    NONE,
+    /** The VIP holder's proxy or host. */
+    HOLDER,
+    /** All hosts, which then boot. */
+    ALL_HOSTS
+  }
+
   /** Twice {@code promotion.deadline}. */
   static final long NO_QUORUM_MS = 20_000;
 
@@ -70,16 +83,15 @@ final class Verdict {
   /**
    * Returns the documented time without service after an event.
    *
-   * @param holderRemoved whether the event took down the VIP holder's proxy or host
    * @param holders the hosts that have the VIP afterwards
    */
-  static long allowanceMs(List<HostState> hosts, boolean holderRemoved, Set<Integer> holders) {
+  static long allowanceMs(List<HostState> hosts, Loss loss, Set<Integer> holders) {
     long holdMs = holders.stream().anyMatch(host -> hosts.get(host).unfilled()) ? HOLD_MS : 0;
-    if (!holderRemoved) {
+    if (loss == Loss.NONE) {
       return holdMs;
     }
     if (hosts.stream().noneMatch(host -> host.daemonWorks() && host.proxyRuns())) {
-      return GRACE_MS + holdMs;
+      return (loss == Loss.ALL_HOSTS ? BOOT_GRACE_MS : GRACE_MS) + holdMs;
     }
     return hasQuorum(hosts) ? 0 : NO_QUORUM_MS + holdMs;
   }

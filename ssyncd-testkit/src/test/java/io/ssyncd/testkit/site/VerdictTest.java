@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.testkit.site.FailoverComparison.Series;
 import io.ssyncd.testkit.site.Verdict.HostState;
+import io.ssyncd.testkit.site.Verdict.Loss;
 import io.ssyncd.testkit.site.Verdict.Observation;
 import java.util.List;
 import java.util.Set;
@@ -19,28 +20,29 @@ class VerdictTest {
 
   @Test
   void allowsNoWaitIfTheHolderSurvivesOrALeaderCanServe() {
-    assertThat(allowance(false, NO_DAEMON, NO_DAEMON, NO_DAEMON)).isZero();
-    assertThat(allowance(false, WORKING, CRASHED, CRASHED)).isZero();
-    assertThat(allowance(true, WORKING, WORKING, CRASHED)).isZero();
-    assertThat(allowance(true, WORKING, NO_PROXY, NO_DAEMON)).isZero();
+    assertThat(allowance(Loss.NONE, NO_DAEMON, NO_DAEMON, NO_DAEMON)).isZero();
+    assertThat(allowance(Loss.NONE, WORKING, CRASHED, CRASHED)).isZero();
+    assertThat(allowance(Loss.HOLDER, WORKING, WORKING, CRASHED)).isZero();
+    assertThat(allowance(Loss.HOLDER, WORKING, NO_PROXY, NO_DAEMON)).isZero();
   }
 
   @Test
   void allowsTheGracePeriodIfNoRunningProxyHasADaemon() {
-    assertThat(allowance(true, NO_DAEMON, NO_DAEMON, CRASHED)).isEqualTo(13_000);
-    assertThat(allowance(true, NO_DAEMON, NO_PROXY, NO_PROXY)).isEqualTo(13_000);
+    assertThat(allowance(Loss.HOLDER, NO_DAEMON, NO_DAEMON, CRASHED)).isEqualTo(13_000);
+    assertThat(allowance(Loss.HOLDER, NO_DAEMON, NO_PROXY, NO_PROXY)).isEqualTo(13_000);
   }
 
   @Test
   void allowsALoneDaemonToWaitForAQuorum() {
-    assertThat(allowance(true, WORKING, NO_DAEMON, CRASHED)).isEqualTo(20_000);
+    assertThat(allowance(Loss.HOLDER, WORKING, NO_DAEMON, CRASHED)).isEqualTo(20_000);
   }
 
   @Test
   void allowsTheHoldOnlyOnAnUnfilledHolder() {
-    assertThat(allowance(false, BOOTED, NO_DAEMON, NO_DAEMON)).isEqualTo(5_000);
-    assertThat(allowance(true, BOOTED, BOOTED, BOOTED)).isEqualTo(18_000);
-    assertThat(allowance(false, NO_DAEMON, BOOTED, BOOTED)).isZero();
+    assertThat(allowance(Loss.NONE, BOOTED, NO_DAEMON, NO_DAEMON)).isEqualTo(5_000);
+    assertThat(allowance(Loss.HOLDER, BOOTED, BOOTED, CRASHED)).isEqualTo(18_000);
+    assertThat(allowance(Loss.ALL_HOSTS, BOOTED, BOOTED, BOOTED)).isEqualTo(36_000);
+    assertThat(allowance(Loss.NONE, NO_DAEMON, BOOTED, BOOTED)).isZero();
   }
 
   @Test
@@ -94,8 +96,8 @@ class VerdictTest {
   }
 
   /** The first host has the VIP after the event. */
-  private static long allowance(boolean holderRemoved, HostState... hosts) {
-    return Verdict.allowanceMs(List.of(hosts), holderRemoved, Set.of(0));
+  private static long allowance(Loss loss, HostState... hosts) {
+    return Verdict.allowanceMs(List.of(hosts), loss, Set.of(0));
   }
 
   private static Observation down(long ms) {
