@@ -23,7 +23,7 @@
   ansible.builtin.assert:
     that: not ssyncd_found.has_data
     fail_msg: >-
-      This host is not a member, but has a Raft log. Stop its daemon, and move {{ ssyncd_conf['data-dir'] | default('/var/lib/ssyncd') }}
+      This host is not a member, but has a Raft log. Stop its daemon, and move {{ ssyncd_data_dir }}
       aside so that it can join.
     quiet: true
   when: ssyncd_cluster and not ssyncd_is_member and ssyncd_self.name not in ssyncd_remove

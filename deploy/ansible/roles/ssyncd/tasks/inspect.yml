@@ -83,7 +83,7 @@
   ansible.builtin.command:
     argv: >-
       {{ ['sh', '-s', ssyncd_tls.ca, ssyncd_tls.certificate, ssyncd_tls.key, ssyncd_renew_before_days | string, ssyncd_rollout_dir,
-          ssyncd_take_over_marker, ssyncd_conf['data-dir'] | default('/var/lib/ssyncd'), ssyncd_vrrp_pattern,
+          ssyncd_take_over_marker, ssyncd_data_dir, ssyncd_vrrp_pattern,
           ssyncd_wanted_version.stdout] + ssyncd_packages }}
     stdin: "{{ lookup('file', 'inspect') }}"
   register: ssyncd_inspection

@@ -23,11 +23,9 @@ ssyncd_writes_keepalived: "{{ ssyncd_vips | length > 0 and ssyncd_foreign_keepal
 ssyncd_runs_keepalived: "{{ ssyncd_writes_keepalived and not ssyncd_witness | bool }}"
 ssyncd_tls: "{{ ssyncd_conf.cluster.tls }}"
 ssyncd_uses_tls: "{{ ssyncd_tls.enabled | default(true) | bool }}"
+ssyncd_data_dir: "{{ ssyncd_conf['data-dir'] | default('/var/lib/ssyncd') }}"
 
-ssyncd_packages: >-
-  {{ ['openssl']
-     + (['keepalived'] if ssyncd_runs_keepalived else [])
-     + (['curl'] if ssyncd_runs_keepalived and (ssyncd_pound_farms or ssyncd_active_active) else []) }}
+ssyncd_packages: "{{ ['openssl'] + (['keepalived', 'curl', 'iproute2'] if ssyncd_runs_keepalived else []) }}"
 
 # The status of a member that has a quorum, or an empty mapping.
 ssyncd_cluster: >-
@@ -77,6 +75,7 @@ ssyncd_keepalived_files:
     template: "{{ ssyncd_deploy_dir }}/systemd/keepalived.conf"
     validate: "{{ ssyncd_validate_drop_in }} keepalived.service %s"
     effect: keepalived
+  # The script precedes keepalived.conf, because it also accepts the arguments of older configurations.
   - dest: /etc/keepalived/ssyncd-alive
     template: ssyncd-alive.j2
     mode: "0755"
