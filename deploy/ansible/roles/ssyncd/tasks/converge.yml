@@ -25,7 +25,7 @@
 - name: Note the faults that precede all changes
   ansible.builtin.import_tasks: note-faults.yml
   vars:
-    ignored: []
+    ignored: "{{ ssyncd_faults_ended_by_start }}"
 
 - name: Renew a certificate that may be the reason for a missing quorum
   ansible.builtin.include_tasks: certificate.yml
@@ -42,7 +42,7 @@
 - name: Note the faults of a cluster that has only now gained a quorum
   ansible.builtin.import_tasks: note-faults.yml
   vars:
-    ignored: []
+    ignored: "{{ ssyncd_faults_ended_by_start }}"
   when: ssyncd_had_no_cluster
 
 - name: Trust the CA

@@ -48,6 +48,9 @@ ssyncd_rollout_differences:
   - data-differ
 # These last until the site's own keepalived.conf is replaced.
 ssyncd_take_over_faults: [notify-fifo, vip-refused, vip-elsewhere]
+# A VIP holder without a daemon has the newest sessions. A rollout must wait until that member has become the leader.
+ssyncd_faults_ended_by_start: >-
+  {{ ['vip-elsewhere'] if ssyncd_hosts | map('extract', hostvars) | selectattr('ssyncd_starts') | selectattr('ssyncd_holds_vip') else [] }}
 # The operator must publish the first version of a new file set or dataset.
 ssyncd_first_use_faults: [files-not-started, data-not-started]
 ssyncd_tolerated_faults: "{{ ssyncd_first_use_faults + ssyncd_accepted_faults + (ssyncd_take_over_faults if ssyncd_takes_over else []) }}"
