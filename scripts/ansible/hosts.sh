@@ -2,11 +2,12 @@
 # All addresses are in network namespaces of this run. The control machine's namespace also has the backends.
 # shellcheck shell=bash
 
-: "${target:?}" "${work:?}"
+: "${top:?}" "${target:?}" "${work:?}"
 net=ansible-drill-$$
 declare -A containers=()
 backends=
 traffic=
+arrivals=
 
 # Makes a minimal Debian with HAProxy, once. Everything that the role installs comes from a repository in /srv/debs.
 make_debian() {
@@ -115,10 +116,13 @@ stop_network() {
   ip netns delete "$net"
 }
 
-# Sends one request for each of 60 clients, in a random order, and appends "CLIENT SERVER" for each response.
+# Sends one request for each client on standard input, in a random order, and prints "CLIENT SERVER" for each response.
+request_all() {
+  shuf | sed 's|.*|next\nurl=http://10.0.0.100/\ncookie=SID=&\nmax-time=1\nnoproxy=*|' | tail -n +2 | on_control curl --silent --config -
+}
+
 visit() {
-  seq 60 | shuf | sed 's|.*|next\nurl=http://10.0.0.100/\ncookie=SID=client&\nmax-time=1\nnoproxy=*|' | tail -n +2 |
-    on_control curl --silent --config - >>"$work/responses"
+  seq -f client%g 60 | request_all >>"$work/responses"
 }
 
 start_traffic() {
@@ -150,4 +154,39 @@ check_clients() {
   is "all clients are served" $(($(wc -l <"$work/responses") - before)) 60
   holds "the clients were served repeatedly ($before responses)" test "$before" -gt 600
   is "no client has moved" "$(sort -u "$work/responses" | cut -d' ' -f1 | uniq -d | wc -l)" 0
+}
+
+# start_arrivals NAME: starts 40 new sessions a second, in place of the traffic of the 60 clients.
+start_arrivals() {
+  arrivals=$1
+  note "$arrivals begins at $(date +%T)"
+  touch "$work/traffic"
+  : >"$work/arrivals"
+  on_control python3 "$top/scripts/ansible/arrivals.py" "$arrivals" "$work/arrivals" "$work/traffic" >"$work/interruption" &
+  traffic=$!
+  holds "new clients are served" await_arrivals 40
+}
+
+# await_arrivals COUNT: waits until that many more new clients have been served.
+await_arrivals() {
+  until_true 60 awk -v goal=$(($(wc -l <"$work/arrivals") + $1)) 'END { exit NR < goal }' "$work/arrivals"
+}
+
+# check_interruption MILLISECONDS: stops the arrivals, and checks the longest time without a response.
+check_interruption() {
+  local longest details
+  stop_traffic
+  read -r longest details <"$work/interruption"
+  holds "$arrivals: the longest interruption is at most $1 ms: $longest ms $details" test "$longest" -le "$1"
+}
+
+# Checks that every new client keeps its server. In a random order, round robin cannot repeat its choices.
+check_arrivals() {
+  cut -d' ' -f1 "$work/arrivals" | request_all >"$work/returns"
+  grep -vxFf "$work/returns" "$work/arrivals" >"$work/lost"
+  if [ -s "$work/lost" ]; then
+    fail "$arrivals: all sessions are kept" "$(wc -l <"$work/lost") are lost: $(xargs <"$work/lost")"
+  else
+    pass "$arrivals: all $(wc -l <"$work/arrivals") sessions are kept"
+  fi
 }
