@@ -56,15 +56,14 @@ ssyncd.control { group = adm, viewers = users, secrets = staff }
 ssyncd.hooks { any = /etc/ssyncd/hooks/probe, timeout = 2 m }
 ssyncd.promotion.deadline = 60 s
 X
-  # keepalived takes lb2's process for that of lb1: of a lb1 that is gone the track file alone tells it.
-  # Its example, and what its comment has for ssyncd.conf and for keepalived's unit.
+  # keepalived's example, and what its comment has for ssyncd.conf and for keepalived's unit.
   { echo 'ssyncd {'; commented 'promotion {' '}'; echo '}'; } <"$example" >>"$conf"
   mkdir -p "$root/etc/systemd/system/keepalived.service.d" "$root/var/log/journal"
   commented '\[Unit]' 'Restart=' <"$example" >"$root/etc/systemd/system/keepalived.service.d/override.conf"
   if [ -n "$container" ]; then
-    # A container receives no process events, and may lack CAP_SYS_RESOURCE.
+    # A container may lack CAP_SYS_RESOURCE.
     example=$root/usr/share/doc/ssyncd/deploy/keepalived/vip-follows-leader.conf
-    sed -i '/^vrrp_track_process /,/^}/d; /^    track_process {/,/}/d; /^ *vrrp_r[tl]/d' "$example"
+    sed -i '/^ *vrrp_r[tl]/d' "$example"
   fi
   cp "$example" "$root/etc/keepalived/keepalived.conf"
   install -m 755 "$top/deploy/keepalived/ssyncd-alive" "$root/etc/keepalived/"
