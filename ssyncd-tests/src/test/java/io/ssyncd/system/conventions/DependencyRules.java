@@ -74,6 +74,7 @@ final class DependencyRules {
           "io.ssyncd.node.warning",
           "io.ssyncd.node.peer",
           "io.ssyncd.node.handover",
+          "io.ssyncd.node.vrrp",
           "io.ssyncd.node.base",
           "io.ssyncd.node.readiness",
           "io.ssyncd.node.vip",
@@ -94,7 +95,7 @@ final class DependencyRules {
    * The number of leading packages in {@link #NODE_LAYERS} that code outside the node packages may
    * use.
    */
-  private static final int PUBLIC_LAYER_COUNT = 6;
+  private static final int PUBLIC_LAYER_COUNT = 7;
 
   /** The packages of shared directories, lowest layer first. */
   private static final List<String> DIRECTORY_LAYERS =
@@ -345,6 +346,7 @@ final class DependencyRules {
               "io.ssyncd.source.socket",
               "io.ssyncd.source.nft",
               "io.ssyncd.daemon.systemd",
+              "io.ssyncd.daemon.vrrp",
               "io.ssyncd.files",
               "io.ssyncd.files.tree",
               "io.ssyncd.directories.disk",
