@@ -220,8 +220,7 @@ final class StickTableWrite {
                 ? needed.usedMs() > replicated.usedMs()
                 : mergeIfProvisional(replicated, local) != null);
     if (needed == null && local != null && fits && hasOutdatedServerId(local)) {
-      // A read can date the entry slightly before its record. With that time, the read-back would
-      // find it outdated and report a full table.
+      // A read can date the entry slightly before its record. The rewrite must not make it older.
       long usedMs = Math.max(local.entry().usedMs(), replicated.usedMs());
       needed = local.entry().withServerId(0).withUsedMs(usedMs);
     }
@@ -351,14 +350,24 @@ final class StickTableWrite {
           // The other active-active balancers keep changing the entries that HAProxy has, and
           // a read may omit a blank entry.
           && !(activeActive && (entry.isBlank() || haproxy.get(entry.key()) != null))
-          && convertIfNeeded(entry, haproxy.get(entry.key()), /* replacePlaceholder= */ false)
-              != null
+          && lacksDataOf(entry)
           && !haproxy.isBeingDeleted(record.key())
           && state.get(entry.key()) != null) {
         missing.set(index);
       }
       index++;
     }
+  }
+
+  /**
+   * The time of the last use does not count, because two reads on a busy host can date an entry
+   * differently.
+   */
+  private boolean lacksDataOf(StickEntry entry) {
+    LocalEntry local = haproxy.get(entry.key());
+    StickEntry needed = convertIfNeeded(entry, local, /* replacePlaceholder= */ false);
+    return needed != null
+        && (local == null || local.lacksAnythingOf(needed.withUsedMs(local.entry().usedMs())));
   }
 
   private @Nullable StickEntry decodeIfWritable(SessionRecord record) {
