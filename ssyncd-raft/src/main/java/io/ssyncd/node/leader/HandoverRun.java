@@ -146,7 +146,7 @@ final class HandoverRun {
     HandoverReport report = new HandoverAttempt(this, successor).run(/* comeBack= */ false);
     return report != null
         ? report
-        : report(Outcome.PASSED, successor + " has taken over and serves clients." + leftOutNotice);
+        : report(Outcome.PASSED, successor + " has taken over and holds the VIP." + leftOutNotice);
   }
 
   /**

@@ -428,7 +428,7 @@ public final class NodeComponents {
                 followerTraffic::warning,
                 standbySync::syncLagWarning,
                 track::warning,
-                () -> track.guardNotice(vipMonitor.keepalivedReport().running()),
+                () -> track.guardNotice(vipMonitor),
                 unrestorableRecords::unrestorableRecordsWarning,
                 snapshots::unfinishedRestoreWarning,
                 clears::clearFailureWarning,

@@ -22,6 +22,9 @@ import org.slf4j.LoggerFactory;
  * <p>One thread calls {@link #poll}; any thread may call the other methods.
  */
 final class Guard {
+  /** Where leadership follows the VIP, the guard allows for this weight of the daemon's process. */
+  static final int PROCESS_WEIGHT = -24;
+
   /** In hundredths of a second. It allows for a restart of keepalived and for a busy host. */
   private static final long MAX_STATE_AGE = 1_000;
 
@@ -101,8 +104,11 @@ final class Guard {
   }
 
   /** Returns a notice with the lines to change, or null if the guard runs as it should. */
-  @Nullable Warning notice() {
+  @Nullable Warning notice(boolean keepalivedNeedsDaemon) {
     String found = problem;
+    if (found == null && keepalivedNeedsDaemon) {
+      found = "keepalived runs the guard, but still gives up the VIP when the process ssyncd exits";
+    }
     if (found == null) {
       return null;
     }
@@ -130,10 +136,10 @@ final class Guard {
             + "\"', with a port for clients in the URL, 'timeout 3' and 'weight -60'. "
             + (ownFile
                 ? "Add track_file ssyncd_guard from the example. Give ssyncd_runs 'weight -24', and"
-                      + " the proxy's checks 'weight -253'."
+                    + " the proxy's checks 'weight -253'."
                 : "Remove ssyncd_runs from the instance's track_process, but keep its definition"
-                      + " until keepalived restarts. With HAProxy, add vrrp_script haproxy_works"
-                      + " from the example.")
+                    + " until keepalived restarts. With HAProxy, add vrrp_script haproxy_works"
+                    + " from the example.")
             + " Use priorities from 100 to 154 that are less than 12 apart.");
   }
 }

@@ -38,6 +38,8 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
    * @param disabled whether a configuration error keeps it in FAULT
    * @param addresses includes those of {@code virtual_ipaddress_excluded}
    * @param hasWeightedChecks whether a script, process, file or BFD session changes its priority
+   * @param needsDaemon whether it tracks the daemon's process with a weight that defeats the {@link
+   *     Guard}
    * @param source the address from which it advertises; empty if its interface has none yet
    */
   record Instance(
@@ -51,7 +53,8 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
       double preemptDelaySeconds,
       List<VirtualAddress> addresses,
       List<TrackedFile> trackedFiles,
-      boolean hasWeightedChecks) {
+      boolean hasWeightedChecks,
+      boolean needsDaemon) {
     int routerId() {
       return channel.routerId();
     }
@@ -120,15 +123,22 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
     // omits what it tracks through a sync group.
     List<TrackedFile> files = new ArrayList<>();
     boolean weighted = false;
+    boolean needsDaemon = false;
     for (Block tracked : all) {
       if (tracked.section().equals(INTERFACES)) {
         break;
       }
-      for (String line : tracked.itemsOf("Tracking ")) {
+      // The list of a tracked process has no heading.
+      String heading = tracked.values().containsKey("Process") ? "" : "Tracking ";
+      for (String line : tracked.itemsOf(heading)) {
         if (line.startsWith(name + ", weight ")) {
           Matcher tracker = match(TRACKER, line);
           int weight = Integer.parseInt(tracker.group(2)) * (tracker.group(3) == null ? 1 : -1);
           weighted |= weight != 0;
+          boolean isDaemon =
+              "ssyncd".equals(tracked.values().get("Process"))
+                  || "ssyncd_runs".equals(tracked.values().get("VRRP Track process"));
+          needsDaemon |= isDaemon && (weight == 0 || weight < Guard.PROCESS_WEIGHT);
           if (tracked.section().equals(TRACK_FILES)) {
             long value = Long.parseLong(tracked.require("Status"));
             files.add(new TrackedFile(tracked.require("File"), weight, value));
@@ -148,7 +158,8 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
         Double.parseDouble(values.getOrDefault("Preempt delay", "0").split(" ", 2)[0]),
         List.copyOf(addresses),
         List.copyOf(files),
-        weighted);
+        weighted,
+        needsDaemon);
   }
 
   private static Channel parseChannel(Block block) throws UnknownHostException {

@@ -34,13 +34,15 @@ import org.jspecify.annotations.Nullable;
  * @param lowestPriority the lowest configured priority of those instances, or 0 if there is none
  * @param summary the router IDs and addresses of those instances, on which the members must agree;
  *     null if there is a finding, because a faulty member must not outvote the others
+ * @param needsDaemon whether one of those instances gives up the VIP when the daemon exits
  */
 record KeepalivedVerdict(
     Readiness readiness,
     Set<String> instances,
     Set<Set<String>> deviceGroups,
     int lowestPriority,
-    @Nullable String summary) {
+    @Nullable String summary,
+    boolean needsDaemon) {
 
   /** A subnet with a shorter prefix is so wide that a routed VIP can lie in it by chance. */
   private static final int MIN_TELLING_PREFIX = 16;
@@ -93,7 +95,8 @@ record KeepalivedVerdict(
           relevant.stream().map(Instance::name).collect(toSet()),
           relevant.stream().map(instance -> devicesNeededBy(instance, relevant)).collect(toSet()),
           relevant.stream().mapToInt(Instance::priority).min().orElse(0),
-          worst.isProblem() ? null : summarize(relevant));
+          worst.isProblem() ? null : summarize(relevant),
+          relevant.stream().anyMatch(Instance::needsDaemon));
     }
 
     /** Without {@code promotion.vip}, an instance outside the sync group may be unrelated. */

@@ -130,6 +130,11 @@ public final class LocalVipMonitor implements AutoCloseable {
     return verdict == null ? Readiness.READY : verdict.readiness();
   }
 
+  boolean keepalivedNeedsDaemon() {
+    KeepalivedVerdict verdict = keepalivedVerdict();
+    return verdict != null && verdict.needsDaemon();
+  }
+
   public VipWatch vipWatch() {
     return vip;
   }

@@ -128,8 +128,10 @@ public final class TrackFileUpdater {
   }
 
   /** Returns a notice if a running keepalived lacks the guard, or null. */
-  public @Nullable Warning guardNotice(boolean keepalivedRuns) {
-    return guard == null || !keepalivedRuns ? null : guard.notice();
+  public @Nullable Warning guardNotice(LocalVipMonitor monitor) {
+    return guard == null || !monitor.keepalivedReport().running()
+        ? null
+        : guard.notice(monitor.keepalivedNeedsDaemon());
   }
 
   /** Logs a changed value. This is separate from {@link #set}, because logging can block. */

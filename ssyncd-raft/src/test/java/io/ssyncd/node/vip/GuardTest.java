@@ -165,13 +165,14 @@ class GuardTest {
 
   @Test
   void daemonReportsAMissingOrMisconfiguredGuard() throws Exception {
-    assertThat(observe("127.0.0.1", dir).notice().text())
+    assertThat(observe("127.0.0.1", dir).notice(false).text())
         .contains("does not run the guard", "guard " + track + " http://127.0.0.1:80/ " + dir);
 
     guard(HELD);
-    assertThat(observe("127.0.0.1", dir).notice()).isNull();
-    assertThat(observe("127.0.0.3", dir).notice().text()).contains("promotion.vip");
-    assertThat(observe("127.0.0.1", dir.resolve("other")).notice().text()).contains("maintenance");
+    assertThat(observe("127.0.0.1", dir).notice(false)).isNull();
+    assertThat(observe("127.0.0.3", dir).notice(false).text()).contains("promotion.vip");
+    assertThat(observe("127.0.0.1", dir.resolve("other")).notice(false).text())
+        .contains("maintenance");
 
     guard("http://[::1]:1/");
     assertThat(observe("0::0:1", dir).isRunning()).isTrue();
