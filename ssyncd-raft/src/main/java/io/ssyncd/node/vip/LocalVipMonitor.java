@@ -130,6 +130,10 @@ public final class LocalVipMonitor implements AutoCloseable {
     return verdict == null ? Readiness.READY : verdict.readiness();
   }
 
+  boolean observesRunningKeepalived() {
+    return keepalivedConfig != null && keepalivedProbe != null && keepalivedProbe.isRunning();
+  }
+
   boolean keepalivedNeedsDaemon() {
     KeepalivedVerdict verdict = keepalivedVerdict();
     return verdict != null && verdict.needsDaemon();
