@@ -35,6 +35,9 @@ public final class LogReserveKeeper implements Runnable {
   private long wantedBytes;
   private boolean failureLogged;
 
+  /** The type of the log's file system; empty until the first run. Tests set it. */
+  String fileSystem = "";
+
   /**
    * @param minFreeBytes the free space below which the log halts
    */
@@ -58,7 +61,12 @@ public final class LogReserveKeeper implements Runnable {
     Path directory = reserve.logDirectory();
     try {
       long held = reserve.bytes();
-      if (sharedDirectories.stream().anyMatch(each -> shareSpace(each, directory))) {
+      fileSystem = fileSystem.isEmpty() ? Files.getFileStore(directory).type() : fileSystem;
+      // With copy-on-write, a write to the mapped log needs new blocks and cannot be retried.
+      // A reserve would count as free space, and so prevent the halt that precedes that failure.
+      boolean copiesOnWrite = fileSystem.endsWith("zfs") || fileSystem.equals("btrfs");
+      if (!copiesOnWrite
+          && sharedDirectories.stream().anyMatch(each -> shareSpace(each, directory))) {
         long free = directory.toFile().getUsableSpace();
         // A new reserve takes at most half of the space above the threshold of disk-low. It then
         // takes back whatever a compaction frees.
@@ -71,7 +79,7 @@ public final class LogReserveKeeper implements Runnable {
             missing -= DiskReserve.FILE_BYTES) {
           reserve.grow(LogReserveKeeper::allocate);
         }
-      } else if (sharedDirectories.stream().allMatch(Files::isDirectory)) {
+      } else if (copiesOnWrite || sharedDirectories.stream().allMatch(Files::isDirectory)) {
         while (held > 0 && reserve.shrink()) {
           held -= DiskReserve.FILE_BYTES;
         }

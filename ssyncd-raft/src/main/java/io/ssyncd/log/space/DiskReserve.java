@@ -7,8 +7,8 @@ import java.nio.file.Path;
 
 /**
  * Placeholder files that hold blocks and inodes for the Raft log while others fill its file system.
- * A write that fails deletes one placeholder and is retried. Releasing them all at once would only
- * give the space to the program that fills the disk.
+ * A write that finds the disk full deletes one placeholder and is retried. Releasing them all at
+ * once would only give the space to the program that fills the disk.
  *
  * <p>The files are numbered from 0. Without any, this class has no effect. Thread-safe.
  */
@@ -77,16 +77,32 @@ public record DiskReserve(Path logDirectory) {
     }
   }
 
-  /** Retries after any I/O error, because Java reports a full disk only as translated text. */
+  /** Retries while the disk is full and a placeholder is left. */
   public <T> T write(Write<T> write) throws IOException {
     while (true) {
       try {
         return write.run();
       } catch (IOException e) {
-        if (e instanceof ClosedChannelException || !shrink()) {
+        if (e instanceof ClosedChannelException || !isFull(e) || !shrink()) {
           throw e;
         }
       }
+    }
+  }
+
+  /**
+   * Java reports the cause only as text, which may be translated, so this also tests for free
+   * blocks and inodes. Neither test needs a file descriptor.
+   */
+  private boolean isFull(IOException e) throws IOException {
+    if (e.toString().matches("(?si).*(no space left|quota exceeded).*")
+        || logDirectory.toFile().getUsableSpace() < FILE_BYTES) {
+      return true;
+    }
+    synchronized (LOCK) {
+      Path trial = directory().resolve("inode");
+      boolean unused = trial.toFile().mkdir();
+      return !Files.deleteIfExists(trial);
     }
   }
 
