@@ -1,7 +1,12 @@
 package io.ssyncd.node.peer;
 
+import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -22,8 +27,22 @@ public record ClientPorts(List<Range> ranges, String whyUnknown) {
     ClientPorts clientPorts();
   }
 
-  /** The ports of one listener, including both ends. */
-  public record Range(int first, int last) {
+  /**
+   * The ports of one frontend, including both ends.
+   *
+   * @param hosts the addresses on which it binds them, as the configuration spells them
+   */
+  public record Range(int first, int last, List<String> hosts) {
+    /** Returns true also for a listener with a host name, because this method must not block. */
+    public boolean mayListenOn(InetAddress address) {
+      return hosts.stream()
+          .anyMatch(
+              own ->
+                  parseIp(own)
+                      .map(ip -> ip.isAnyLocalAddress() || ip.equals(address))
+                      .orElse(true));
+    }
+
     public boolean contains(int port) {
       return first <= port && port <= last;
     }
@@ -34,23 +53,47 @@ public record ClientPorts(List<Range> ranges, String whyUnknown) {
     }
   }
 
+  /** Returns empty for a host name. */
+  private static Optional<InetAddress> parseIp(String host) {
+    String text = host.contains(":") && !host.startsWith("[") ? "[" + host + "]" : host;
+    try {
+      return text.matches("\\[.*|\\d+(\\.\\d+){3}")
+          ? Optional.of(InetAddress.getByName(text))
+          : Optional.empty();
+    } catch (UnknownHostException malformed) {
+      return Optional.empty();
+    }
+  }
+
   public static ClientPorts unknown(String why) {
     return new ClientPorts(List.of(), why);
   }
 
   /** Parses addresses of the form HOST:PORT or HOST:FIRST-LAST, and omits those on loopback. */
   public static ClientPorts parse(List<String> addresses) {
+    return parseFrontends(addresses.stream().map(List::of).toList());
+  }
+
+  /** Like {@link #parse}, with one list of addresses for each frontend. */
+  public static ClientPorts parseFrontends(List<List<String>> frontends) {
     List<Range> ranges = new ArrayList<>();
     String whyUnknown = "";
-    for (String address : addresses) {
-      Matcher parts = ADDRESS.matcher(address);
-      if (!parts.matches()) {
-        whyUnknown = "a listener's address names no port";
-      } else if (!LOOPBACK.matcher(parts.group(1)).matches()) {
-        int first = Integer.parseInt(parts.group(2));
-        ranges.add(
-            new Range(first, parts.group(3) == null ? first : Integer.parseInt(parts.group(3))));
+    for (List<String> addresses : frontends) {
+      Map<List<Integer>, List<String>> hostsByPorts = new LinkedHashMap<>();
+      for (String address : addresses) {
+        Matcher parts = ADDRESS.matcher(address);
+        if (!parts.matches()) {
+          whyUnknown = "a listener's address names no port";
+        } else if (!LOOPBACK.matcher(parts.group(1)).matches()) {
+          int first = Integer.parseInt(parts.group(2));
+          int last = parts.group(3) == null ? first : Integer.parseInt(parts.group(3));
+          hostsByPorts
+              .computeIfAbsent(List.of(first, last), unused -> new ArrayList<>())
+              .add(parts.group(1));
+        }
       }
+      hostsByPorts.forEach(
+          (ports, hosts) -> ranges.add(new Range(ports.get(0), ports.get(1), hosts)));
     }
     return new ClientPorts(List.copyOf(ranges), whyUnknown);
   }

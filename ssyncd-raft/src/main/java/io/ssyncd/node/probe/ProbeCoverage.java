@@ -2,10 +2,13 @@ package io.ssyncd.node.probe;
 
 import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.peer.ClientPorts;
+import io.ssyncd.node.peer.ClientPorts.Range;
+import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /** Finds the parts of the clients' path that one balancer's probes do not cover. It has no I/O. */
 final class ProbeCoverage {
@@ -18,16 +21,23 @@ final class ProbeCoverage {
    * Returns at most three clauses for operators.
    *
    * @param redirects the {@link ProbeResult#ownRedirectPort} of every probe
+   * @param own the addresses at which this balancer is probed while it has no VIP
    */
-  static List<String> findGaps(Map<Probe, Integer> redirects, List<ClientPorts> proxies) {
+  static List<String> findGaps(
+      Map<Probe, Integer> redirects, List<ClientPorts> proxies, List<InetAddress> own) {
     List<String> gaps = new ArrayList<>();
+    List<Range> all = proxies.stream().flatMap(proxy -> proxy.ranges().stream()).toList();
     List<String> ports =
-        proxies.stream()
-            .flatMap(proxy -> proxy.ranges().stream())
+        all.stream()
             .filter(
-                range -> redirects.keySet().stream().map(Probe::port).noneMatch(range::contains))
-            .sorted(Comparator.comparingInt(ClientPorts.Range::first))
-            .map(ClientPorts.Range::toString)
+                range ->
+                    redirects.keySet().stream().noneMatch(probe -> reaches(probe, range, all, own)))
+            .sorted(Comparator.comparingInt(Range::first))
+            .map(
+                range ->
+                    redirects.keySet().stream().map(Probe::port).anyMatch(range::contains)
+                        ? range + " of " + range.hosts().get(0)
+                        : range.toString())
             .distinct()
             .toList();
     if (!ports.isEmpty()) {
@@ -54,6 +64,13 @@ final class ProbeCoverage {
         .findFirst()
         .ifPresent(why -> gaps.add("the proxy's ports are unknown, because " + why));
     return gaps;
+  }
+
+  /** If several frontends share the port, the probe's destination selects among them. */
+  private static boolean reaches(Probe probe, Range range, List<Range> all, List<InetAddress> own) {
+    return range.contains(probe.port())
+        && (all.stream().filter(each -> each.contains(probe.port())).count() == 1
+            || Stream.concat(probe.vip().stream(), own.stream()).anyMatch(range::mayListenOn));
   }
 
   /**

@@ -29,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -149,7 +150,10 @@ public final class ProbeMonitor implements AutoCloseable {
   private List<String> findGaps() {
     Map<Probe, Integer> redirects = new HashMap<>();
     watches.forEach((probe, watch) -> redirects.put(probe, watch.ownRedirectPort));
-    return ProbeCoverage.findGaps(redirects, context.clientPorts().get());
+    return ProbeCoverage.findGaps(
+        redirects,
+        context.clientPorts().get(),
+        watches.values().stream().flatMap(watch -> Stream.ofNullable(watch.ownAddress)).toList());
   }
 
   /**
@@ -184,6 +188,7 @@ public final class ProbeMonitor implements AutoCloseable {
     private final ProbeVerdict verdict = new ProbeVerdict();
     private boolean serving;
     private int ownRedirectPort;
+    private @Nullable InetAddress ownAddress;
     private Listener listener = Listener.UNKNOWN;
     private ProbeResult.@Nullable Certificate certificate;
 
@@ -301,6 +306,8 @@ public final class ProbeMonitor implements AutoCloseable {
     private void inspectHost() {
       listener = Listener.UNKNOWN;
       caveat = "";
+      InetAddress own = findOwnAddress();
+      ownAddress = own;
       InetAddress vip = probe.vip().orElse(null);
       if (vip == null) {
         serving = context.servesWithoutKnownVip().getAsBoolean();
@@ -311,7 +318,6 @@ public final class ProbeMonitor implements AutoCloseable {
       }
       try {
         serving = context.host().hasAddress(vip);
-        InetAddress own = findOwnAddress();
         listener = LocalSockets.findListener(vip, own, probe.port());
         if (!serving && own != null && LocalSockets.isOffVipNetwork(own, vip)) {
           caveat =

@@ -6,6 +6,7 @@ import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.NodeConfig.Probes;
 import io.ssyncd.node.NodeStatus.ProbeStatus.State;
 import io.ssyncd.node.peer.ClientPorts;
+import java.net.InetAddress;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
@@ -23,9 +24,27 @@ class ProbeCoverageTest {
   }
 
   @Test
+  void secondVipNeedsAProbeOnlyIfItHasItsOwnFrontend() throws Exception {
+    var vip = Optional.of(InetAddress.getByName("fd00::100"));
+    var probe = new Probe("site", Probe.Type.HTTP, vip, 80, "", "/", List.of(), Probe.TIMEOUT);
+    var ports =
+        ClientPorts.parseFrontends(
+            List.of(
+                List.of("10.0.0.100:80", "fd00::100:80"),
+                List.of("10.0.0.1:80"),
+                List.of("10.0.0.101:80")));
+    assertThat(
+            ProbeCoverage.findGaps(
+                Map.of(probe, 0), List.of(ports), List.of(InetAddress.getByName("10.0.0.1"))))
+        .containsExactly("no probe covers port 80 of 10.0.0.101");
+  }
+
+  @Test
   void namesEachPortWithoutAProbeOnce() {
     var ports = ClientPorts.parse(List.of(":443", "[::]:443", ":70-90", ":25", "127.0.0.1:1"));
-    assertThat(ProbeCoverage.findGaps(Map.of(SITE, 0), List.of(ports, ClientPorts.unknown("why"))))
+    assertThat(
+            ProbeCoverage.findGaps(
+                Map.of(SITE, 0), List.of(ports, ClientPorts.unknown("why")), List.of()))
         .containsExactly(
             "no probe covers ports 25, 443", "the proxy's ports are unknown, because why");
   }
@@ -59,6 +78,6 @@ class ProbeCoverageTest {
   }
 
   private static List<String> gaps(Map<Probe, Integer> redirects) {
-    return ProbeCoverage.findGaps(redirects, List.of());
+    return ProbeCoverage.findGaps(redirects, List.of(), List.of());
   }
 }

@@ -26,11 +26,12 @@ final class ListenerReader {
     final List<String> addresses = new ArrayList<>();
     final Set<String> backends = new HashSet<>();
     String defaultBackend = "";
-    boolean inheritsBackend = true;
+    final List<List<String>> redirects = new ArrayList<>();
     boolean hasServers;
-    boolean redirects;
+    String statisticsUri = "/haproxy?stats";
     boolean showsStatistics;
     boolean answersItself;
+    boolean exportsOnly;
 
     /** Whether all requests go to the daemon's /ready, as in haproxy-active.cfg. */
     boolean forwardsReadiness;
@@ -40,16 +41,19 @@ final class ListenerReader {
       switch (words.get(0)) {
         case "bind" -> addresses.add(argument);
         case "use_backend" -> backends.add(argument);
-        case "default_backend" -> {
-          defaultBackend = argument;
-          inheritsBackend = false;
-        }
+        case "default_backend" -> defaultBackend = argument;
         case "server", "server-template", "dispatch" -> hasServers = true;
-        case "redirect" -> redirects = true;
-        case "stats" -> showsStatistics = true;
+        case "redirect" -> redirects.add(words);
+        case "stats" -> {
+          showsStatistics = true;
+          statisticsUri = argument.equals("uri") ? words.get(words.size() - 1) : statisticsUri;
+        }
         case "monitor-uri" -> answersItself = true;
         case "http-request", "tcp-request" -> {
-          redirects |= argument.equals("redirect");
+          if (argument.equals("redirect")) {
+            redirects.add(words);
+          }
+          exportsOnly |= words.get(words.size() - 1).equals("prometheus-exporter");
           showsStatistics |= words.contains("prometheus-exporter");
           answersItself |=
               argument.equals("return") || words.get(words.size() - 1).equals("reject");
@@ -65,13 +69,17 @@ final class ListenerReader {
     /** A backend that is unknown, because a map or an expression selects it, counts. */
     boolean isForClients(Map<String, Section> byName) {
       Set<String> targets = new HashSet<>(backends);
-      if (!defaultBackend.isEmpty() && !(inheritsBackend && showsStatistics)) {
+      // The URI is a prefix, and all other requests go on to the backend.
+      boolean onlyStatistics = exportsOnly || statisticsUri.equals("/");
+      if (!defaultBackend.isEmpty() && !onlyStatistics) {
         targets.add(defaultBackend);
       }
       if (forwardsReadiness) {
         return false;
       }
-      if (hasServers || (redirects && !showsStatistics)) {
+      if (hasServers
+          || (!onlyStatistics
+              && redirects.stream().anyMatch(rule -> !rule.contains(statisticsUri)))) {
         return true;
       }
       return targets.isEmpty()
@@ -123,13 +131,16 @@ final class ListenerReader {
         }
       }
     }
-    return ClientPorts.parse(
+    return ClientPorts.parseFrontends(
         frontends.stream()
             .filter(each -> each.isForClients(backends))
-            .flatMap(each -> each.addresses.stream())
-            .flatMap(list -> Stream.of(expand(list, environment).split(",", -1)))
-            .filter(NOT_TCP.asMatchPredicate().negate())
-            .map(address -> address.substring(address.indexOf('@') + 1))
+            .map(
+                each ->
+                    each.addresses.stream()
+                        .flatMap(list -> Stream.of(expand(list, environment).split(",", -1)))
+                        .filter(NOT_TCP.asMatchPredicate().negate())
+                        .map(address -> address.substring(address.indexOf('@') + 1))
+                        .toList())
             .toList());
   }
 

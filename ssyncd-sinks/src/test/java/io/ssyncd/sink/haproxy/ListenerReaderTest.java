@@ -32,7 +32,9 @@ class ListenerReaderTest {
           frontend a; bind :80; monitor-uri /h; redirect scheme https            | [80]
           frontend a; bind :80; monitor-uri /h; use_backend %[req.hdr(host)]     | [80]
           defaults; default_backend b; frontend a; bind :80; monitor-uri /h      | [80]
-          defaults; default_backend b; frontend a; bind :1; stats enable         | []
+          defaults; default_backend b; frontend a; bind :1; stats uri /          | []
+          defaults; default_backend b; frontend a; bind :80; stats uri /stats    | [80]
+          frontend a; bind :80; stats uri /stats; redirect scheme https          | [80]
           listen a; bind :80; http-request set-path /ready if x; server a a:80   | [80]
           """)
   void findsOnlyThePortsForClients(String config, String ports) {

@@ -8,6 +8,7 @@ import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.UnknownFarmException;
 import io.ssyncd.node.handover.HandoverReport;
@@ -48,8 +49,10 @@ public final class DrillHandler implements ControlHandler {
 
   /** Adds what the probes, and therefore the drill, do not cover. */
   static ObjectNode addGaps(ObjectNode result, SyncNode node) {
-    List<String> gaps = ClientPath.findGaps(node.status().warnings());
-    gaps.forEach(result.putArray("notCovered")::add);
+    NodeStatus status = node.status();
+    List<String> gaps = ClientPath.findGaps(status.warnings());
+    (status.probes().isEmpty() ? List.of("No probes are configured.") : gaps)
+        .forEach(result.putArray("notCovered")::add);
     return gaps.isEmpty()
         ? result
         : result.put("text", result.path("text").asText() + " " + ClientPath.describeGaps(gaps));
