@@ -267,6 +267,9 @@ final class HandoverRun {
         vrrpUnchecked.addAll(delivery.unchecked());
         return null;
       }
+      if (isCancelled()) {
+        return INTERRUPTED;
+      }
       if (!holder.equals(observer.leader()) || observer.now() - start > VRRP_TIMEOUT) {
         return delivery.pending().get(0) + " did not confirm the VRRP advertisements of " + holder;
       }

@@ -1,5 +1,6 @@
 package io.ssyncd.system.keepalived;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -7,12 +8,17 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.TestClusterMember;
+import java.io.BufferedReader;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -211,6 +217,26 @@ class VrrpOnTheWireTest {
     assertThat(leader.runCtl("status").exitCode()).isEqualTo(1);
     assertDrillFails("did not take place");
     assertThat(keepalived).noneMatch(each -> each.readLog().contains("Printing VRRP data"));
+  }
+
+  @Test
+  void interruptedDrillStopsWaitingForVrrp() throws Exception {
+    start(/* dumps= */ true, List.of(PLAIN));
+    assertThat(leader.runCtl("-o", "json", "drill").assertSuccess().stdout())
+        .containsPattern("notCovered\\W+No probes are configured");
+    for (TestClusterMember follower : cluster.followers()) {
+      drop(follower, "output", "meta l4proto 112");
+    }
+    try (var socket = SocketChannel.open(UnixDomainSocketAddress.of(leader.controlSocket()));
+        var progress = new BufferedReader(Channels.newReader(socket, UTF_8))) {
+      socket.write(UTF_8.encode(ControlSocketClient.newRequest("drill") + "\n"));
+      assertThat(progress.lines().filter(line -> line.contains("waiting for the VRRP")).findFirst())
+          .isPresent();
+    }
+    cluster.awaitThat(
+        "the drill ends", () -> leader.readDaemonLog().contains("served clients, but"));
+    assertThat(leader.readDaemonLog()).contains("served clients, but the command was interrupted");
+    assertThat(cluster.awaitLeader()).isSameAs(leader);
   }
 
   private void assertDrillFails(String cause) {
