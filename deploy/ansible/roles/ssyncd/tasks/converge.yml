@@ -63,6 +63,10 @@
       files: "{{ ssyncd_is_member and (ssyncd_comparison is changed or ssyncd_needs_certificate or ssyncd_found.unfinished_files) }}"
       interrupted: "{{ ssyncd_found.unfinished_package or ssyncd_found.unfinished_files }}"
       postponed: "{{ ssyncd_found.postponed }}"
+      adds_guard: "{{ rewrites_keepalived and not ssyncd_active_active and not ssyncd_found.has_guard }}"
+      changes_interface: "{{ rewrites_keepalived and ssyncd_found.interface not in lookup('template', ssyncd_keepalived_template).split() }}"
+  vars:
+    rewrites_keepalived: "{{ ssyncd_runs_keepalived and ssyncd_found.reads_track_file and not ssyncd_takes_over }}"
 
 - name: Roll the changes out
   ansible.builtin.include_tasks: rollout.yml

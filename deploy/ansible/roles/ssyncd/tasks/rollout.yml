@@ -51,6 +51,18 @@
   loop_control:
     loop_var: leaving
 
+# Another interface may repair VRRP. A new router ID takes the path of take-over.yml.
+- name: Check that VRRP arrives before the guard is added
+  ansible.builtin.assert:
+    that: "'vrrp-not-received' not in ssyncd_status.warnings | default([]) | map(attribute='code') | difference(ssyncd_accepted_faults)"
+    fail_msg: >-
+      keepalived.conf is unchanged, because a balancer does not receive VRRP. With the guard, a failed daemon would leave two
+      VIP holders. Run ssyncdctl status and repair VRRP, or list vrrp-not-received in ssyncd_accepted_faults.
+    quiet: true
+  when:
+    - plans | map(attribute='adds_guard') is any
+    - plans | map(attribute='changes_interface') is not any
+
 - name: Roll out the settings and certificates
   ansible.builtin.include_tasks: take-turns.yml
   vars:
