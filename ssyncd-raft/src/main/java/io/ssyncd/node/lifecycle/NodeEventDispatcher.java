@@ -127,7 +127,9 @@ public final class NodeEventDispatcher {
         .vipPoller()
         .scheduleRepeating(components.tuning.vipPollInterval(), components.vipMonitor::poll);
     components.vipMonitor.startCheckingKeepalived(
-        components.threads.keepalivedChecker(), components.members::keepalivedAgreement);
+        components.threads.keepalivedChecker(),
+        components.members::keepalivedAgreement,
+        components.feeds::isActiveActive);
     components.stallWatch.start();
     components.probeMonitor.applyConfiguration();
     Duration statusInterval = components.tuning.memberStatusInterval();

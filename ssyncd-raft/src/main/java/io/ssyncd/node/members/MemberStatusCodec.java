@@ -91,7 +91,8 @@ public final class MemberStatusCodec {
   private static final int KEEPALIVED_RUNNING = 30;
 
   /**
-   * The tag of a {@link VrrpReport}: its four texts and then its sources, each with a length (u8).
+   * The tag of a {@link VrrpReport}: its four texts, its sources and its instances, each with a
+   * length (u8). An instance starts with + if the member holds its VIP, and otherwise with -.
    */
   private static final int VRRP = 36;
 
@@ -234,6 +235,7 @@ public final class MemberStatusCodec {
                 report.uncheckedReason(),
                 report.foreignRouter()));
     texts.addAll(report.sources());
+    report.instances().forEach((key, held) -> texts.add((held ? "+" : "-") + key));
     ByteBuffer body = ByteBuffer.allocate(256 * texts.size());
     texts.forEach(text -> ReadinessCodec.putText(body, text));
     if (to.remaining() >= 3 + body.position()) {
@@ -243,11 +245,22 @@ public final class MemberStatusCodec {
 
   private static VrrpReport readVrrp(ByteBuffer body) {
     List<String> texts = new ArrayList<>();
+    Map<String, Boolean> instances = new TreeMap<>();
     while (body.hasRemaining()) {
-      texts.add(readName(body));
+      String text = readName(body);
+      if (texts.size() >= 4 && (text.startsWith("+") || text.startsWith("-"))) {
+        instances.put(text.substring(1), text.startsWith("+"));
+      } else {
+        texts.add(text);
+      }
     }
     return new VrrpReport(
-        texts.get(0), texts.get(1), texts.get(2), texts.get(3), texts.subList(4, texts.size()));
+        texts.get(0),
+        texts.get(1),
+        texts.get(2),
+        texts.get(3),
+        texts.subList(4, texts.size()),
+        instances);
   }
 
   private static void putFarmProblem(

@@ -8,9 +8,11 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /**
  * Compares the members' router IDs, addresses and reports on VRRP, without I/O.
@@ -35,7 +37,12 @@ public record KeepalivedAgreement(List<Member> members) {
       KeepalivedReport report,
       boolean reachable,
       boolean holdsVip,
-      boolean leads) {}
+      boolean leads) {
+    Map<String, Boolean> instances() {
+      VrrpReport vrrp = report.vrrp();
+      return vrrp == null ? Map.of() : vrrp.instances();
+    }
+  }
 
   /** Returns a reachable member, other than the named one, whose keepalived is running. */
   public Optional<String> findPeerWithKeepalived(String name) {
@@ -47,6 +54,10 @@ public record KeepalivedAgreement(List<Member> members) {
   }
 
   VrrpCheck.Cluster clusterSeenBy(String name) {
+    return clusterSeenBy(name, Member::holdsVip);
+  }
+
+  VrrpCheck.Cluster clusterSeenBy(String name, Predicate<Member> holds) {
     List<String> holders = new ArrayList<>();
     Set<String> addresses = new HashSet<>();
     boolean holdsVip = false;
@@ -57,10 +68,12 @@ public record KeepalivedAgreement(List<Member> members) {
       addresses.add(member.address().replaceFirst(":\\d+$", ""));
       addresses.addAll(vrrp == null ? List.of() : vrrp.sources());
       if (member.name().equals(name)) {
-        holdsVip = member.holdsVip();
+        holdsVip = holds.test(member);
       } else {
-        noPeerHoldsVip &= member.reachable() && vrrp != null && !member.holdsVip();
-        if (member.reachable() && member.holdsVip() && member.report().running()) {
+        noPeerHoldsVip &= member.reachable() && vrrp != null && !holds.test(member);
+        if (member.reachable()
+            && holds.test(member)
+            && (member.report().running() || !member.instances().isEmpty())) {
           holders.add(member.name());
         }
       }

@@ -27,6 +27,7 @@ final class KeepalivedConfigMonitor {
   private final NodeConfig.Promotion settings;
   private final VipWatch.HostNetworkState host;
   private final KeepalivedDumpSource source;
+  private final Path dataDirectory;
   private Set<String> sockets = Set.of();
   private long requestedNanos;
   private long pauseNanos;
@@ -39,7 +40,11 @@ final class KeepalivedConfigMonitor {
   private volatile @Nullable String uncheckedReason;
 
   KeepalivedConfigMonitor(
-      NodeConfig.Promotion settings, VipWatch.HostNetworkState host, KeepalivedDumpSource source) {
+      NodeConfig.Promotion settings,
+      VipWatch.HostNetworkState host,
+      KeepalivedDumpSource source,
+      Path dataDirectory) {
+    this.dataDirectory = dataDirectory;
     this.settings = settings;
     this.host = host;
     this.source = source;
@@ -48,6 +53,11 @@ final class KeepalivedConfigMonitor {
   /** Returns null if no dump is available. A stopped keepalived keeps its last verdict. */
   @Nullable KeepalivedVerdict verdict() {
     return verdict;
+  }
+
+  /** Only the polling thread may call this. */
+  List<KeepalivedDump.Instance> allInstances() {
+    return dump == null ? List.of() : dump.instances();
   }
 
   /** Returns the instances that move the VIP, if known. Only the polling thread may call this. */
@@ -113,7 +123,8 @@ final class KeepalivedConfigMonitor {
         Math.min(
             Math.max(POLL_INTERVAL.toNanos(), pauseNanos * RETRY_BACKOFF_FACTOR),
             REFRESH_INTERVAL.toNanos());
-    dump = source.requestDump(sharedDirectories());
+    List<Path> shared = sharedDirectories();
+    dump = source.requestDump(shared.isEmpty() ? List.of(dataDirectory) : shared);
     if (!dumpIsCurrent) {
       log.info("Read the configuration that keepalived has loaded.");
     }

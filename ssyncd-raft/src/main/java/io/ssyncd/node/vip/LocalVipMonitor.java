@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -40,6 +41,11 @@ public final class LocalVipMonitor implements AutoCloseable {
 
   private final @Nullable KeepalivedHealthProbe keepalivedProbe;
   private final @Nullable KeepalivedConfigMonitor keepalivedConfig;
+
+  /** Reads the instances if no setting names a VIP. Its verdict never affects readiness. */
+  private final @Nullable KeepalivedConfigMonitor activeActiveConfig;
+
+  private volatile boolean activeActive;
   private final VrrpMonitor vrrp;
   private final String self;
   private final VipIneligibilityDetector refusal;
@@ -68,11 +74,15 @@ public final class LocalVipMonitor implements AutoCloseable {
         talksToKeepalived || (!config.witness() && !addresses.isEmpty())
             ? new KeepalivedHealthProbe(host, addresses, readsNotifyFifo && !addresses.isEmpty())
             : null;
-    this.keepalivedConfig =
+    KeepalivedConfigMonitor dumps =
         host.keepalived()
-            .filter(source -> talksToKeepalived)
-            .map(source -> new KeepalivedConfigMonitor(config.promotion(), host, source))
+            .map(
+                source ->
+                    new KeepalivedConfigMonitor(
+                        config.promotion(), host, source, config.dataDirectory()))
             .orElse(null);
+    this.keepalivedConfig = talksToKeepalived ? dumps : null;
+    this.activeActiveConfig = keepalivedProbe == null && !config.witness() ? dumps : null;
     this.self = config.name();
     this.vrrp = new VrrpMonitor(host, () -> new VrrpCheck(addresses, talksToKeepalived));
     this.refusal =
@@ -97,7 +107,20 @@ public final class LocalVipMonitor implements AutoCloseable {
    *
    * @param loop a thread that may block for seconds
    */
-  public void startCheckingKeepalived(NodeLoop loop, Supplier<KeepalivedAgreement> members) {
+  public void startCheckingKeepalived(
+      NodeLoop loop, Supplier<KeepalivedAgreement> members, BooleanSupplier isActiveActive) {
+    KeepalivedConfigMonitor dumps = activeActiveConfig;
+    if (dumps != null) {
+      loop.scheduleRepeating(
+          Duration.ofMillis(VrrpCheck.POLL_MS),
+          () -> {
+            activeActive = isActiveActive.getAsBoolean();
+            if (activeActive) {
+              dumps.poll(System.nanoTime());
+              vrrp.poll(dumps.allInstances(), /* activeActive= */ true, members, self);
+            }
+          });
+    }
     KeepalivedConfigMonitor monitor = keepalivedConfig;
     if (keepalivedProbe != null) {
       loop.scheduleRepeating(
@@ -105,7 +128,9 @@ public final class LocalVipMonitor implements AutoCloseable {
           () ->
               vrrp.poll(
                   monitor == null ? List.of() : monitor.vipInstances(),
-                  () -> members.get().clusterSeenBy(self)));
+                  /* activeActive= */ false,
+                  members,
+                  self));
     }
     if (monitor != null) {
       loop.scheduleRepeating(
@@ -114,6 +139,12 @@ public final class LocalVipMonitor implements AutoCloseable {
   }
 
   public KeepalivedReport keepalivedReport() {
+    if (activeActiveConfig != null) {
+      VrrpReport received = activeActive ? vrrp.report() : null;
+      String why = activeActiveConfig.report(/* running= */ false).uncheckedReason();
+      return KeepalivedReport.NONE.with(
+          received == null || why == null ? received : VrrpMonitor.unchecked(why));
+    }
     boolean running = keepalivedProbe != null && keepalivedProbe.isRunning();
     return keepalivedConfig == null
         ? new KeepalivedReport(null, null, running, vrrp.report())

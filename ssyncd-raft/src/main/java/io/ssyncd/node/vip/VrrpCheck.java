@@ -3,6 +3,7 @@ package io.ssyncd.node.vip;
 import io.ssyncd.node.vip.KeepalivedDump.Instance;
 import io.ssyncd.node.vip.VrrpAdvertisement.Channel;
 import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
@@ -14,8 +15,9 @@ import java.util.function.Predicate;
 
 /**
  * Decides whether the VIP holder's advertisements arrive, and whether a foreign router uses the
- * same router ID. It does no I/O. Its clock advances by {@link #POLL_MS} at each poll, so a pause
- * of the daemon never counts as silence. Times are in milliseconds. Not thread-safe.
+ * same router ID. Its only I/O is {@link Cluster#includes}. Its clock advances by {@link #POLL_MS}
+ * at each poll, so a pause of the daemon never counts as silence. Times are in milliseconds. Not
+ * thread-safe.
  */
 final class VrrpCheck {
   static final long POLL_MS = 500;
@@ -35,10 +37,24 @@ final class VrrpCheck {
   /**
    * @param holders the other reachable members that hold the VIP and run keepalived
    * @param noPeerHoldsVip whether every other balancer is known not to hold it
-   * @param addresses the known addresses of all members, including unreachable ones
+   * @param addresses the known addresses and host names of all members, including unreachable ones
    */
   record Cluster(
-      List<String> holders, boolean holdsVip, boolean noPeerHoldsVip, Set<String> addresses) {}
+      List<String> holders, boolean holdsVip, boolean noPeerHoldsVip, Set<String> addresses) {
+    /** May block on DNS, so call it only for a sender that would otherwise be foreign. */
+    boolean includes(InetAddress source) {
+      return addresses.contains(source.getHostAddress())
+          || addresses.stream().anyMatch(host -> resolvesTo(host, source));
+    }
+
+    private static boolean resolvesTo(String host, InetAddress address) {
+      try {
+        return List.of(InetAddress.getAllByName(host)).contains(address);
+      } catch (UnknownHostException hasNoAddress) {
+        return false;
+      }
+    }
+  }
 
   private record Sighting(VrrpAdvertisement advert, long firstMs, long lastMs) {}
 
@@ -85,8 +101,6 @@ final class VrrpCheck {
       instance.addresses().forEach(each -> own.add(each.ip()));
     }
     String unchecked = instances.isEmpty() ? learnChannels(channels) : "";
-    Predicate<VrrpAdvertisement> isMember =
-        advert -> cluster.addresses.contains(advert.source().getHostAddress());
     Predicate<VrrpAdvertisement> hasOwnVip =
         advert -> advert.addresses().isEmpty() || !Collections.disjoint(advert.addresses(), own);
 
@@ -97,7 +111,8 @@ final class VrrpCheck {
       List<Sighting> ofCluster = new ArrayList<>();
       for (Sighting each : sightings.values()) {
         if (channel.receives(each.advert.channel())) {
-          if (isMember.test(each.advert) || (hasOwnVip.test(each.advert) && !isImpostor(each))) {
+          if ((hasOwnVip.test(each.advert) && !isImpostor(each))
+              || cluster.includes(each.advert.source())) {
             ofCluster.add(each);
           } else if (!each.advert.resigns()) {
             foreign = describe(each.advert);

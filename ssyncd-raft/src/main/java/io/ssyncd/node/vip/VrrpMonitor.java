@@ -22,6 +22,7 @@ final class VrrpMonitor implements AutoCloseable {
   private final VipWatch.HostNetworkState host;
   private final Supplier<VrrpCheck> newCheck;
   private VrrpCheck check;
+  private ActiveActiveVrrpCheck activeActiveCheck = new ActiveActiveVrrpCheck();
   private Map<String, VrrpReceiver.Transport> keepalivedSockets = Map.of();
   private @Nullable VrrpReceiver receiver;
   private boolean closed;
@@ -38,12 +39,17 @@ final class VrrpMonitor implements AutoCloseable {
     return report;
   }
 
-  synchronized void poll(List<Instance> instances, Supplier<VrrpCheck.Cluster> cluster) {
+  synchronized void poll(
+      List<Instance> instances,
+      boolean activeActive,
+      Supplier<KeepalivedAgreement> members,
+      String self) {
     try {
       Map<String, VrrpReceiver.Transport> open = closed ? Map.of() : host.transportsByVrrpSocket();
       if (!open.equals(keepalivedSockets)) {
         // keepalived has started, stopped or reloaded, so earlier packets prove nothing.
         keepalivedSockets = open;
+        activeActiveCheck = new ActiveActiveVrrpCheck();
         check = newCheck.get();
         if (receiver == null && !open.isEmpty()) {
           receiver = ServiceLoader.load(VrrpReceiver.class).findFirst().orElse(null);
@@ -58,8 +64,16 @@ final class VrrpMonitor implements AutoCloseable {
       for (VrrpReceiver.Packet packet : batch.packets()) {
         VrrpAdvertisement.parse(packet).ifPresent(arrived::add);
       }
-      report =
-          open.isEmpty() ? null : check.poll(arrived, batch.overflowed(), instances, cluster.get());
+      if (open.isEmpty()) {
+        report = null;
+      } else if (activeActive) {
+        report =
+            activeActiveCheck.poll(
+                arrived, batch.overflowed(), instances, host.interfaces(), members.get(), self);
+      } else {
+        report =
+            check.poll(arrived, batch.overflowed(), instances, members.get().clusterSeenBy(self));
+      }
     } catch (IOException e) {
       report = unchecked(FailureCause.messageOf(e));
     } catch (ServiceConfigurationError e) {
@@ -67,7 +81,7 @@ final class VrrpMonitor implements AutoCloseable {
     }
   }
 
-  private static VrrpReport unchecked(String reason) {
+  static VrrpReport unchecked(String reason) {
     return new VrrpReport("", "", reason, "", List.of());
   }
 

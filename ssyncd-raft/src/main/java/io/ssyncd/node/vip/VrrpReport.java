@@ -1,6 +1,7 @@
 package io.ssyncd.node.vip;
 
 import java.util.List;
+import java.util.Map;
 
 /**
  * What a member tells the others about the VRRP advertisements that it receives. It is never an
@@ -12,10 +13,22 @@ import java.util.List;
  * @param uncheckedReason why the member cannot tell whether they arrive
  * @param foreignRouter describes a router outside the cluster that uses the same router ID
  * @param sources the addresses from which the member's own keepalived advertises
+ * @param instances whether an active-active member holds each instance's VIP, by router ID and
+ *     address
  */
 public record VrrpReport(
     String receivedFrom,
     String missing,
     String uncheckedReason,
     String foreignRouter,
-    List<String> sources) {}
+    List<String> sources,
+    Map<String, Boolean> instances) {
+  public VrrpReport(
+      String receivedFrom,
+      String missing,
+      String uncheckedReason,
+      String foreignRouter,
+      List<String> sources) {
+    this(receivedFrom, missing, uncheckedReason, foreignRouter, sources, Map.of());
+  }
+}

@@ -22,7 +22,8 @@ class KeepalivedConfigMonitorTest {
   private long seconds;
 
   private KeepalivedConfigMonitor monitorFor(@Nullable String trackFile) {
-    return new KeepalivedConfigMonitor(settings(trackFile, "10.0.0.100"), keepalived, keepalived);
+    return new KeepalivedConfigMonitor(
+        settings(trackFile, "10.0.0.100"), keepalived, keepalived, Path.of("unused"));
   }
 
   private void pollFor(int duration) {

@@ -10,6 +10,7 @@ import io.ssyncd.node.vrrp.VrrpReceiver.Packet;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
@@ -35,6 +36,7 @@ class VrrpCheckTest {
   private boolean peerIsReachable = true;
   private boolean peerHoldsVip = true;
   private boolean overflowed;
+  private String peerAddress = "10.1.0.2:7777";
 
   private static Channel channel(int id, String to, String device, int version, long intervalMs) {
     return new Channel(id, ip(to), Set.of(device), version, intervalMs);
@@ -49,12 +51,12 @@ class VrrpCheckTest {
         List.of(
             new Member(
                 "a",
-                "a:7777",
+                "10.1.0.1:7777",
                 own,
                 /* reachable= */ true,
                 /* holdsVip= */ false,
                 /* leads= */ true),
-            new Member("b", "b:7777", peer, peerIsReachable, peerHoldsVip, /* leads= */ false)));
+            new Member("b", peerAddress, peer, peerIsReachable, peerHoldsVip, /* leads= */ false)));
   }
 
   private VrrpReport run(int seconds, VrrpAdvertisement... arriving) {
@@ -118,6 +120,51 @@ class VrrpCheckTest {
     assertThat(run(1, HOLDER).foreignRouter()).isEmpty();
     run(1, FOREIGN);
     assertThat(run(1, advert("10.0.0.9", OTHER_ID, "10.0.0.200")).foreignRouter()).isEmpty();
+  }
+
+  @Test
+  void recognizesAMemberByItsHostName() {
+    peerAddress = "localhost:7777";
+    assertThat(run(1, advert("127.0.0.1", CHANNEL, "10.0.0.200")).foreignRouter()).isEmpty();
+  }
+
+  @Test
+  void recognizesAMemberByItsIpv6Address() {
+    peerAddress = "[fd00::2]:7777";
+    assertThat(run(1, advert("fd00::2", CHANNEL, "fd00::200")).foreignRouter()).isEmpty();
+    assertThat(run(1, advert("fd00::3", CHANNEL, "fd00::200")).foreignRouter()).isNotEmpty();
+  }
+
+  private VrrpReport runActiveActive(
+      String vipDevice, Map<String, Boolean> ofPeer, VrrpAdvertisement... arriving) {
+    peer = KeepalivedReport.NONE.with(new VrrpReport("", "", "", "", List.of(), ofPeer));
+    var active = new ActiveActiveVrrpCheck();
+    var host = List.of(RecordedKeepalived.hostInterface(vipDevice, true, VIP + "/24"));
+    for (int poll = 0; poll < 60; poll++) {
+      own = own.with(active.poll(List.of(arriving), overflowed, instances, host, members(), "a"));
+    }
+    return own.vrrp();
+  }
+
+  @Test
+  void activeActiveChecksOnlyTheInstancesThatMembersShare() {
+    Map<String, Boolean> held = Map.of("51 " + VIP, true);
+    Map<String, Boolean> notHeld = Map.of("51 " + VIP, false);
+    assertThat(runActiveActive("eth0", held).instances()).isEqualTo(held);
+    assertThat(own.vrrp().missing()).endsWith("of b for router ID 51");
+    assertThat(runActiveActive("lo", held).instances()).isEqualTo(notHeld);
+    assertThat(own.vrrp().missing()).isNotEmpty();
+    assertThat(runActiveActive("lo", held, HOLDER, FOREIGN).missing()).isEmpty();
+    assertThat(own.vrrp().foreignRouter()).startsWith("10.0.0.9 ");
+    assertThat(runActiveActive("eth0", notHeld).missing()).isEmpty();
+    runActiveActive("eth0", Map.of("51 10.9.0.1", true), FOREIGN);
+    assertThat(members().warnings()).isEmpty();
+    instances =
+        KeepalivedDump.parse(RecordedKeepalived.text().replace(" dev eth0", " dev lo"))
+            .orElseThrow()
+            .instances()
+            .subList(0, 1);
+    assertThat(runActiveActive("lo", held).missing()).isEmpty();
   }
 
   @Test

@@ -194,7 +194,15 @@ final class ActiveGuideSite implements AutoCloseable {
 
   /** Blocks or restores the members' connections to each other. Clients and probes still pass. */
   void setClusterPortBlocked(boolean blocked) throws Exception {
-    String rule = "%s INPUT -p tcp --dport %d -j DROP".formatted(blocked ? "-A" : "-D", Host.PORT);
+    setBlocked(blocked, "tcp --dport " + Host.PORT);
+  }
+
+  void setVrrpBlocked(boolean blocked) throws Exception {
+    setBlocked(blocked, "112");
+  }
+
+  private void setBlocked(boolean blocked, String protocol) throws Exception {
+    String rule = "%s INPUT -p %s -j DROP".formatted(blocked ? "-A" : "-D", protocol);
     for (TestClusterMember member : daemons.members()) {
       network.namespaceOf(member).run(("iptables-legacy -w " + rule).split(" ", -1));
     }

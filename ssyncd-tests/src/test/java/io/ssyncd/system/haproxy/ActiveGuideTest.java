@@ -264,6 +264,26 @@ class ActiveGuideTest {
   }
 
   @Test
+  void blockedVrrpIsReportedAndWithdrawsNoBalancer() throws Exception {
+    TestClusterMember leader = daemons.awaitLeader();
+    await()
+        .during(Duration.ofSeconds(8))
+        .until(() -> !leader.status().orElseThrow().path("warnings").toString().contains("VRRP"));
+    site.setVrrpBlocked(true);
+    try {
+      for (String name : ALL) {
+        await()
+            .until(() -> leader.status().toString().contains(name + " does not receive the VRRP"));
+      }
+      assertThat(ctl(leader, 1, "status")).contains("vrrp-not-received", "3 of 3 balancers");
+      assertThat(ctl(leader, 1, "drill", "--yes", "-o", "json")).contains("does not receive VRRP");
+    } finally {
+      site.setVrrpBlocked(false);
+    }
+    awaitHealthy();
+  }
+
+  @Test
   void deadHaproxyIsWithdrawn() throws Exception {
     TestClusterMember leader = daemons.awaitLeader();
     TestClusterMember follower = daemons.followers().get(0);

@@ -13,6 +13,7 @@ import io.ssyncd.node.NodeStatus.MemberStatus;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.UnknownFarmException;
+import io.ssyncd.node.warning.VipWarning;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -133,7 +134,13 @@ final class ActiveActiveDrill {
     return status.probes().stream()
         .filter(ActiveActiveDrill::isFailing)
         .map(probe -> "probe " + probe.probe() + " fails on " + probe.member())
-        .findFirst();
+        .findFirst()
+        .or(
+            () ->
+                status.warnings().stream()
+                    .filter(VipWarning.VRRP_NOT_RECEIVED::matches)
+                    .findFirst()
+                    .map(warning -> "a balancer does not receive VRRP"));
   }
 
   private static boolean isFailing(NodeStatus.ProbeStatus probe) {
