@@ -199,13 +199,9 @@ final class SettingDescriptions {
     describeKey(
         "promotion.track-file",
         "Sets the path of keepalived's track file. ssyncd writes a number to this file, and"
-            + " keepalived adds it to its VRRP priority. The number is 100 for a leader that has"
-            + " restored all sessions, 50 for a member that should hold the VIP but is degraded or"
-            + " handing over, 25 for a member that may take only a free VIP, and 0 for a standby."
-            + " It is -25 if another balancer is better prepared, and -50 if another can serve"
-            + " clients that this one cannot, or has the sessions that this one lacks. The number"
-            + " -254 puts keepalived into the FAULT state: in maintenance mode, on a standby with"
-            + " promotion.gate = strict, and after a failed handover.");
+            + " keepalived adds it to its VRRP priority. The number ranges from 100, for a leader"
+            + " that has restored all sessions, to -254, which puts keepalived into the FAULT"
+            + " state. The keepalived guide lists all values.");
     describeKey(
         "promotion.deadline",
         "Sets how long a new leader may take to write all replicated sessions to the proxy and the"

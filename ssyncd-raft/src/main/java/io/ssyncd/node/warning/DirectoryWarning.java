@@ -111,7 +111,7 @@ public enum DirectoryWarning implements WarningType {
   DIRECTORY_WATCHES(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
-      "The inotify watches are exhausted",
+      "A shared directory needs more inotify watches",
       "Raise the sysctl fs.inotify.max_user_watches.",
       "A shared directory needs one inotify watch for each subdirectory, and ssyncd has used its"
           + " share. The daemon scans the unwatched subdirectories every minute, so their changes"

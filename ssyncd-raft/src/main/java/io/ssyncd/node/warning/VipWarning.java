@@ -59,12 +59,13 @@ public enum VipWarning implements WarningType {
       Severity.NOTICE,
       WarningPrivacy.PUBLIC,
       "keepalived is not fully checked",
-      "Remove the cause that the message names, and reload keepalived.",
+      "Unless you turned the check off, remove the cause and reload keepalived.",
       "A member cannot read keepalived's dump, so a wrong address, interface, track file or"
           + " `nopreempt` would go unnoticed there. Or it cannot tell whether VRRP"
           + " advertisements arrive. The member's readiness rests on the other"
           + " checks.",
-      "See [the requirements of the check](../guides/keepalived.md#if-the-dump-is-unavailable)."),
+      "If you set `promotion.check-keepalived = false`, no action is needed. Otherwise, see [the"
+          + " requirements of the check](../guides/keepalived.md#if-the-dump-is-unavailable)."),
   KEEPALIVED_UNGUARDED(
       Severity.NOTICE,
       WarningPrivacy.PRIVATE,
