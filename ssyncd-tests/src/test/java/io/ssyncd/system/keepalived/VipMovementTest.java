@@ -73,12 +73,16 @@ class VipMovementTest {
     setup = gate + (heartbeat ? "" : ", 1.0.0 example");
     boolean follows = gate.equals(FOLLOW_VIP);
     String file = follows ? "leadership-follows-vip.conf" : "vip-follows-leader.conf";
-    String text = Files.readString(VipCluster.EXAMPLES.resolve(file));
+    String text =
+        Files.readString(
+            heartbeat ? VipCluster.EXAMPLES.resolve(file) : VipCluster.EXAMPLE_OF_1_2_0);
     text = gate.equals("priority") ? KeepalivedExample.forPriorityGate(text) : text;
-    text =
-        heartbeat
-            ? text
-            : text.replaceAll("(?s)vrrp_script ssyncd_alive .*?}| +ssyncd_alive\n", "");
+    if (!heartbeat) {
+      text = text.replaceAll("(?s)vrrp_script ssyncd_alive .*?}| +ssyncd_alive\n", "");
+      if (gate.equals("priority")) {
+        text = text.replace("init_file -254", "init_file 0").replace("weight 0", "weight -150");
+      }
+    }
     String line = follows ? "promotion.follow-vip = true" : "promotion.gate = " + gate;
     balancers = new VipCluster(dir, new KeepalivedExample(text), line);
     cluster = balancers.cluster();
@@ -217,13 +221,7 @@ class VipMovementTest {
     start("strict", true);
     TestClusterMember leader = awaitStableVipHolder();
     cluster.members().forEach(TestClusterMember::suspend);
-    cluster.awaitThat(
-        "every check has failed",
-        () ->
-            cluster.members().stream()
-                .allMatch(
-                    each ->
-                        balancers.keepalived(each).readLog().contains("(ssyncd_alive) failed")));
+    cluster.awaitThat("the guard has taken over", () -> VipObserver.readTrackFile(leader) == 12);
     await()
         .during(Duration.ofSeconds(2))
         .until(() -> balancers.vipHolders(cluster.members()).equals(List.of(leader)));
