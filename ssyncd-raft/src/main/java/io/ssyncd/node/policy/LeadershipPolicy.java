@@ -893,6 +893,10 @@ public final class LeadershipPolicy {
      * that leader at priority 1.
      */
     private boolean isBehindGate() {
+      // A daemon that restarts in a loop can keep resetting the timers of the other rules.
+      if (vip.guarded() && now - state.quorumUnsteadySince >= 2 * settings.deadline()) {
+        return false;
+      }
       return settings.strictGate()
           && (!vip.guarded()
               || !vip.here()
@@ -942,6 +946,10 @@ public final class LeadershipPolicy {
       } else if (raft.quorum() && (stage == NodeState.INGESTING || local.changesCommitted())) {
         state.replicatedAt = now;
       }
+      state.quorumUnsteadySince =
+          since(
+              state.replicatedAt != now && now - state.quorumSince < settings.deadline(),
+              state.quorumUnsteadySince);
       state.peerWithRecordsSince =
           since(lacksData() && peerWithRecords() != null, state.peerWithRecordsSince);
 
@@ -1093,6 +1101,7 @@ public final class LeadershipPolicy {
     private long followerSince = NEVER;
     private long quorumSince = NEVER;
     private long noQuorumSince = NEVER;
+    private long quorumUnsteadySince = NEVER;
     private long otherLeaderPromotedSince = NEVER;
     private long peerWithRecordsSince = NEVER;
     private long vipHereSince = NEVER;

@@ -74,7 +74,8 @@ final class FailOpenInvariants {
       boolean holds = cluster.keepalived.holdsVip(host);
       holders += holds ? 1 : 0;
       served |= holds && canServe(host);
-      possible |= canServe(host);
+      // Of two hosts that lack different farms, neither is better.
+      possible |= canServe(host) && host.proxyDownSince == NEVER;
       daemonWorked[i] =
           host.isActive() && host.daemon.stalledSince == NEVER ? now : daemonWorked[i];
       inService[i] = host.maintenance ? inService[i] : now;

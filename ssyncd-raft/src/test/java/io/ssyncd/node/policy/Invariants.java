@@ -179,8 +179,10 @@ final class Invariants {
       return holder.name + " holds the VIP with a dead proxy, although " + able.name + " can serve";
     }
     // After a minute, the holder's own sessions count for more than another member's old ones.
+    // A holder that has caught up lacks only the records of the last moment before a crash.
     if (cluster.vipFollowsLeader()
         && !holder.hasRecords
+        && (holder.daemon == null || !holder.daemon.caughtUp)
         && ableWithData != null
         && lastFault - vipTakenAt < 30_000) {
       return holder.name

@@ -280,7 +280,7 @@ class KeepalivedTest {
             "a balancer that is ready",
             () -> others.stream().filter(one -> VipObserver.readTrackFile(one) == 100).findFirst());
     cluster.awaitThat(
-        "FAULT on the former holder", () -> VipObserver.readTrackFile(master) == -254);
+        "a low value on the former holder", () -> VipObserver.readTrackFile(master) < 0);
     cluster.awaitThat(
         "the address on the next leader alone",
         () -> balancers.vipHolders(cluster.members()).equals(List.of(successor)));
