@@ -192,7 +192,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
     crashed = null;
     NetworkNamespace host = network.namespaceOf(member);
     host.run("ip", "addr", "flush", "dev", "eth0", "to", KeepalivedExample.VIP + "/32");
-    Files.deleteIfExists(member.keepalivedTrackFile());
+    KeepalivedExample.deleteRunFiles(member);
     network.reconnectToNetwork(member);
     pounds.put(member, new HttpServingPound(host, member, farm));
     member.start();

@@ -6,6 +6,7 @@ import java.math.BigInteger;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import java.util.stream.Stream;
 
 /**
@@ -123,6 +124,16 @@ public final class KeepalivedExample {
 
   private static Path notifyFifoPath(Path directory) {
     return directory.resolve("keepalived.fifo");
+  }
+
+  /**
+   * Deletes the member's files for keepalived, which a real host keeps in /run and loses at a boot.
+   */
+  public static void deleteRunFiles(TestClusterMember member) throws IOException {
+    for (String suffix : List.of("", ".alive", ".guard", ".pid", ".stopped")) {
+      Files.deleteIfExists(Path.of(member.keepalivedTrackFile() + suffix));
+    }
+    Files.deleteIfExists(notifyFifoPath(member));
   }
 
   public String buildConfigText(TestClusterMember member, int vrrpPriority) {

@@ -130,9 +130,7 @@ final class GuideBalancers implements AutoCloseable {
     for (Balancer host : hosts) {
       host.namespace()
           .run("ip", "address", "flush", "dev", "eth0", "to", KeepalivedExample.VIP + "/32");
-      Files.deleteIfExists(host.member().keepalivedTrackFile());
-      Files.deleteIfExists(Path.of(host.member().keepalivedTrackFile() + ".alive"));
-      Files.deleteIfExists(KeepalivedExample.notifyFifoPath(host.member()));
+      KeepalivedExample.deleteRunFiles(host.member());
     }
   }
 

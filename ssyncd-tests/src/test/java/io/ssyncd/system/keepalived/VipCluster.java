@@ -246,8 +246,7 @@ public final class VipCluster implements AutoCloseable {
       host.run("ip", "addr", "del", VIP + "/24", "dev", "eth0");
     }
     Files.writeString(host.recentTablesDirectory().resolve(TABLE), "/");
-    Files.deleteIfExists(member.keepalivedTrackFile());
-    Files.deleteIfExists(KeepalivedExample.notifyFifoPath(member));
+    KeepalivedExample.deleteRunFiles(member);
     network.reconnectToNetwork(member);
     poundHttpListener(member).close();
     startPound(member);
