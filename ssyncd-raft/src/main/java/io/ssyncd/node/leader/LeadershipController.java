@@ -226,17 +226,18 @@ public final class LeadershipController {
     boolean late = start != null && collector.now() - start >= settings.deadline();
     if (facts.vip().absent() && (facts.local().promoted() || late)) {
       String holder = decision.state().eligibleVipHolder();
+      String effect =
+          ", so it replicates only the sessions that the holder forwards. "
+              + (holder == null ? "No other eligible member" : holder)
+              + " holds the VIP.";
+      if (holder == null && decision.trackRule() == Rule.HOLDER_WITHOUT_DAEMON) {
+        effect =
+            ". A balancer without a working daemon probably serves the clients. Its new sessions"
+                + " are lost if the VIP moves before that daemon is back.";
+      }
       found.add(
           VipWarning.VIP_ELSEWHERE.createWarning(
-              "This member is the leader but does not hold the VIP, so it replicates only the"
-                  + " sessions that the holder forwards. "
-                  + (holder == null && decision.trackRule() == Rule.HOLDER_WITHOUT_DAEMON
-                      ? "A balancer whose daemon does not work probably holds the VIP, and has"
-                          + " newer sessions. Start that daemon, or stop keepalived there to move"
-                          + " the VIP without them."
-                      : holder == null
-                          ? "No other eligible member holds the VIP."
-                          : holder + " holds the VIP.")));
+              "This member is the leader but does not hold the VIP" + effect));
     }
   }
 

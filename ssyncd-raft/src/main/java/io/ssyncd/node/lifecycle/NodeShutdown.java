@@ -113,7 +113,9 @@ public final class NodeShutdown {
                 promotion.deadline().plusMillis(LeadershipPolicy.PREEMPTION_TIME)));
     boolean ended = awaitCondition(() -> !mayRetainVip() || failed.getAsBoolean(), timeout);
     if (!ended || mayRetainVip()) {
-      log.warn("No other member has taken the VIP yet. This member stops anyway.");
+      log.warn(
+          "No other member has taken the VIP yet. This member stops anyway{}.",
+          components.track.isGuarded() ? ", and keepalived keeps the VIP on this host" : "");
     } else if (!awaitCondition(
         () -> components.merge.queues().stream().allMatch(q -> q.depth() == 0), STEP_TIMEOUT)) {
       log.warn("Some sessions that were created during the handover have not reached the leader.");

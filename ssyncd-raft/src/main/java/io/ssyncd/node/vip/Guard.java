@@ -138,8 +138,9 @@ final class Guard {
                 ? "Add track_file ssyncd_guard from the example. Give ssyncd_runs 'weight -24', and"
                     + " the proxy's checks 'weight -253'."
                 : "Remove ssyncd_runs from the instance's track_process, but keep its definition"
-                    + " until keepalived restarts. With HAProxy, add vrrp_script haproxy_works"
-                    + " from the example.")
-            + " Use priorities from 100 to 154 that are less than 12 apart.");
+                    + " until keepalived restarts. With HAProxy, copy vrrp_script haproxy_works"
+                    + " from vip-follows-leader-no-pound.conf, and list it in track_script.")
+            + " Use priorities from 100 to 154 that are less than 12 apart. The files are in"
+            + " /usr/share/doc/ssyncd/deploy/keepalived.");
   }
 }

@@ -8,13 +8,14 @@ public enum VipWarning implements WarningType {
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "The leader does not hold the VIP",
-      "If this persists, move the VIP or run ssyncdctl switch backup.",
+      "Start the holder's daemon. If it runs and this persists, run ssyncdctl switch backup.",
       "This member is the leader but does not hold the VIP, so it does not replicate its local"
           + " sessions. The message names the VIP holder.",
-      "Wait for the time set in `promotion.hold-down`, after which leadership moves to the VIP"
-          + " holder automatically. If the warning persists, move the VIP to this member, or give"
-          + " up leadership with `ssyncdctl switch backup`. If no member holds the VIP,"
-          + " keepalived's log gives the cause."),
+      "If the holder's daemon is down, start it. Otherwise wait for the time set in"
+          + " `promotion.hold-down`, after which leadership moves to the VIP holder automatically."
+          + " If the warning persists, move the VIP to this member, or give up leadership with"
+          + " `ssyncdctl switch backup`. If no member holds the VIP, keepalived's log gives the"
+          + " cause."),
   VIP_TWICE(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
@@ -74,8 +75,8 @@ public enum VipWarning implements WarningType {
       "This host's keepalived does not run `ssyncd-alive guard` with the right arguments, as in the"
           + " examples up to release 1.2.0. While no daemon works, the VIP can be on no host, or on"
           + " one with a dead proxy.",
-      "Make the changes that the message lists, or run the Ansible role. See [When daemons"
-          + " fail](../guides/keepalived.md#when-daemons-fail)."),
+      "Make the changes that the message lists, or run the Ansible role. See [Add the"
+          + " guard](../operations/upgrade.md#add-the-guard)."),
   VRRP_NOT_RECEIVED(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
