@@ -8,7 +8,7 @@ public enum VipWarning implements WarningType {
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "The leader does not hold the VIP",
-      "Start the holder's daemon. If it runs and this persists, run ssyncdctl switch backup.",
+      "Start the holder's daemon. If it is running, run ssyncdctl switch backup.",
       "This member is the leader but does not hold the VIP, so it does not replicate its local"
           + " sessions. The message names the VIP holder.",
       "If the holder's daemon is down, start it. Otherwise wait for the time set in"
