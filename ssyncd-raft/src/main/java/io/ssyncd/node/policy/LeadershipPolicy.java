@@ -889,8 +889,8 @@ public final class LeadershipPolicy {
 
     /**
      * With the guard, a VIP holder waits to be preempted, because the next leader can fail before
-     * it takes the VIP. The strict gate closes only on a holder with an outage, which may tie with
-     * that leader at priority 1.
+     * it takes the VIP. The strict gate closes only if preemption cannot work: a holder with an
+     * outage may tie with that leader at priority 1, and without VRRP both hold the VIP.
      */
     private boolean isBehindGate() {
       // A daemon that restarts in a loop can keep resetting the timers of the other rules.
@@ -900,6 +900,7 @@ public final class LeadershipPolicy {
       return settings.strictGate()
           && (!vip.guarded()
               || !vip.here()
+              || now - state.vipTwiceSince >= PREEMPTION_TIME
               || (now - state.otherLeaderPromotedSince >= PREEMPTION_TIME
                   && own.subjects().values().stream()
                       .anyMatch(each -> each.impact() == Impact.OUTAGE)));
@@ -934,6 +935,8 @@ public final class LeadershipPolicy {
           since(
               stage == NodeState.VERIFIED || stage == NodeState.INGESTING,
               state.otherLeaderPromotedSince);
+      state.vipTwiceSince =
+          since(vip.here() && leader != null && leader.holdsVip(), state.vipTwiceSince);
       if (vip.leftToGuard() && vip.here()) {
         state.guardHeldVipAt = now;
       }
@@ -1105,6 +1108,7 @@ public final class LeadershipPolicy {
     private long otherLeaderPromotedSince = NEVER;
     private long peerWithRecordsSince = NEVER;
     private long vipHereSince = NEVER;
+    private long vipTwiceSince = NEVER;
     private long vipLeftAt = NEVER;
     private long claimedVipAt = NEVER;
     private @Nullable String holder;
