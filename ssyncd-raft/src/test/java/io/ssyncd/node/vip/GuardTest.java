@@ -12,6 +12,7 @@ import static org.awaitility.Awaitility.await;
 import com.sun.net.httpserver.HttpServer;
 import io.ssyncd.node.base.MaintenanceModeFlag;
 import java.io.IOException;
+import java.math.BigDecimal;
 import java.net.InetSocketAddress;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -28,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Runs the shipped script. The host "holds" 127.0.0.1, whereas 127.0.0.2 is reachable but on no
- * interface.
+ * interface. The uptime stands still during a run, so that no result depends on the test's speed.
  */
 class GuardTest {
   private static final String HELD = "http://127.0.0.1:1/";
@@ -38,6 +39,7 @@ class GuardTest {
   private Path track;
   private Path heartbeat;
   private Path state;
+  private boolean daemonWorks;
 
   @BeforeEach
   void leaveTheFilesOfAKilledLeader() throws IOException {
@@ -97,7 +99,7 @@ class GuardTest {
       startDaemon();
       advanceSeconds(lifetime);
       guard(SILENT);
-      Files.delete(heartbeat);
+      stopDaemon();
       assertThat(guard(SILENT)).isEqualTo(lifetime == 12 ? LAST_RESORT : FORCE_FAULT);
     }
   }
@@ -107,6 +109,19 @@ class GuardTest {
     new MaintenanceModeFlag(dir).setEnabled(true);
 
     assertThat(guard(HELD)).isEqualTo(FORCE_FAULT);
+  }
+
+  @Test
+  void ignoresTheFilesOfAnEarlierBoot() throws Exception {
+    long earlierUptime = HeartbeatFile.readUptimeCentiseconds() + 8_640_000;
+    Files.writeString(heartbeat, earlierUptime + "\n");
+    Files.writeString(state, earlierUptime + " - - -\n");
+
+    assertThat(guard(SILENT)).isEqualTo(FORCE_FAULT);
+    advanceSeconds(15);
+    assertThat(guard(SILENT)).as("the longer period after a boot").isEqualTo(FORCE_FAULT);
+    advanceSeconds(15);
+    assertThat(guard(SILENT)).isEqualTo(LAST_RESORT);
   }
 
   @Test
@@ -125,7 +140,7 @@ class GuardTest {
     startDaemon();
     assertThat(guard(HELD, heartbeat)).isEqualTo(NOT_READY);
     advanceSeconds(20);
-    Files.delete(heartbeat);
+    stopDaemon();
     assertThat(guard(HELD, heartbeat)).as("and does so again").isEqualTo(BEHIND);
 
     await().until(() -> guard(HELD, heartbeat) > NOT_READY);
@@ -190,9 +205,13 @@ class GuardTest {
     return guard;
   }
 
-  /** Dates the heartbeat an hour ahead, so that no result depends on the speed of the test. */
-  private void startDaemon() throws IOException {
-    Files.writeString(heartbeat, (HeartbeatFile.readUptimeCentiseconds() + 360_000) + "\n");
+  private void startDaemon() {
+    daemonWorks = true;
+  }
+
+  private void stopDaemon() throws IOException {
+    daemonWorks = false;
+    Files.delete(heartbeat);
   }
 
   /** Moves the times in the guard's state into the past. */
@@ -214,8 +233,16 @@ class GuardTest {
     return Integer.parseInt(Files.readString(track).strip());
   }
 
-  private static int run(List<Object> arguments) throws Exception {
-    ProcessBuilder script = new ProcessBuilder("/bin/sh", "../deploy/keepalived/ssyncd-alive");
+  private int run(List<Object> arguments) throws Exception {
+    long now = HeartbeatFile.readUptimeCentiseconds();
+    Path uptime = Files.writeString(dir.resolve("uptime"), BigDecimal.valueOf(now, 2) + " 0\n");
+    if (daemonWorks) {
+      Files.writeString(heartbeat, now + "\n");
+    }
+    String text =
+        Files.readString(Path.of("../deploy/keepalived/ssyncd-alive"))
+            .replace("/proc/uptime", uptime.toString());
+    ProcessBuilder script = new ProcessBuilder("/bin/sh", "-c", text, "ssyncd-alive");
     arguments.forEach(argument -> script.command().add(argument.toString()));
     return script.redirectError(ProcessBuilder.Redirect.INHERIT).start().waitFor();
   }
