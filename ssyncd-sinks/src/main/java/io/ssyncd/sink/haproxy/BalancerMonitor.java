@@ -43,6 +43,7 @@ final class BalancerMonitor {
   private final HaproxyConfig config;
   private final HaproxyLink link;
   private final ServerComparison comparison;
+  private final LocalServicesFile localServices;
   private long lastPollNanos = System.nanoTime() - ADMIN_POLL_NANOS;
   private long rulesEqualNanos = System.nanoTime();
   private volatile Findings findings = new Findings();
@@ -62,11 +63,14 @@ final class BalancerMonitor {
   /** The unknown servers for which the other balancers have already been asked. */
   private final Set<TableAndServer> askedFor = ConcurrentHashMap.newKeySet();
 
-  BalancerMonitor(HaproxyConfig config, HaproxyLink link) {
+  BalancerMonitor(HaproxyConfig config, HaproxyLink link, LocalServicesFile localServices) {
     this.config = config;
     this.link = link;
     this.admin = new AdminClient(config);
-    this.comparison = new ServerComparison(config.perHostAddresses(), config.ignoreHealth());
+    this.localServices = localServices;
+    this.comparison =
+        new ServerComparison(
+            config.perHostAddresses(), config.ignoreHealth(), localServices.load());
   }
 
   /** Returns the ID to write with an entry's server, or 0. */
@@ -173,6 +177,7 @@ final class BalancerMonitor {
         keys,
         System.nanoTime(),
         found);
+    localServices.store(comparison.establishedServices());
     if (servers != null) {
       rewriteIfIdsAreKnownNow(tables, keys);
     }

@@ -50,10 +50,10 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
   private final HaproxySink sink;
   private final ReadinessPoller tableCheck;
 
-  HaproxyEndpoint(HaproxyConfig config) {
+  HaproxyEndpoint(HaproxyConfig config, LocalServicesFile localServices) {
     this.config = config;
     link = new HaproxyLink(config);
-    monitor = new BalancerMonitor(config, link);
+    monitor = new BalancerMonitor(config, link, localServices);
     sink = new HaproxySink(config, link, monitor);
     tableCheck = new ReadinessPoller("the stick tables", ReadinessPoller.INTERVAL, monitor::check);
     link.open(sink);

@@ -30,6 +30,7 @@ import java.net.UnixDomainSocketAddress;
 import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
@@ -44,12 +45,15 @@ public final class HaproxyEndpoints implements EndpointFactory {
   private final HaproxyConfig config;
 
   private final List<OverrideConfig> overrides;
+  private final @Nullable Path dataDirectory;
 
   public HaproxyEndpoints(HaproxyConfig config) {
-    this(config, List.of());
+    this(config, List.of(), null);
   }
 
-  HaproxyEndpoints(HaproxyConfig config, List<OverrideConfig> overrides) {
+  HaproxyEndpoints(
+      HaproxyConfig config, List<OverrideConfig> overrides, @Nullable Path dataDirectory) {
+    this.dataDirectory = dataDirectory;
     this.config = config;
     this.overrides = List.copyOf(overrides);
   }
@@ -79,7 +83,7 @@ public final class HaproxyEndpoints implements EndpointFactory {
 
   @Override
   public Endpoint open(Feed feed) {
-    return new HaproxyEndpoint(config);
+    return new HaproxyEndpoint(config, new LocalServicesFile(dataDirectory));
   }
 
   @Override

@@ -100,7 +100,8 @@ public final class HaproxySection {
             section.integer("refresh-percent", 10, 1, 50),
             maxEntries,
             HostClock.system()),
-        overrides);
+        overrides,
+        dataDirectory);
   }
 
   static String modeOf(HaproxyConfig config) {

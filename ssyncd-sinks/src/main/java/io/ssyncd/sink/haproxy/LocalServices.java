@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
  *
  * <p>A cache that has failed on two of three balancers looks like a helper on the third, so the
  * history decides. A service is <em>established</em> once it has run on a majority. The balancers
- * exchange that fact, so that it survives the reboot of a host whose cache then fails to start.
+ * exchange and store that fact, so that it survives a boot after which a cache fails to start.
  */
 final class LocalServices {
   /** Outlasts helpers that overlap on several hosts, and the restart of all caches. */
@@ -39,7 +39,17 @@ final class LocalServices {
   /** Has at most one entry for each backend of the local HAProxy. */
   private final Map<String, History> histories = new HashMap<>();
 
-  private volatile Set<String> established = Set.of();
+  private volatile Set<String> established;
+
+  /**
+   * @param established the result of {@link #established} before the daemon's start
+   */
+  LocalServices(Set<String> established) {
+    this.established = established;
+    for (String backend : established) {
+      histories.computeIfAbsent(backend, name -> new History()).established = true;
+    }
+  }
 
   /**
    * The state of one balancer's backends.

@@ -49,7 +49,7 @@ final class ServerComparison {
 
   private final MapGlobs perHostAddresses;
   private final MapGlobs ignoreHealth;
-  private final LocalServices localServices = new LocalServices();
+  private final LocalServices localServices;
   private final Map<String, Long> helperSinceNanos = new HashMap<>();
   private final Map<String, Long> differentSinceNanos = new HashMap<>();
   private final Map<String, Long> downSinceNanos = new HashMap<>();
@@ -57,7 +57,9 @@ final class ServerComparison {
   /** How a server of the leader differs here, and whether {@code srvkey addr} would help. */
   private record Difference(String text, boolean sameAddressExists) {}
 
-  ServerComparison(MapGlobs perHostAddresses, MapGlobs ignoreHealth) {
+  ServerComparison(
+      MapGlobs perHostAddresses, MapGlobs ignoreHealth, Set<String> establishedServices) {
+    this.localServices = new LocalServices(establishedServices);
     this.perHostAddresses = perHostAddresses;
     this.ignoreHealth = ignoreHealth;
   }

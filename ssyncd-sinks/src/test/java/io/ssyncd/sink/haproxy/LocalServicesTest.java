@@ -6,6 +6,7 @@ import io.ssyncd.sink.readiness.Findings;
 import io.ssyncd.source.nft.MapGlobs;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -14,6 +15,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -21,6 +23,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 class LocalServicesTest {
   private final Map<Integer, ServerComparison> daemons = new HashMap<>();
   private final TreeMap<String, Inventory> inventories = new TreeMap<>();
+  private final Map<Integer, LocalServicesFile> files = new HashMap<>();
+  @TempDir Path dir;
+  private int runs;
   private Duration now = Duration.ZERO;
 
   /**
@@ -45,6 +50,8 @@ class LocalServicesTest {
           a cache never starts on one      | UUD                  | ..W
           caches start after the daemons   | DD UU+ UD            | .. .. .W
           a cache fails after a reboot     | UU Ux+ UD            | .. .. .W
+          a cache fails after a blackout   | UU xx DD UD          | .. .. .. .W
+          a blackout adds no majority      | UD xx UD             | .. .. ..
           only one cache returns           | UU DD UD             | .. .. .W
           a former cache becomes a helper  | UU DD+ UD            | .. .. ..
           """)
@@ -66,6 +73,8 @@ class LocalServicesTest {
 
   private String run(String backend, String address, String phases) throws IOException {
     daemons.clear();
+    files.clear();
+    runs++;
     inventories.clear();
     List<String> results = new ArrayList<>();
     for (String phase : phases.split(" ", -1)) {
@@ -77,6 +86,7 @@ class LocalServicesTest {
         }
         for (int i : daemons.keySet()) {
           Findings found = compare(i);
+          files.get(i).store(daemons.get(i).establishedServices());
           assertThat(found.warnings())
               .allMatch(each -> each.text().contains("haproxy.ignore-health"));
           if (found.readiness().isProblem()) {
@@ -89,9 +99,16 @@ class LocalServicesTest {
     return String.join(" ", results);
   }
 
+  private LocalServicesFile createFile(int host) {
+    Path dataDirectory = dir.resolve(runs + "-lb" + host);
+    boolean unused = dataDirectory.toFile().mkdir();
+    return new LocalServicesFile(dataDirectory);
+  }
+
   private void publish(int host, String backend, String address, char state) throws IOException {
     if (state == 'x') {
       daemons.remove(host);
+      files.remove(host);
       inventories.remove("lb" + host);
       return;
     }
@@ -100,7 +117,9 @@ class LocalServicesTest {
             host,
             key ->
                 new ServerComparison(
-                    new MapGlobs(List.of("per-host")), new MapGlobs(List.of("ignored"))));
+                    new MapGlobs(List.of("per-host")),
+                    new MapGlobs(List.of("ignored")),
+                    files.computeIfAbsent(key, this::createFile).load()));
     Server.Health health =
         state == 'U'
             ? Server.Health.UP

@@ -23,7 +23,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Drives the comparison of two balancers on a virtual clock. */
 class ServerComparisonTest {
   private final ServerComparison comparison =
-      new ServerComparison(new MapGlobs(List.of("cache*")), new MapGlobs(List.of("acme")));
+      new ServerComparison(
+          new MapGlobs(List.of("cache*")), new MapGlobs(List.of("acme")), Set.of());
 
   /** Parses servers such as {@code shop/a=10.0.0.1:80!DOWN}, and numbers them in each backend. */
   private static List<Server> servers(String text) {
