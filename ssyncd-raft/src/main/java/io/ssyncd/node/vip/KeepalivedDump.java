@@ -40,6 +40,8 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
    * @param hasWeightedChecks whether a script, process, file or BFD session changes its priority
    * @param needsDaemon whether it tracks the daemon's process with a weight that defeats the {@link
    *     Guard}
+   * @param ignoresMaintenanceFile whether its scripts request {@code /ready} but none looks for the
+   *     file of maintenance mode, as in the active-active example of release 1.2.0
    * @param source the address from which it advertises; empty if its interface has none yet
    */
   record Instance(
@@ -54,7 +56,8 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
       List<VirtualAddress> addresses,
       List<TrackedFile> trackedFiles,
       boolean hasWeightedChecks,
-      boolean needsDaemon) {
+      boolean needsDaemon,
+      boolean ignoresMaintenanceFile) {
     int routerId() {
       return channel.routerId();
     }
@@ -124,6 +127,7 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
     List<TrackedFile> files = new ArrayList<>();
     boolean weighted = false;
     boolean needsDaemon = false;
+    String commands = "";
     for (Block tracked : all) {
       if (tracked.section().equals(INTERFACES)) {
         break;
@@ -139,6 +143,7 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
               "ssyncd".equals(tracked.values().get("Process"))
                   || "ssyncd_runs".equals(tracked.values().get("VRRP Track process"));
           needsDaemon |= isDaemon && (weight == 0 || weight < Guard.PROCESS_WEIGHT);
+          commands += tracked.values().getOrDefault("Command", "");
           if (tracked.section().equals(TRACK_FILES)) {
             long value = Long.parseLong(tracked.require("Status"));
             files.add(new TrackedFile(tracked.require("File"), weight, value));
@@ -159,7 +164,8 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
         List.copyOf(addresses),
         List.copyOf(files),
         weighted,
-        needsDaemon);
+        needsDaemon,
+        commands.contains("/ready") && !commands.contains("/out-of-service"));
   }
 
   private static Channel parseChannel(Block block) throws UnknownHostException {

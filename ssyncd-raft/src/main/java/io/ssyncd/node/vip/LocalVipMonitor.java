@@ -46,6 +46,7 @@ public final class LocalVipMonitor implements AutoCloseable {
   private final @Nullable KeepalivedConfigMonitor activeActiveConfig;
 
   private volatile boolean activeActive;
+  private volatile boolean ignoresMaintenanceFile;
   private final VrrpMonitor vrrp;
   private final String self;
   private final VipIneligibilityDetector refusal;
@@ -117,6 +118,9 @@ public final class LocalVipMonitor implements AutoCloseable {
             activeActive = isActiveActive.getAsBoolean();
             if (activeActive) {
               dumps.poll(System.nanoTime());
+              ignoresMaintenanceFile =
+                  dumps.allInstances().stream()
+                      .anyMatch(KeepalivedDump.Instance::ignoresMaintenanceFile);
               vrrp.poll(dumps.allInstances(), /* activeActive= */ true, members, self);
             }
           });
@@ -163,6 +167,17 @@ public final class LocalVipMonitor implements AutoCloseable {
 
   boolean observesRunningKeepalived() {
     return keepalivedConfig != null && keepalivedProbe != null && keepalivedProbe.isRunning();
+  }
+
+  /** Returns a notice if an active-active member's keepalived relies on the daemon, or null. */
+  @Nullable Warning activeActiveNotice() {
+    return activeActive && ignoresMaintenanceFile
+        ? VipWarning.KEEPALIVED_UNGUARDED.createWarning(
+            "keepalived ignores maintenance mode while the daemon is down. Copy vrrp_script"
+                + " in_service and haproxy_works from"
+                + " /usr/share/doc/ssyncd/deploy/keepalived/one-vip-per-balancer.conf, and list"
+                + " both in the track_script of each instance.")
+        : null;
   }
 
   boolean keepalivedNeedsDaemon() {

@@ -130,7 +130,7 @@ public final class TrackFileUpdater {
   /** Returns a notice if a running keepalived lacks the guard, or null. */
   public @Nullable Warning guardNotice(LocalVipMonitor monitor) {
     return guard == null || !monitor.observesRunningKeepalived()
-        ? null
+        ? monitor.activeActiveNotice()
         : guard.notice(monitor.keepalivedNeedsDaemon());
   }
 

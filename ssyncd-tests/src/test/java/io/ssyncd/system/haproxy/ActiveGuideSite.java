@@ -23,6 +23,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -106,9 +107,7 @@ final class ActiveGuideSite implements AutoCloseable {
       spec.addMemberConfigLine(name, example.ssyncdSection());
       keepaliveds.add(
           new KeepalivedProcess(namespace, directory.resolve(name + "-keepalived"))
-              .writeConfigFile(
-                  keepalivedConfig(name)
-                      .replace("/var/lib/ssyncd", directory.resolve(name + "/data").toString())));
+              .writeConfigFile(keepalivedConfig(name, directory.resolve(name + "/data"))));
       Path files = Files.createDirectories(directory.resolve(name + "-files"));
       hosts.add(new Host(PREFIX + (i + 1), namespace.createPrivateBindMount(files, filesPath)));
     }
@@ -133,9 +132,10 @@ final class ActiveGuideSite implements AutoCloseable {
   }
 
   /** Takes the priorities from the table in the example's header. */
-  private static String keepalivedConfig(String name) throws IOException {
+  private static String keepalivedConfig(String name, Path dataDirectory) throws IOException {
     String example =
-        replace(Files.readString(KEEPALIVED_EXAMPLE), "router_id lb1", "router_id " + name);
+        replace(Files.readString(KEEPALIVED_EXAMPLE), "router_id lb1", "router_id " + name)
+            .replace("/var/lib/ssyncd", dataDirectory.toString());
     Matcher row = Pattern.compile("# +" + name + " +(\\d+) +(\\d+) +(\\d+)\n").matcher(example);
     if (!row.find()) {
       throw new IllegalStateException(KEEPALIVED_EXAMPLE + " lists no priorities for " + name);
@@ -195,6 +195,14 @@ final class ActiveGuideSite implements AutoCloseable {
   /** Blocks or restores the members' connections to each other. Clients and probes still pass. */
   void setClusterPortBlocked(boolean blocked) throws Exception {
     setBlocked(blocked, "tcp --dport " + Host.PORT);
+  }
+
+  /** Reloads the member's keepalived with a changed copy of the example. */
+  void reloadKeepalived(TestClusterMember member, UnaryOperator<String> change) throws IOException {
+    keepaliveds
+        .get(daemons.members().indexOf(member))
+        .writeConfigFile(change.apply(keepalivedConfig(member.name(), member.dataDirectory())))
+        .reload();
   }
 
   void setVrrpBlocked(boolean blocked) throws Exception {

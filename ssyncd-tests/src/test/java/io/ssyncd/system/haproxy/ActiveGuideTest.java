@@ -284,6 +284,19 @@ class ActiveGuideTest {
   }
 
   @Test
+  void keepalivedWithoutTheCheckOfMaintenanceModeGetsANotice() throws Exception {
+    TestClusterMember member = daemons.awaitLeader();
+    assertThat(member.hasWarning("keepalived-unguarded")).isFalse();
+
+    site.reloadKeepalived(member, text -> text.replace("        in_service\n", ""));
+    await().until(() -> member.hasWarning("keepalived-unguarded"));
+    assertThat(ctl(member, 0, "status", "-o", "json")).contains("in_service and haproxy_works");
+
+    site.reloadKeepalived(member, text -> text);
+    await().until(() -> !member.hasWarning("keepalived-unguarded"));
+  }
+
+  @Test
   void deadHaproxyIsWithdrawn() throws Exception {
     TestClusterMember leader = daemons.awaitLeader();
     TestClusterMember follower = daemons.followers().get(0);
