@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.List;
 import jnr.constants.platform.Errno;
 import jnr.constants.platform.OpenFlags;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -65,8 +66,11 @@ public final class LogReserveKeeper implements Runnable {
       // With copy-on-write, a write to the mapped log needs new blocks and cannot be retried.
       // A reserve would count as free space, and so prevent the halt that precedes that failure.
       boolean copiesOnWrite = fileSystem.endsWith("zfs") || fileSystem.equals("btrfs");
-      if (!copiesOnWrite
-          && sharedDirectories.stream().anyMatch(each -> shareSpace(each, directory))) {
+      boolean shares = sharedDirectories.stream().anyMatch(each -> shareSpace(each, directory));
+      if (shares && copiesOnWrite) {
+        warnOnce(fileSystem + " needs new blocks for every write");
+      }
+      if (shares && !copiesOnWrite) {
         long free = directory.toFile().getUsableSpace();
         // A new reserve takes at most half of the space above the threshold of disk-low. It then
         // takes back whatever a compaction frees.
@@ -85,14 +89,18 @@ public final class LogReserveKeeper implements Runnable {
         }
       }
     } catch (IOException e) {
-      if (!failureLogged) {
-        failureLogged = true;
-        log.warn(
-            "Cannot reserve disk space in {} ({}), so a full shared directory can halt the Raft"
-                + " log. Move data-dir to another file system.",
-            directory,
-            e.getMessage());
-      }
+      warnOnce(e.getMessage());
+    }
+  }
+
+  private void warnOnce(@Nullable String cause) {
+    if (!failureLogged) {
+      failureLogged = true;
+      log.warn(
+          "Cannot reserve disk space in {} ({}), so a full shared directory can halt the Raft log."
+              + " Move data-dir to another file system, or give the directory a quota.",
+          reserve.logDirectory(),
+          cause);
     }
   }
 
