@@ -225,7 +225,8 @@ final class SettingDescriptions {
     describeKey(
         "promotion.check-keepalived",
         "Chooses whether ssyncd checks the configuration that keepalived has loaded. If false,"
-            + " ssyncd sends keepalived no signal, but still listens for VRRP advertisements.");
+            + " ssyncd sends keepalived no signal. It still checks that VRRP advertisements arrive,"
+            + " except in active-active mode.");
     describeKey(
         "promotion.follow-vip",
         "Chooses whether a member requests leadership when it gets the VIP. The default is true if"
