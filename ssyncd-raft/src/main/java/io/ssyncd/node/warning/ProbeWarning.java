@@ -7,7 +7,7 @@ public enum ProbeWarning implements WarningType {
   PROBE_FAILING(
       Severity.DEGRADED,
       "A probe keeps failing",
-      "Check the backends, the listener, and the probe's type, port and path.",
+      "Check the backends, and the probe's type, port, path and proxy-protocol.",
       "A balancer has failed a probe six times in a row, but ssyncd has no evidence that another"
           + " balancer would serve better. Leadership and the VIP therefore do not move.",
       "If the probe fails on all balancers, check the backends and `promotion.probes`. Otherwise"
@@ -16,7 +16,7 @@ public enum ProbeWarning implements WarningType {
   PROBE_INCOMPLETE(
       Severity.NOTICE,
       "The probes miss part of the path to clients",
-      "Give each port a probe that reaches a backend, in promotion.probes.",
+      "Probe each port, and each redirect's target with type = http or https.",
       "A proxy listens for clients on a port without a probe, its ports are unknown, or a probe"
           + " receives only the proxy's own redirect. A failover could break that path unnoticed.",
       "Add a probe for each port, with a path that reaches a backend. See"
