@@ -38,6 +38,7 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -437,14 +438,14 @@ public final class LocalFeedRegistry implements HostRecords {
   public List<ClientPorts> clientPorts() {
     return allFeeds().stream()
         .filter(LocalFeed::isConnectedToProxyOrKernel)
-        .map(
+        .flatMap(
             local ->
                 local.queryEndpoint(
                     end ->
                         end instanceof ClientPorts.Source proxy
-                            ? proxy.clientPorts()
-                            : ClientPorts.NONE,
-                    ClientPorts.NONE))
+                            ? Stream.of(proxy.clientPorts())
+                            : Stream.<ClientPorts>empty(),
+                    Stream.<ClientPorts>empty()))
         .toList();
   }
 

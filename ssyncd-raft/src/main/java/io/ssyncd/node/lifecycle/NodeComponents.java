@@ -428,7 +428,11 @@ public final class NodeComponents {
                 followerTraffic::warning,
                 standbySync::syncLagWarning,
                 track::warning,
-                () -> track.guardNotice(vipMonitor),
+                () ->
+                    track.guardNotice(
+                        vipMonitor,
+                        feeds.clientPorts(),
+                        probes.probes().stream().map(probe -> probe.port()).toList()),
                 unrestorableRecords::unrestorableRecordsWarning,
                 snapshots::unfinishedRestoreWarning,
                 clears::clearFailureWarning,

@@ -16,8 +16,6 @@ import java.util.regex.Pattern;
  * @param whyUnknown a clause that says why ports may be missing; empty if the list is complete
  */
 public record ClientPorts(List<Range> ranges, String whyUnknown) {
-  public static final ClientPorts NONE = new ClientPorts(List.of(), "");
-
   private static final Pattern LOOPBACK = Pattern.compile("127\\.[0-9.]+|localhost|\\[?::1]?");
   private static final Pattern ADDRESS = Pattern.compile("(.*):(\\d{1,5})(?:-(\\d{1,5}))?");
 

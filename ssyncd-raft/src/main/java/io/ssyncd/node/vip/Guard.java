@@ -2,6 +2,7 @@ package io.ssyncd.node.vip;
 
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.node.warning.VipWarning;
 import java.io.IOException;
 import java.net.Inet6Address;
@@ -10,14 +11,16 @@ import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Observes the guard, {@code ssyncd-alive guard}, which keepalived runs once a second to write the
- * track file while the daemon does not work. Each run rewrites a state file of four lines: the
- * uptime and the guard's timers, the VIP, the data directory, and a program that it lacks.
+ * track file while the daemon does not work. Each run rewrites a state file of five lines: the
+ * uptime and the guard's timers, the VIP, its port, the data directory, and a program that it
+ * lacks.
  *
  * <p>One thread calls {@link #poll}; any thread may call the other methods.
  */
@@ -28,6 +31,12 @@ final class Guard {
   /** In hundredths of a second. It allows for a restart of keepalived and for a busy host. */
   private static final long MAX_STATE_AGE = 1_000;
 
+  private static final String CAN_PREEMPT =
+      "so a standby without a daemon can take the VIP from a working holder.";
+  private static final String ADD_PROXY_CHECK =
+      "Copy vrrp_script haproxy_works or pound_answers from the example, with 'weight -253', and"
+          + " list it in track_script.";
+
   private static final Logger log = LoggerFactory.getLogger(Guard.class);
 
   private final NodeConfig.Promotion promotion;
@@ -35,7 +44,7 @@ final class Guard {
   private final Path stateFile;
   private final Path heartbeatFile;
   private volatile boolean running;
-  private volatile @Nullable String problem;
+  private volatile List<String> state = List.of();
 
   Guard(NodeConfig.Promotion promotion, Path dataDirectory, HeartbeatFile heartbeat) {
     this.promotion = promotion;
@@ -50,23 +59,8 @@ final class Guard {
   }
 
   void poll() {
-    List<String> state = readCurrentState();
+    state = readCurrentState();
     running = !state.isEmpty() && isVip(state.get(1));
-    if (state.isEmpty()) {
-      problem = "keepalived does not run the guard, so the site can go down while no daemon works";
-    } else if (!running) {
-      problem =
-          "The guard's URL does not name an address of promotion.vip, so this host loses the VIP"
-              + " when its daemon stops";
-    } else if (!isDataDirectory(state.get(2))) {
-      problem = "The guard does not name data-dir, so it ignores maintenance mode";
-    } else if (!state.get(3).isEmpty()) {
-      problem =
-          "The guard lacks curl or ip, so a standby without a daemon can take the VIP from a"
-              + " working holder";
-    } else {
-      problem = null;
-    }
   }
 
   /** Returns the lines of the state file, or none if it is missing, invalid or outdated. */
@@ -74,7 +68,7 @@ final class Guard {
     try {
       List<String> lines =
           Files.isRegularFile(stateFile) ? Files.readAllLines(stateFile) : List.of();
-      if (lines.size() >= 4) {
+      if (lines.size() >= 5) {
         long age =
             HeartbeatFile.readUptimeCentiseconds() - Long.parseLong(lines.get(0).split(" ", 2)[0]);
         return age >= 0 && age < MAX_STATE_AGE ? lines : List.of();
@@ -103,15 +97,65 @@ final class Guard {
     return path.replaceFirst("/+$", "").equals(dataDirectory.toString());
   }
 
-  /** Returns a notice with the lines to change, or null if the guard runs as it should. */
-  @Nullable Warning notice(boolean keepalivedNeedsDaemon) {
-    String found = problem;
-    if (found == null && keepalivedNeedsDaemon) {
-      found = "keepalived runs the guard, but still gives up the VIP when the process ssyncd exits";
-    }
-    if (found == null) {
+  /**
+   * Returns a notice with the lines to change, or null if the guard runs as it should.
+   *
+   * @param verdict null if keepalived's dump is unavailable
+   * @param probedPorts may include ports of kernel farms, which {@code proxies} lack
+   */
+  @Nullable Warning notice(
+      @Nullable KeepalivedVerdict verdict, List<ClientPorts> proxies, List<Integer> probedPorts) {
+    List<String> lines = state;
+    List<ClientPorts.Range> ranges =
+        proxies.stream().flatMap(proxy -> proxy.ranges().stream()).toList();
+    String script =
+        describeScript(
+            Stream.concat(probedPorts.stream(), ranges.stream().map(ClientPorts.Range::first))
+                .findFirst()
+                .orElse(80));
+    String text;
+    if (lines.isEmpty()) {
+      text =
+          "keepalived does not run the guard, so the site can go down while no daemon works."
+              + " Install curl, iproute2 and the current /etc/keepalived/ssyncd-alive with mode"
+              + " 755. %s Give it 'timeout 3' and 'weight -60'. %s %s Use priorities from 100 to"
+              + " 154 that are less than 12 apart.";
+      text = text.formatted(script, describeProcessCheck(), ADD_PROXY_CHECK);
+    } else if (!isVip(lines.get(1))) {
+      text =
+          "The guard's URL does not name an address of promotion.vip, so this host loses the VIP"
+              + " when its daemon stops. "
+              + script;
+    } else if (!isDataDirectory(lines.get(3))) {
+      text = "The guard does not name data-dir, so it ignores maintenance mode. " + script;
+    } else if (!lines.get(4).isEmpty()) {
+      text = "The guard lacks curl or ip, " + CAN_PREEMPT + " Install curl and iproute2.";
+    } else if (!ranges.isEmpty()
+        && proxies.stream().allMatch(proxy -> proxy.whyUnknown().isEmpty())
+        && !isServed(lines.get(2), ranges, probedPorts)) {
+      text = "No proxy or probe uses the port in the guard's URL, " + CAN_PREEMPT + " " + script;
+    } else if (verdict != null && verdict.needsDaemon()) {
+      text =
+          "keepalived runs the guard, but still gives up the VIP when the process ssyncd exits. "
+              + describeProcessCheck();
+    } else if (verdict != null && !verdict.checksProxy() && !proxies.isEmpty()) {
+      text =
+          "keepalived does not check the proxy, so a dead one keeps the VIP while no daemon works. "
+              + ADD_PROXY_CHECK;
+    } else {
       return null;
     }
+    return VipWarning.KEEPALIVED_UNGUARDED.createWarning(
+        text + " The examples are in /usr/share/doc/ssyncd/deploy/keepalived.");
+  }
+
+  private static boolean isServed(
+      String port, List<ClientPorts.Range> ranges, List<Integer> probed) {
+    int number = port.matches("\\d{1,5}") ? Integer.parseInt(port) : -1;
+    return probed.contains(number) || ranges.stream().anyMatch(range -> range.contains(number));
+  }
+
+  private String describeScript(int port) {
     List<InetAddress> vips = promotion.vip();
     String host =
         vips.isEmpty()
@@ -119,28 +163,20 @@ final class Guard {
             : vips.get(0) instanceof Inet6Address
                 ? "[" + vips.get(0).getHostAddress() + "]"
                 : vips.get(0).getHostAddress();
-    boolean ownFile = promotion.trackFile().isEmpty();
-    Path trackFile = promotion.trackFile().orElse(stateFile.resolveSibling("priority"));
-    return VipWarning.KEEPALIVED_UNGUARDED.createWarning(
-        found
-            + ". "
-            + (vips.isEmpty() ? "Set promotion.vip. " : "")
-            + "Install curl, iproute2 and the current /etc/keepalived/ssyncd-alive. In vrrp_script"
-            + " ssyncd_alive, set 'script \"/etc/keepalived/ssyncd-alive guard "
-            + trackFile
-            + " http://"
-            + host
-            + ":80/ "
-            + dataDirectory
-            + (ownFile ? " " + heartbeatFile : "")
-            + "\"', with a port for clients in the URL, 'timeout 3' and 'weight -60'. "
-            + (ownFile
-                ? "Add track_file ssyncd_guard from the example. Give ssyncd_runs 'weight -24', and"
-                    + " the proxy's checks 'weight -253'."
-                : "Remove ssyncd_runs from the instance's track_process, but keep its definition"
-                    + " until keepalived restarts. With HAProxy, copy vrrp_script haproxy_works"
-                    + " from vip-follows-leader-no-pound.conf, and list it in track_script.")
-            + " Use priorities from 100 to 154 that are less than 12 apart. The files are in"
-            + " /usr/share/doc/ssyncd/deploy/keepalived.");
+    return "%sIn vrrp_script ssyncd_alive, set 'script \"/etc/keepalived/ssyncd-alive guard %s http://%s:%d/ %s%s\"'."
+        .formatted(
+            vips.isEmpty() ? "Set promotion.vip. " : "",
+            promotion.trackFile().orElse(stateFile.resolveSibling("priority")),
+            host,
+            port,
+            dataDirectory,
+            promotion.trackFile().isEmpty() ? " " + heartbeatFile : "");
+  }
+
+  private String describeProcessCheck() {
+    return promotion.trackFile().isEmpty()
+        ? "Add track_file ssyncd_guard from the example, and give ssyncd_runs 'weight -24'."
+        : "Remove ssyncd_runs from the instance's track_process, but keep its definition until"
+            + " keepalived restarts.";
   }
 }

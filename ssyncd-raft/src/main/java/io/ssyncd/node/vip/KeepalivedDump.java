@@ -40,6 +40,7 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
    * @param hasWeightedChecks whether a script, process, file or BFD session changes its priority
    * @param needsDaemon whether it tracks the daemon's process with a weight that defeats the {@link
    *     Guard}
+   * @param checksProxy whether it tracks a script or a process that does not only check the daemon
    * @param ignoresMaintenanceFile whether its scripts request {@code /ready} but none looks for the
    *     file of maintenance mode, as in the active-active example of release 1.2.0
    * @param source the address from which it advertises; empty if its interface has none yet
@@ -57,6 +58,7 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
       List<TrackedFile> trackedFiles,
       boolean hasWeightedChecks,
       boolean needsDaemon,
+      boolean checksProxy,
       boolean ignoresMaintenanceFile) {
     int routerId() {
       return channel.routerId();
@@ -127,6 +129,7 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
     List<TrackedFile> files = new ArrayList<>();
     boolean weighted = false;
     boolean needsDaemon = false;
+    boolean checksProxy = false;
     String commands = "";
     for (Block tracked : all) {
       if (tracked.section().equals(INTERFACES)) {
@@ -143,7 +146,12 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
               "ssyncd".equals(tracked.values().get("Process"))
                   || "ssyncd_runs".equals(tracked.values().get("VRRP Track process"));
           needsDaemon |= isDaemon && (weight == 0 || weight < Guard.PROCESS_WEIGHT);
-          commands += tracked.values().getOrDefault("Command", "");
+          String command = tracked.values().getOrDefault("Command", "");
+          commands += command;
+          checksProxy |=
+              command.contains("/ssyncd-alive'")
+                  ? command.contains("'haproxy'")
+                  : !command.isEmpty() || (tracked.values().containsKey("Process") && !isDaemon);
           if (tracked.section().equals(TRACK_FILES)) {
             long value = Long.parseLong(tracked.require("Status"));
             files.add(new TrackedFile(tracked.require("File"), weight, value));
@@ -165,6 +173,7 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
         List.copyOf(files),
         weighted,
         needsDaemon,
+        checksProxy,
         commands.contains("/ready") && !commands.contains("/out-of-service"));
   }
 

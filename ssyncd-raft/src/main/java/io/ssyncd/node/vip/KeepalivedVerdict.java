@@ -35,6 +35,7 @@ import org.jspecify.annotations.Nullable;
  * @param summary the router IDs and addresses of those instances, on which the members must agree;
  *     null if there is a finding, because a faulty member must not outvote the others
  * @param needsDaemon whether one of those instances gives up the VIP when the daemon exits
+ * @param checksProxy whether each of them has a check that may be the proxy's
  */
 record KeepalivedVerdict(
     Readiness readiness,
@@ -42,7 +43,8 @@ record KeepalivedVerdict(
     Set<Set<String>> deviceGroups,
     int lowestPriority,
     @Nullable String summary,
-    boolean needsDaemon) {
+    boolean needsDaemon,
+    boolean checksProxy) {
 
   /** A subnet with a shorter prefix is so wide that a routed VIP can lie in it by chance. */
   private static final int MIN_TELLING_PREFIX = 16;
@@ -96,7 +98,8 @@ record KeepalivedVerdict(
           relevant.stream().map(instance -> devicesNeededBy(instance, relevant)).collect(toSet()),
           relevant.stream().mapToInt(Instance::priority).min().orElse(0),
           worst.isProblem() ? null : summarize(relevant),
-          relevant.stream().anyMatch(Instance::needsDaemon));
+          relevant.stream().anyMatch(Instance::needsDaemon),
+          relevant.stream().allMatch(Instance::checksProxy));
     }
 
     /** Without {@code promotion.vip}, an instance outside the sync group may be unrelated. */

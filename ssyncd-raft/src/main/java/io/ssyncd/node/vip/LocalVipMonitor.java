@@ -155,7 +155,7 @@ public final class LocalVipMonitor implements AutoCloseable {
         : keepalivedConfig.report(running).with(vrrp.report());
   }
 
-  private @Nullable KeepalivedVerdict keepalivedVerdict() {
+  @Nullable KeepalivedVerdict keepalivedVerdict() {
     return keepalivedConfig == null ? null : keepalivedConfig.verdict();
   }
 
@@ -178,11 +178,6 @@ public final class LocalVipMonitor implements AutoCloseable {
                 + " /usr/share/doc/ssyncd/deploy/keepalived/one-vip-per-balancer.conf, and list"
                 + " both in the track_script of each instance.")
         : null;
-  }
-
-  boolean keepalivedNeedsDaemon() {
-    KeepalivedVerdict verdict = keepalivedVerdict();
-    return verdict != null && verdict.needsDaemon();
   }
 
   public VipWatch vipWatch() {

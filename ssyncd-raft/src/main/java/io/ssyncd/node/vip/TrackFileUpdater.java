@@ -5,7 +5,9 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.MaintenanceModeFlag;
 import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.peer.ClientPorts;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -128,10 +130,11 @@ public final class TrackFileUpdater {
   }
 
   /** Returns a notice if a running keepalived lacks the guard, or null. */
-  public @Nullable Warning guardNotice(LocalVipMonitor monitor) {
+  public @Nullable Warning guardNotice(
+      LocalVipMonitor monitor, List<ClientPorts> proxies, List<Integer> probedPorts) {
     return guard == null || !monitor.observesRunningKeepalived()
         ? monitor.activeActiveNotice()
-        : guard.notice(monitor.keepalivedNeedsDaemon());
+        : guard.notice(monitor.keepalivedVerdict(), proxies, probedPorts);
   }
 
   /** Logs a changed value. This is separate from {@link #set}, because logging can block. */

@@ -120,7 +120,8 @@ public enum ClusterWarning implements WarningType {
       "An operator has put a member into maintenance mode. The member still replicates, but does"
           + " not become leader or take the VIP. If no other member can lead, no member serves"
           + " clients.",
-      "Run `ssyncdctl maintenance off` on that member when the maintenance is finished."),
+      "Run `ssyncdctl maintenance off` on that member when the maintenance is finished. If its"
+          + " daemon cannot start, delete `out-of-service` in its `data-dir`."),
   MEMBER_UNREACHABLE(
       Severity.DEGRADED,
       WarningPrivacy.PRIVATE,

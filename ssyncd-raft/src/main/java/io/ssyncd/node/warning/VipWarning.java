@@ -72,10 +72,10 @@ public enum VipWarning implements WarningType {
       WarningPrivacy.PRIVATE,
       "The VIP depends on the daemons",
       "Change keepalived.conf on every balancer, and reload keepalived.",
-      "This host's keepalived does not run `ssyncd-alive guard` with the right arguments, as in the"
-          + " examples up to release 1.2.0. While no daemon works, the VIP can be on no host, or on"
-          + " one with a dead proxy. On an active-active member, keepalived lacks the check"
-          + " `in_service`.",
+      "This host's keepalived does not run `ssyncd-alive guard` with the right arguments or does"
+          + " not check the proxy, as in the examples up to release 1.2.0. While no daemon works,"
+          + " the VIP can be on no host, or on one with a dead proxy. On an active-active member,"
+          + " keepalived lacks the check `in_service`.",
       "Make the changes that the message lists, or run the Ansible role. See [Add the"
           + " guard](../operations/upgrade.md#add-the-guard)."),
   VRRP_NOT_RECEIVED(

@@ -10,7 +10,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
+import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.MaintenanceModeFlag;
+import io.ssyncd.node.peer.ClientPorts;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.net.InetSocketAddress;
@@ -26,6 +28,8 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Runs the shipped script. The host "holds" 127.0.0.1, whereas 127.0.0.2 is reachable but on no
@@ -180,19 +184,54 @@ class GuardTest {
 
   @Test
   void daemonReportsAMissingOrMisconfiguredGuard() throws Exception {
-    assertThat(observe("127.0.0.1", dir).notice(false).text())
+    assertThat(observe("127.0.0.1", dir).notice(null, List.of(), List.of()).text())
         .contains("does not run the guard", "guard " + track + " http://127.0.0.1:80/ " + dir);
 
     guard(HELD);
-    assertThat(observe("127.0.0.1", dir).notice(false)).isNull();
-    assertThat(observe("127.0.0.3", dir).notice(false).text()).contains("promotion.vip");
-    assertThat(observe("127.0.0.1", dir.resolve("other")).notice(false).text())
+    assertThat(observe("127.0.0.1", dir).notice(null, List.of(), List.of())).isNull();
+    assertThat(observe("127.0.0.3", dir).notice(null, List.of(), List.of()).text())
+        .contains("promotion.vip");
+    assertThat(observe("127.0.0.1", dir.resolve("other")).notice(null, List.of(), List.of()).text())
         .contains("maintenance");
 
     guard("http://[::1]:1/");
     assertThat(observe("0::0:1", dir).isRunning()).isTrue();
     advanceSeconds(11);
     assertThat(observe("0::0:1", dir).isRunning()).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "http://127.0.0.1/, 80, 0, false",
+    "https://127.0.0.1/a:1, 443, 0, false",
+    "http://127.0.0.1:8080/, 80, 8080, false",
+    "http://127.0.0.1:8080/, 443, 0, true",
+    "http://127.0.0.1:8o/, 80, 0, true"
+  })
+  void daemonReportsAPortThatClientsDoNotUse(String url, int listener, int probe, boolean reported)
+      throws Exception {
+    guard(url);
+
+    Warning notice =
+        observe("127.0.0.1", dir)
+            .notice(
+                null,
+                List.of(ClientPorts.parse(List.of("*:" + listener))),
+                probe == 0 ? List.of() : List.of(probe));
+    if (reported) {
+      assertThat(notice.text()).contains("the port", "http://127.0.0.1:" + listener + "/");
+    } else {
+      assertThat(notice).isNull();
+    }
+  }
+
+  @Test
+  void mistypedSchemeDoesNotCountAsAResponse() throws Exception {
+    Files.writeString(state, "1 - - -\n");
+    guard("htp://127.0.0.2:1/");
+    advanceSeconds(12);
+
+    assertThat(guard("htp://127.0.0.2:1/")).isEqualTo(LAST_RESORT);
   }
 
   private Guard observe(String vip, Path dataDirectory) {

@@ -55,7 +55,7 @@ class KeepalivedHealthProbeTest {
     assertThat(probe.lastVipIneligibilityReason()).isNull();
     probe.poll(
         new KeepalivedVerdict(
-            Readiness.READY, Set.of("VI_1"), Set.of(Set.of("eth1")), 100, null, false));
+            Readiness.READY, Set.of("VI_1"), Set.of(Set.of("eth1")), 100, null, false, true));
     assertThat(probe.lastVipIneligibilityReason()).isEqualTo("the VIP's interface eth1 is down");
 
     host.interfaces = List.of(RecordedKeepalived.hostInterface("eth0", false, "10.0.0.1/24"));
