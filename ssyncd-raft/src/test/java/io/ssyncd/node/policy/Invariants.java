@@ -79,12 +79,15 @@ final class Invariants {
   }
 
   /**
-   * A running daemon without data never takes the VIP from a member that has data and can serve.
+   * A running daemon without data never takes the VIP from a member that has data and can serve. A
+   * daemon that returns to a VIP holder keeps the VIP even without data. Until its next poll, it
+   * cannot know that the VIP has just left, and so takes it back.
    */
   void beforeVipIsTaken(SimulatedMember taker) {
     vipTakenAt = cluster.now;
     if (!cluster.vipFollowsLeader()
         || taker.hasRecords
+        || (taker.daemon != null && taker.daemon.seesVip)
         || cluster.now < cluster.keepalived.silentUntil) {
       return;
     }

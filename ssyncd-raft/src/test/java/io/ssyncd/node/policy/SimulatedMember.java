@@ -186,7 +186,7 @@ final class SimulatedMember {
     private boolean restoreEnded;
     private boolean hadQuorum;
     private long noQuorumSince = NEVER;
-    private boolean seesVip = cluster.keepalived.holdsVip(SimulatedMember.this);
+    boolean seesVip = cluster.keepalived.holdsVip(SimulatedMember.this);
     private long nextVipPoll = NEVER;
     private boolean vipOutdated;
     private String lastLeader;
