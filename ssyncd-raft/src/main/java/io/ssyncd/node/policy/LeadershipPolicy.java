@@ -264,7 +264,12 @@ public final class LeadershipPolicy {
       String why = "this member's main loop is stalled";
       if (settings.vipFollowsLeader() && raft.leads()) {
         MemberReadiness stuck = own.with(MemberReadiness.DAEMON, Readiness.unavailable(why));
-        transfer(caughtUpSuccessor(peer -> hasFewerOutages(peer.readiness(), stuck)), why, 0);
+        // A member that is stopping or stalled too would hand straight back.
+        Predicate<Peer> servesMore =
+            peer ->
+                hasFewerOutages(peer.readiness(), stuck)
+                    && !peer.readiness().readinessFor(MemberReadiness.DAEMON).isProblem();
+        transfer(caughtUpSuccessor(servesMore), why, 0);
       }
       boolean yields = settings.vipFollowsLeader() && !raft.leads();
       track(yields ? Math.min(state.track, CANNOT_SERVE_ALL) : state.track, why);
@@ -407,8 +412,10 @@ public final class LeadershipPolicy {
       }
       String why =
           "this member may have sessions that only it knows, and is waiting to become leader";
+      // The readiness of a leader that has not responded to a probe yet is unknown.
       if (isFollower()
           && local.caughtUp()
+          && otherLeader() != null
           && isAsReadyAsLeader()
           && now - state.quorumSince >= settings.settleTime()) {
         transferAfterPause(
@@ -890,7 +897,8 @@ public final class LeadershipPolicy {
     /**
      * With the guard, a VIP holder waits to be preempted, because the next leader can fail before
      * it takes the VIP. The strict gate closes only if preemption cannot work: a holder with an
-     * outage may tie with that leader at priority 1, and without VRRP both hold the VIP.
+     * outage may tie with that leader at priority 1, and without VRRP both hold the VIP. A former
+     * leader counts as a holder until its next poll, because the VIP can arrive during a pause.
      */
     private boolean isBehindGate() {
       // A daemon that restarts in a loop can keep resetting the timers of the other rules.
@@ -899,7 +907,7 @@ public final class LeadershipPolicy {
       }
       return settings.strictGate()
           && (!vip.guarded()
-              || !vip.here()
+              || !(vip.here() || vip.outdated())
               || now - state.vipTwiceSince >= PREEMPTION_TIME
               || (now - state.otherLeaderPromotedSince >= PREEMPTION_TIME
                   && own.subjects().values().stream()

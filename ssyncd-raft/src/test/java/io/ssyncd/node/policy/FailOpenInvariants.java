@@ -76,8 +76,7 @@ final class FailOpenInvariants {
       served |= holds && canServe(host);
       // Of two hosts that lack different farms, neither is better.
       possible |= canServe(host) && host.proxyDownSince == NEVER;
-      daemonWorked[i] =
-          host.isActive() && host.daemon.stalledSince == NEVER ? now : daemonWorked[i];
+      daemonWorked[i] = host.isActive() ? Math.min(now, host.daemon.stalledSince) : daemonWorked[i];
       inService[i] = host.maintenance ? inService[i] : now;
       if (holds || !cluster.keepalived.vipRespondsTo(host)) {
         vipWasSilent[i] = now;

@@ -32,6 +32,8 @@ final class Invariants {
     if (!cluster.vipFollowsLeader()
         || leader == null
         || leader.equals(target)
+        // A paused former leader does not receive the request.
+        || !leader.isActive()
         || target.daemon == null
         || leader.settings.witness()
         || leader.maintenance
