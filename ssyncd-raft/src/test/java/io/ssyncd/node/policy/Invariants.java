@@ -13,6 +13,14 @@ final class Invariants {
   /** Allows for several handovers with the longest pause of a minute between them. */
   private static final long MAX_SETTLE_TIME = 600_000;
 
+  /** The time in which a member learns of another's recovery, and keepalived acts on that. */
+  private static final long STATUS_DELAY = 1_000;
+
+  private static final int MAX_MEMBERS = 8;
+
+  /** For a member without data and another one, when that one last could not serve instead. */
+  private final long[][] lastUnableToServe = new long[MAX_MEMBERS][MAX_MEMBERS];
+
   private final SimulatedCluster cluster;
   private SimulatedMember lastHolder;
   private long releasedAt;
@@ -97,11 +105,27 @@ final class Invariants {
       boolean held =
           cluster.keepalived.holdsVip(member)
               || (member.equals(lastHolder) && cluster.now - releasedAt < 1_000);
-      if (held && canServeWithData(member) && cluster.canTalk(member, taker)) {
+      if (held
+          && canServeInsteadOf(taker, member)
+          && cluster.now - lastUnableToServe[taker.index][member.index] > STATUS_DELAY) {
         throw new AssertionError(
             "A member without data takes the VIP: " + taker.name + " from " + member.name + ".");
       }
     }
+  }
+
+  void afterStep() {
+    for (SimulatedMember empty : cluster.members) {
+      for (int i = 0; !empty.hasRecords && i < cluster.members.size(); i++) {
+        if (!canServeInsteadOf(empty, cluster.members.get(i))) {
+          lastUnableToServe[empty.index][i] = cluster.now;
+        }
+      }
+    }
+  }
+
+  private boolean canServeInsteadOf(SimulatedMember empty, SimulatedMember other) {
+    return canServeWithData(other) && cluster.canTalk(other, empty);
   }
 
   private boolean canServeWithData(SimulatedMember member) {

@@ -120,6 +120,7 @@ final class SimulatedCluster {
       member.step();
     }
     keepalived.step();
+    invariants.afterStep();
     failOpen.afterStep();
   }
 
