@@ -433,7 +433,7 @@ public final class LeadershipPolicy {
 
     /**
      * While the cluster has no records, another balancer may be serving clients whose sessions were
-     * never replicated. After the deadline, the value 0 takes the VIP only if it is free.
+     * never replicated. After the deadline, a standby's value takes the VIP only if it is free.
      */
     private void emptyCluster() {
       String reason =
@@ -441,8 +441,7 @@ public final class LeadershipPolicy {
       if (reason != null) {
         boolean waited = isPastDeadline() || now - state.noQuorumSince >= settings.deadline();
         track(
-            waited ? NOT_READY : gated(NOT_READY),
-            "the replicated state is still empty, and " + reason);
+            waited ? rank() : gated(rank()), "the replicated state is still empty, and " + reason);
       }
     }
 
