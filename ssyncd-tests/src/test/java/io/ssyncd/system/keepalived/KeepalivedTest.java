@@ -190,6 +190,10 @@ class KeepalivedTest {
     List<TestClusterMember> others = new ArrayList<>(cluster.members());
     others.remove(first);
     TestClusterMember second = others.get(0);
+    // It may have held the VIP until the first one's daemon worked, which would count as a flap.
+    second.stop();
+    second.start();
+    awaitReportedVipState(second, "elsewhere");
 
     moveVipTo(second);
     assertThat(balancers.awaitServingLeader()).isSameAs(second);
