@@ -144,7 +144,8 @@ final class ClusterBootstrap {
 
   private void runRound() {
     Set<String> members = new HashSet<>(membership.memberList().members().keySet());
-    members.add(config.member());
+    // The list may come from a peer that missed membership changes.
+    members.addAll(config.members().keySet());
     var unused =
         poller
             .poll(members, StateRequest.QUERY)

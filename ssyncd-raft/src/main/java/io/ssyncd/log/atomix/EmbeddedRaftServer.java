@@ -255,9 +255,7 @@ final class EmbeddedRaftServer {
             context,
             dependencies.lastContact(),
             dependencies.isReachable(),
-            () ->
-                eligibility.mayStandForElection()
-                    && dependencies.transport().membershipRejectionReason() == null);
+            eligibility::mayStandForElection);
     CommitIndexAdvancer commits =
         new CommitIndexAdvancer(context, dependencies.lastContact(), eligibility.leaderInternals());
     CheckQuorum quorum =

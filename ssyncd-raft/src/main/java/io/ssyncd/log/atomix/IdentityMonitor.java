@@ -7,6 +7,7 @@ import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.formation.PeerState;
 import io.ssyncd.log.atomix.formation.PeerStatePoller;
 import io.ssyncd.log.atomix.formation.StateRequest;
+import io.ssyncd.log.atomix.peers.PeerAdmission;
 import io.ssyncd.log.atomix.roster.ClusterIdentity;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
@@ -21,6 +22,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BinaryOperator;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +37,7 @@ import org.slf4j.LoggerFactory;
  *   <li>It reports the members that belong to another cluster.
  *   <li>On the leader of a cluster without an identity, it commits one once all members can read
  *       it. Until then, any member can be downgraded.
+ *   <li>It finds the member lists that are newer than the local one.
  *   <li>It lowers a catch-up target that no member can supply any more.
  * </ul>
  */
@@ -43,9 +46,11 @@ final class IdentityMonitor implements Runnable {
 
   private final LogConfig config;
   private final Membership membership;
+  private final PeerAdmission admission;
   private final EmbeddedRaftServer raftServer;
   private final PeerStatePoller poller;
   private final Predicate<String> isReachable;
+  private final BooleanSupplier hasQuorum;
   private final AtomicBoolean checking = new AtomicBoolean();
 
   /** Why each member is rejected, by name. */
@@ -57,14 +62,18 @@ final class IdentityMonitor implements Runnable {
   IdentityMonitor(
       LogConfig config,
       Membership membership,
+      PeerAdmission admission,
       EmbeddedRaftServer raftServer,
       PeerStatePoller poller,
-      Predicate<String> isReachable) {
+      Predicate<String> isReachable,
+      BooleanSupplier hasQuorum) {
     this.config = config;
     this.membership = membership;
     this.raftServer = raftServer;
     this.poller = poller;
     this.isReachable = isReachable;
+    this.admission = admission;
+    this.hasQuorum = hasQuorum;
   }
 
   /** Returns why the cluster can never elect a leader, or null if no such reason is known. */
@@ -100,24 +109,27 @@ final class IdentityMonitor implements Runnable {
 
   @Override
   public void run() {
-    Set<String> members = new HashSet<>(membership.memberList().members().keySet());
+    Set<String> members = new HashSet<>(admission.admitted().keySet());
     boolean lacksIdentity =
         membership.identities().identity() == null
             && raftServer.roleLeaderAndTerm().role() == Role.LEADER;
     boolean needed =
         lacksIdentity
             || warning != null
-            || raftServer.roleLeaderAndTerm().leader() == null
+            || !hasQuorum.getAsBoolean()
             || !members.stream()
                 .allMatch(name -> name.equals(config.member()) || isReachable.test(name));
     if (!needed || !raftServer.clusterJoiner().hasJoined() || checking.getAndSet(true)) {
       return;
     }
     members.add(config.member());
+    if (!hasQuorum.getAsBoolean()) {
+      members.addAll(config.members().keySet());
+    }
     var unused =
         poller
             .poll(members, StateRequest.QUERY)
-            .thenCompose(responses -> check(responses, members, lacksIdentity))
+            .thenCompose(responses -> check(responses, lacksIdentity))
             .whenComplete(
                 (done, error) -> {
                   checking.set(false);
@@ -127,12 +139,19 @@ final class IdentityMonitor implements Runnable {
                 });
   }
 
-  private CompletableFuture<Void> check(
-      Map<String, PeerState> responses, Set<String> members, boolean lacksIdentity) {
+  private CompletableFuture<Void> check(Map<String, PeerState> responses, boolean lacksIdentity) {
     PeerState own = responses.get(config.member());
     if (own == null) {
       return CompletableFuture.completedFuture(null);
     }
+    responses.forEach(
+        (name, peer) -> {
+          if (peer.hasJoined() && isCompatible(own, name, peer)) {
+            admission.onListReported(name, peer.cluster().memberList());
+          }
+        });
+    Set<String> members = admission.newestList().members().keySet();
+    responses.keySet().removeIf(name -> !members.contains(name) && !name.equals(config.member()));
     Map<String, PeerState> foreign = new TreeMap<>(responses);
     foreign.entrySet().removeIf(each -> isCompatible(own, each.getKey(), each.getValue()));
     report(own, foreign);

@@ -30,12 +30,11 @@ import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.guard.LeaderStickiness;
 import io.ssyncd.log.atomix.net.SubjectRouter;
 import io.ssyncd.log.atomix.net.Transport;
-import io.ssyncd.log.atomix.net.TransportIdentity;
 import io.ssyncd.log.atomix.peers.MemberToMemberRpc;
+import io.ssyncd.log.atomix.peers.PeerAdmission;
 import io.ssyncd.log.atomix.peers.RaftPeer;
 import io.ssyncd.log.atomix.peers.RaftPeerProber;
 import io.ssyncd.log.atomix.roster.ClusterIdentity;
-import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
 import io.ssyncd.log.atomix.server.LogListenerNotifier;
@@ -54,7 +53,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -103,6 +101,7 @@ final class LocalRaftMember {
   final RaftPeerProber peers;
   final MemberToMemberRpc directRequests;
   private final Membership membership;
+  private final PeerAdmission admission;
   private final ClusterBootstrap clusterBootstrap;
   private final IdentityMonitor identityMonitor;
   private final MemberChangeClient changeClient;
@@ -153,9 +152,14 @@ final class LocalRaftMember {
     directRequests = new MemberToMemberRpc(transport);
     removal =
         new RemovalTracker(
-            config, membership, transport, peers, this::hasJoined, () -> status().quorum());
-    membership.addChangeListener(this::onMembersChanged);
-    onMembersChanged(membership.memberList());
+            config,
+            membership,
+            transport,
+            peers,
+            this::hasJoined,
+            () -> status().quorum(),
+            this::isConfigurationCommitted);
+    admission = new PeerAdmission(config, membership, transport, peers);
     FatalErrorHandler halt = new FatalErrorHandler(this::onHalt);
     StateMachineServiceType type =
         new StateMachineServiceType(new StateMachineAdapter(machine, applied, membership, halt));
@@ -211,19 +215,14 @@ final class LocalRaftMember {
     transport.setRouter(clusterBootstrap.guard);
     identityMonitor =
         new IdentityMonitor(
-            config, membership, raftServer, clusterBootstrap.poller, peers::isReachable);
+            config,
+            membership,
+            admission,
+            raftServer,
+            clusterBootstrap.poller,
+            peers::isReachable,
+            () -> status().quorum());
     changeClient = new MemberChangeClient(config, this, transport);
-  }
-
-  private void onMembersChanged(MemberList newMembers) {
-    Map<String, TransportIdentity.MemberEndpoint> endpoints = new HashMap<>();
-    newMembers
-        .members()
-        .forEach(
-            (name, at) ->
-                endpoints.put(name, new TransportIdentity.MemberEndpoint(at.host(), at.port())));
-    transport.setMembers(endpoints);
-    peers.setMembers(endpoints.keySet());
   }
 
   void start() throws TimeoutException {
@@ -335,7 +334,12 @@ final class LocalRaftMember {
           + " aside, and start it again";
     }
     return refused
-        + "; this host was removed or has not been added yet; to add it, "
+        + (hasJoined() && rejectingPeer == null
+            ? "; if that member missed a membership change, restart it with the current members in "
+                + config.audience().choose("cluster.members", "members(...)")
+                + "; otherwise,"
+            : ";")
+        + " this host was removed or has not been added yet; to add it, "
         + describeHowToAdd()
         + (raftServer.clusterJoiner().hasJoined()
             ? "; if the cluster was restored from a backup, first stop this member and move its"
@@ -393,6 +397,10 @@ final class LocalRaftMember {
     } finally {
       stop("the Raft log has halted: " + reason);
     }
+  }
+
+  private boolean isConfigurationCommitted() {
+    return raftServer.clusterJoiner().isConfigurationCommitted();
   }
 
   private boolean hasJoined() {
@@ -540,7 +548,7 @@ final class LocalRaftMember {
     RaftRoleLeaderAndTerm view = raftServer.roleLeaderAndTerm();
     List<String> voters = raftServer.voters();
     Map<String, LogConfig.MemberAddress> known =
-        membership.includesLocalMember() ? membership.memberList().members() : config.members();
+        membership.includesLocalMember() ? admission.admitted() : config.members();
     List<LogMember> members = new ArrayList<>();
     // Until this member has joined the cluster, it has no Raft configuration and does not know who
     // votes. It then reports every known member as a voter.

@@ -8,6 +8,8 @@ import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.Membership;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Set;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -16,10 +18,13 @@ import org.slf4j.LoggerFactory;
 /**
  * Determines whether this member was removed from its cluster. Thread-safe.
  *
- * <p>A member that was down or cut off never applies its own removal. It only sees that a peer
- * rejects it as a non-member. That peer's name is stored, because the peer may be down when this
- * member restarts. The peer could also be wrong, so the rejection counts only until the peer
- * accepts this member or this member has a quorum.
+ * <p>A member that was down or cut off never applies its own removal. It only sees that peers
+ * reject it as a non-member. A peer that missed this member's addition or move does the same, and
+ * with TLS its rejection carries no details. A majority knows of every committed change, so
+ * rejections count only if the remaining members are no majority.
+ *
+ * <p>One rejecting peer's name is stored, because the peers may be down when this member restarts.
+ * It counts until that peer accepts this member or this member has a quorum.
  */
 final class RemovalTracker {
   private static final Logger log = LoggerFactory.getLogger(RemovalTracker.class);
@@ -29,6 +34,7 @@ final class RemovalTracker {
   private final RaftPeerProber peers;
   private final BooleanSupplier hasJoined;
   private final BooleanSupplier hasQuorum;
+  private final BooleanSupplier isConfigurationCommitted;
   private final ChecksummedFile file;
   private volatile @Nullable String rejectedBy;
 
@@ -38,12 +44,14 @@ final class RemovalTracker {
       Transport transport,
       RaftPeerProber peers,
       BooleanSupplier hasJoined,
-      BooleanSupplier hasQuorum) {
+      BooleanSupplier hasQuorum,
+      BooleanSupplier isConfigurationCommitted) {
     this.membership = membership;
     this.transport = transport;
     this.peers = peers;
     this.hasJoined = hasJoined;
     this.hasQuorum = hasQuorum;
+    this.isConfigurationCommitted = isConfigurationCommitted;
     file = new ChecksummedFile(config.directory(), "rejected-by", MemberList.MAX_BYTES);
     byte[] stored = file.read();
     rejectedBy = stored == null ? null : new String(stored, StandardCharsets.UTF_8);
@@ -60,10 +68,13 @@ final class RemovalTracker {
     if (!hasJoined.getAsBoolean() || hasQuorum.getAsBoolean()) {
       return null;
     }
-    for (String peer : membership.memberList().members().keySet()) {
-      if (transport.membershipRejectionReason(peer) != null) {
-        return peer;
-      }
+    Set<String> members = membership.memberList().members().keySet();
+    List<String> rejecting =
+        members.stream().filter(peer -> transport.membershipRejectionReason(peer) != null).toList();
+    // Until a removal is committed, the informed majority may include the removed member.
+    int size = members.size() + (isConfigurationCommitted.getAsBoolean() ? 0 : 1);
+    if (!rejecting.isEmpty() && (2 * rejecting.size() >= size || transport.isClusterDissolved())) {
+      return rejecting.get(0);
     }
     String earlier = rejectedBy;
     return earlier == null || peers.isReachable(earlier) ? null : earlier;

@@ -288,7 +288,10 @@ public final class ServerContext extends RaftContext {
     } catch (IOException e) {
       throw halt.halt("cannot write this member's vote to disk: " + e, e);
     }
-    super.setLastVotedFor(candidate);
+    // Atomix throws for a candidate that was added while this member was down.
+    if (getCluster().getMember(candidate) != null) {
+      super.setLastVotedFor(candidate);
+    }
   }
 
   private static final class AlwaysHighLoadMonitor extends LoadMonitor {

@@ -39,9 +39,8 @@
  * new leader resumes an unfinished change. A new member becomes a voter only when its log has
  * nearly caught up.
  *
- * <p>A member that was removed while it was down never applies its removal. It records the peer
- * that rejects it in the file {@code rejected-by}, and refuses local reads until that peer accepts
- * it or it has a quorum again.
+ * <p>A member that was removed while it was down never applies its removal. It refuses local reads
+ * once so many peers reject it that they cannot all be outdated; see {@code RemovalTracker}.
  *
  * <h2>Timers</h2>
  *

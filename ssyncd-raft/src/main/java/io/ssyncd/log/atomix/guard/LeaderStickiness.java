@@ -52,7 +52,8 @@ public final class LeaderStickiness {
     RaftMember leader = context.getLeader();
     Duration window =
         preVoteRejectionPeriod(context.getElectionTimeout(), context.getHeartbeatInterval());
-    if (context.getRole() != RaftServer.Role.FOLLOWER
+    if ((context.getRole() != RaftServer.Role.FOLLOWER
+            && context.getRole() != RaftServer.Role.PROMOTABLE)
         || leader == null
         || !lastContact.hadContactWithin(leader.memberId().id(), window)) {
       return Optional.empty();

@@ -153,5 +153,9 @@ public final class RaftConfigurationTracker {
     if (state != null && lastIndex < state.getSnapshotIndex()) {
       state.setSnapshotIndex(0);
     }
+    if (state != null && lastIndex < state.getMatchIndex()) {
+      // The follower may have lost its Raft configuration too, which no snapshot contains.
+      state.setConfigTerm(0);
+    }
   }
 }

@@ -361,7 +361,11 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
       PollRequest request, Function<PollRequest, CompletableFuture<PollResponse>> handler) {
     return requireElectionEligibility()
         .mayVoteFor(new LastLogPosition(request.lastLogTerm(), request.lastLogIndex()))
-        .thenCompose(allowed -> allowed ? handler.apply(request) : rejectUnsafeRequest());
+        .thenCompose(
+            allowed ->
+                allowed
+                    ? new OutdatedVoter(requireElectionEligibility()).onPreVote(request, handler)
+                    : rejectUnsafeRequest());
   }
 
   @Override
@@ -372,7 +376,11 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
                 requireElectionEligibility()
                     .mayVoteFor(new LastLogPosition(request.lastLogTerm(), request.lastLogIndex()))
                     .thenCompose(
-                        allowed -> allowed ? handler.apply(request) : rejectUnsafeRequest())));
+                        allowed ->
+                            allowed
+                                ? new OutdatedVoter(requireElectionEligibility())
+                                    .onVote(request, handler)
+                                : rejectUnsafeRequest())));
   }
 
   @Override

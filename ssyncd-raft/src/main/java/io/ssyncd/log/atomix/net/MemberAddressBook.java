@@ -33,6 +33,9 @@ final class MemberAddressBook {
   private final Set<String> lookupsInProgress = ConcurrentHashMap.newKeySet();
   private volatile Map<String, MemberEndpoint> members;
 
+  /** The members, and the non-members to which this member may connect. */
+  private volatile Map<String, MemberEndpoint> destinations;
+
   /**
    * Starts with the configured members.
    *
@@ -42,9 +45,12 @@ final class MemberAddressBook {
     this.identity = identity;
     this.resolver = resolver;
     this.members = identity.members();
+    this.destinations = members;
   }
 
-  void replaceAllMembers(Map<String, MemberEndpoint> newMembers) {
+  void replaceAllMembers(
+      Map<String, MemberEndpoint> newMembers, Map<String, MemberEndpoint> newDestinations) {
+    destinations = Map.copyOf(newDestinations);
     members = Map.copyOf(newMembers);
     refreshAddresses();
   }
@@ -53,9 +59,9 @@ final class MemberAddressBook {
     return members.containsKey(member);
   }
 
-  /** Returns the routes to a member, the preferred one first, or none for a non-member. */
+  /** Returns the routes to a member, the preferred one first, or none for an unknown name. */
   List<MemberEndpoint> routesTo(String member) {
-    MemberEndpoint listed = members.get(member);
+    MemberEndpoint listed = destinations.get(member);
     MemberEndpoint configured = identity.members().get(member);
     if (listed == null) {
       return List.of();
@@ -87,7 +93,7 @@ final class MemberAddressBook {
   /** Starts to resolve all hosts again. IP literals take effect before this method returns. */
   synchronized void refreshAddresses() {
     Set<String> hosts = new HashSet<>(Set.of(identity.listenEndpoint().host()));
-    members.keySet().forEach(name -> routesTo(name).forEach(route -> hosts.add(route.host())));
+    destinations.keySet().forEach(name -> routesTo(name).forEach(route -> hosts.add(route.host())));
     addresses.keySet().retainAll(hosts);
     for (String host : hosts) {
       if (lookupsInProgress.add(host)) {

@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix.net;
 
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,8 +27,12 @@ final class NonMemberRejectionTracker {
    * Describes one peer's rejection for the operator, or returns null if no peer has rejected this
    * host.
    */
-  synchronized @Nullable String describeAnyRejection() {
-    return byMember.keySet().stream().findFirst().map(this::describeRejectionBy).orElse(null);
+  synchronized @Nullable String describeAnyRejection(Predicate<String> isMember) {
+    return byMember.keySet().stream()
+        .filter(isMember)
+        .findFirst()
+        .map(this::describeRejectionBy)
+        .orElse(null);
   }
 
   synchronized @Nullable String describeRejectionBy(String member) {
@@ -36,7 +41,8 @@ final class NonMemberRejectionTracker {
   }
 
   /** Returns whether any peer reported that this member's cluster no longer exists. */
-  synchronized boolean isClusterDissolved() {
-    return byMember.values().stream().anyMatch(HandshakeResponse::isClusterDissolved);
+  synchronized boolean isClusterDissolved(Predicate<String> isMember) {
+    return byMember.entrySet().stream()
+        .anyMatch(each -> isMember.test(each.getKey()) && each.getValue().isClusterDissolved());
   }
 }

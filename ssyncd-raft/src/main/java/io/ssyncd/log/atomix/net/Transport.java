@@ -21,6 +21,7 @@ import io.ssyncd.log.tls.TlsFiles;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -157,9 +158,18 @@ public final class Transport {
    * Replaces the member list. Requests from and to non-members are rejected afterwards. The list
    * need not contain the local member.
    */
-  public synchronized void setMembers(Map<String, TransportIdentity.MemberEndpoint> newMembers) {
-    addressBook.replaceAllMembers(newMembers);
-    for (String member : newMembers.keySet()) {
+  public void setMembers(Map<String, TransportIdentity.MemberEndpoint> newMembers) {
+    setMembers(newMembers, Map.of());
+  }
+
+  /** Like {@link #setMembers(Map)}, but also allows requests to, and not from, the contacts. */
+  public synchronized void setMembers(
+      Map<String, TransportIdentity.MemberEndpoint> newMembers,
+      Map<String, TransportIdentity.MemberEndpoint> contacts) {
+    Map<String, TransportIdentity.MemberEndpoint> destinations = new HashMap<>(contacts);
+    destinations.putAll(newMembers);
+    addressBook.replaceAllMembers(newMembers, destinations);
+    for (String member : destinations.keySet()) {
       OutboundConnection known = outgoing.get(member);
       if (member.equals(identity.self())) {
         continue;
@@ -182,7 +192,7 @@ public final class Transport {
       }
     }
     for (String member : List.copyOf(outgoing.keySet())) {
-      if (!newMembers.containsKey(member)) {
+      if (!destinations.containsKey(member)) {
         OutboundConnection removed = outgoing.remove(member);
         rejections.clearRejectionByPeer(member);
         if (removed != null) {
@@ -197,7 +207,7 @@ public final class Transport {
    * longer exists.
    */
   public boolean isClusterDissolved() {
-    return rejections.isClusterDissolved();
+    return rejections.isClusterDissolved(addressBook::contains);
   }
 
   /**
@@ -205,7 +215,7 @@ public final class Transport {
    * null if no peer's latest handshake response was such a rejection.
    */
   public @Nullable String membershipRejectionReason() {
-    return rejections.describeAnyRejection();
+    return rejections.describeAnyRejection(addressBook::contains);
   }
 
   /** Like {@link #membershipRejectionReason()}, but for one peer. */
@@ -435,7 +445,9 @@ public final class Transport {
     if (listenProblem != null) {
       all.add(new LogWarning("not-listening", listenProblem));
     }
-    if (outgoing.values().stream().anyMatch(OutboundConnection::isBlockedByLoopbackBindAddress)) {
+    if (outgoing.entrySet().stream()
+        .filter(each -> addressBook.contains(each.getKey()))
+        .anyMatch(each -> each.getValue().isBlockedByLoopbackBindAddress())) {
       all.add(
           new LogWarning(
               "bound-to-loopback",

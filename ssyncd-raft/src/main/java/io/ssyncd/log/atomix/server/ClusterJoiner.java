@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix.server;
 
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.storage.snapshot.Snapshot;
+import io.atomix.protocols.raft.storage.system.Configuration;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
@@ -71,6 +72,12 @@ public final class ClusterJoiner {
    */
   public boolean hasJoined() {
     return configurations.hasConfiguration();
+  }
+
+  /** Returns whether this member knows that its Raft configuration is committed. Thread-safe. */
+  public boolean isConfigurationCommitted() {
+    Configuration configuration = context.getCluster().getConfiguration();
+    return configuration != null && configuration.index() <= context.getCommitIndex();
   }
 
   public BackupInstaller backup() {

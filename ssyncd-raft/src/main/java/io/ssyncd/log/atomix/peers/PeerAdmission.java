@@ -1,0 +1,103 @@
+package io.ssyncd.log.atomix.peers;
+
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogConfig.MemberAddress;
+import io.ssyncd.log.atomix.net.Transport;
+import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
+import io.ssyncd.log.atomix.roster.ClusterIdentity;
+import io.ssyncd.log.atomix.roster.MemberList;
+import io.ssyncd.log.atomix.roster.Membership;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Decides with which peers this member communicates. It has no effect on who votes. Thread-safe.
+ *
+ * <p>Requests are accepted from the members in the local list. A member that missed membership
+ * changes also accepts those in the newest list that a peer of its cluster has reported, because
+ * one of them may have to lead. A removed member only has older lists that contain it.
+ *
+ * <p>Requests may also be sent to the configured members, to ask for their lists, and to the member
+ * that was removed last. Its vote counts until the leader has changed the Raft configuration too.
+ */
+public final class PeerAdmission {
+  private static final Logger log = LoggerFactory.getLogger(PeerAdmission.class);
+
+  private final LogConfig config;
+  private final Membership membership;
+  private final Transport transport;
+  private final RaftPeerProber prober;
+  private @Nullable MemberList reported;
+
+  /** The history to which the index of {@link #reported} belongs. */
+  private @Nullable ClusterIdentity reportedIn;
+
+  private Map<String, MemberAddress> beforeLastRemoval = Map.of();
+  private volatile Map<String, MemberAddress> admitted = Map.of();
+
+  public PeerAdmission(
+      LogConfig config, Membership membership, Transport transport, RaftPeerProber prober) {
+    this.config = config;
+    this.membership = membership;
+    this.transport = transport;
+    this.prober = prober;
+    membership.addChangeListener(list -> update());
+    update();
+  }
+
+  /** Returns the members whose requests are accepted, sorted by name. */
+  public Map<String, MemberAddress> admitted() {
+    return admitted;
+  }
+
+  /** Returns the local member list, or a newer one that this member has not applied yet. */
+  public synchronized MemberList newestList() {
+    MemberList local = membership.memberList();
+    return reported != null
+            && reported.index() > local.index()
+            && Objects.equals(reportedIn, membership.identities().identity())
+        ? reported
+        : local;
+  }
+
+  /** Takes note of the committed list of a peer that has the same cluster identity. */
+  public synchronized void onListReported(String peer, MemberList list) {
+    if (list.index() <= newestList().index()) {
+      return;
+    }
+    if (!list.members().equals(newestList().members())) {
+      log.info(
+          "{} reports a membership change that {} has not applied yet. Accepting connections from"
+              + " {}.",
+          peer,
+          config.member(),
+          list.members().keySet());
+    }
+    reported = list;
+    reportedIn = membership.identities().identity();
+    update();
+  }
+
+  private synchronized void update() {
+    Map<String, MemberAddress> members = new TreeMap<>(membership.memberList().members());
+    members.putAll(newestList().members());
+    if (!members.keySet().containsAll(admitted.keySet())) {
+      beforeLastRemoval = admitted;
+    }
+    admitted = members;
+    Map<String, MemberEndpoint> contacts = toEndpoints(config.members());
+    contacts.putAll(toEndpoints(beforeLastRemoval));
+    transport.setMembers(toEndpoints(members), contacts);
+    prober.setMembers(members.keySet());
+  }
+
+  private static Map<String, MemberEndpoint> toEndpoints(Map<String, MemberAddress> members) {
+    Map<String, MemberEndpoint> endpoints = new TreeMap<>();
+    members.forEach((name, at) -> endpoints.put(name, new MemberEndpoint(at.host(), at.port())));
+    return endpoints;
+  }
+}
