@@ -98,7 +98,8 @@ public final class RaftConfigurationFile {
       byte[] stored = Files.size(file) > MAX_BYTES ? new byte[0] : Files.readAllBytes(file);
       if (backupContent == null) {
         backupCopy.write(validateAndExtractConfiguration(stored));
-      } else if (!Arrays.equals(backupContent, extractPayloadIfHeaderIsValid(stored))) {
+      } else if (stored.length < paddedSize(backupContent)
+          || !Arrays.equals(backupContent, extractPayloadIfHeaderIsValid(stored))) {
         log.warn(
             "The membership file {} differs from its backup copy. Restoring it from {}.",
             file,
@@ -133,7 +134,7 @@ public final class RaftConfigurationFile {
   }
 
   private void overwriteMembershipFile(byte[] serializedConfiguration) throws LogRefusedException {
-    ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + serializedConfiguration.length);
+    ByteBuffer bytes = ByteBuffer.allocate(paddedSize(serializedConfiguration));
     bytes.put((byte) 1).putInt(serializedConfiguration.length).put(serializedConfiguration);
     try {
       // No fsync is needed. If a power failure loses this write, the next start restores the file
@@ -142,6 +143,11 @@ public final class RaftConfigurationFile {
     } catch (IOException e) {
       throw new LogRefusedException("Cannot write the membership file " + file + ": " + e, e);
     }
+  }
+
+  /** Atomix extends a shorter file to a power of two, and erases all but its first 32 bytes. */
+  private static int paddedSize(byte[] serializedConfiguration) {
+    return 2 * Integer.highestOneBit(HEADER_BYTES + serializedConfiguration.length - 1);
   }
 
   private LogRefusedException unreadableException(String problem) {
