@@ -83,7 +83,8 @@ public final class DaemonProcess implements AutoCloseable {
     return launch(command, environment, log);
   }
 
-  private static DaemonProcess launch(
+  /** Like {@link #startProgram}, but the caller supplies the whole command line. */
+  public static DaemonProcess launch(
       List<String> command, Map<String, String> environment, Path log) {
     ProcessBuilder builder = new ProcessBuilder(command);
     builder.environment().putAll(environment);

@@ -1,18 +1,8 @@
 package io.ssyncd.testkit;
 
-import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
-import java.nio.channels.FileChannel;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -22,7 +12,7 @@ import java.util.Optional;
  * JVM.
  */
 public final class MovableClock {
-  private static final String SOURCE = "/clock/movable_clock.c";
+  private static final PreloadLibrary LIBRARY = PreloadLibrary.compile("/clock/movable_clock.c");
   private static final String OFFSET_VARIABLE = "SSYNCD_TEST_CLOCK";
 
   private final Path offset;
@@ -34,7 +24,7 @@ public final class MovableClock {
 
   /** Returns why the clock's preload library could not be compiled, or empty if it is available. */
   public static Optional<String> unavailableReason() {
-    return PreloadLibrary.BUILT.compileError();
+    return LIBRARY.compileError();
   }
 
   /**
@@ -50,14 +40,7 @@ public final class MovableClock {
 
   /** Returns the environment variables that make a process use this clock. */
   public Map<String, String> environmentVariables() {
-    PreloadLibrary built = PreloadLibrary.BUILT;
-    built
-        .compileError()
-        .ifPresent(
-            why -> {
-              throw new IllegalStateException("no movable clock: " + why);
-            });
-    return Map.of("LD_PRELOAD", built.file().toString(), OFFSET_VARIABLE, offset.toString());
+    return LIBRARY.environment(OFFSET_VARIABLE, offset);
   }
 
   /** Shifts the clock forward or backward, relative to its current setting. */
@@ -67,43 +50,6 @@ public final class MovableClock {
   }
 
   private void writeClockOffsetFile() {
-    ByteBuffer nanos = ByteBuffer.allocate(Long.BYTES).order(ByteOrder.nativeOrder());
-    nanos.putLong(moved.toNanos()).flip();
-    try (FileChannel file =
-        FileChannel.open(offset, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
-      file.write(nanos, 0);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
-  /** The compiled preload library, or the error that prevented its compilation. */
-  private record PreloadLibrary(Path file, Optional<String> compileError) {
-    static final PreloadLibrary BUILT = build();
-
-    private static PreloadLibrary build() {
-      try {
-        Path directory = Files.createTempDirectory("ssyncd-clock");
-        directory.toFile().deleteOnExit();
-        Path source = directory.resolve("movable_clock.c");
-        Path library = directory.resolve("movable_clock.so");
-        source.toFile().deleteOnExit();
-        library.toFile().deleteOnExit();
-        try (InputStream text =
-            Objects.requireNonNull(MovableClock.class.getResourceAsStream(SOURCE))) {
-          Files.copy(text, source);
-        }
-        // Run gcc through env, so that a missing gcc yields an error message instead of an
-        // exception.
-        ExternalCommand.ExitCodeAndOutput compiled =
-            ExternalCommand.run(
-                List.of("env", "gcc", "-O2", "-shared", "-fPIC", "-o", "" + library, "" + source));
-        return new PreloadLibrary(
-            library,
-            compiled.exitCode() == 0 ? Optional.empty() : Optional.of(compiled.stderr().strip()));
-      } catch (IOException e) {
-        throw new UncheckedIOException(e);
-      }
-    }
+    PreloadLibrary.writeNanos(offset, moved);
   }
 }
