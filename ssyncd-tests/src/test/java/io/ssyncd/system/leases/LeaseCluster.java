@@ -1,16 +1,13 @@
 package io.ssyncd.system.leases;
 
 import static io.ssyncd.system.leases.LeaseWorkload.MEMBERS;
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.DaemonProcess;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.MovableClock;
-import java.io.FileInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -44,8 +41,7 @@ final class LeaseCluster implements AutoCloseable {
   private final class Run {
     final String member;
     final DaemonProcess process;
-    final InputStream records;
-    String incompleteLine = "";
+    final HistoryFile.Reader records;
 
     Run(String member) throws IOException {
       this.member = member;
@@ -55,7 +51,7 @@ final class LeaseCluster implements AutoCloseable {
           MEMBERS.stream()
               .map(name -> name + "=" + host(name).address() + ":" + Host.PORT)
               .collect(Collectors.joining(","));
-      records = new FileInputStream(file.toFile());
+      records = new HistoryFile.Reader(file);
       process =
           DaemonProcess.startProgram(
               host(member).commandPrefix(),
@@ -73,10 +69,7 @@ final class LeaseCluster implements AutoCloseable {
     }
 
     void readRecords() throws IOException {
-      String text = incompleteLine + new String(records.readNBytes(records.available()), UTF_8);
-      int end = text.lastIndexOf('\n') + 1;
-      text.substring(0, end).lines().forEach(line -> history.add(member, line));
-      incompleteLine = text.substring(end);
+      records.readNewLines().forEach(line -> history.add(member, line));
     }
   }
 

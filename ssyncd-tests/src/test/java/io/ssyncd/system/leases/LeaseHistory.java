@@ -36,7 +36,11 @@ final class LeaseHistory {
     /** No holder sees {@code isValid()} return true after its successor has got the lease. */
     HOLDERS_DO_NOT_OVERLAP,
     /** All members and their watchers end with the same entries, and no watcher sees a gap. */
-    REPLICAS_AGREE
+    REPLICAS_AGREE,
+    /** A counter never goes back in real time, and no two increments have the same result. */
+    COUNTER_IS_LINEARIZABLE,
+    /** A local read returns only values that a client wrote. */
+    VALUES_ARE_INTACT
   }
 
   enum Outcome {
@@ -58,6 +62,7 @@ final class LeaseHistory {
     TRANSFER,
     RESULT,
     SUM,
+    COUNT,
     VIOLATION,
     FINAL_ENTRY,
     LEADER,
@@ -76,6 +81,10 @@ final class LeaseHistory {
 
   private record Transfer(long id, String from, String to, long amount) {}
 
+  /** The result of a linearizable read of the counter, or of a successful increment. */
+  private record Count(
+      String member, long value, boolean incremented, long called, long returned) {}
+
   private static final int EXAMPLES_PER_INVARIANT = 5;
 
   private final List<Grant> grants = new ArrayList<>();
@@ -84,6 +93,7 @@ final class LeaseHistory {
   private final Map<Long, End> ends = new HashMap<>();
   private final List<FencedWrite> fencedWrites = new ArrayList<>();
   private final List<Transfer> transfers = new ArrayList<>();
+  private final List<Count> counts = new ArrayList<>();
   private final Map<Long, Outcome> outcomes = new HashMap<>();
   private final Map<Outcome, Long> failedAcquisitions = new EnumMap<>(Outcome.class);
   private final Map<String, Map<Outcome, Long>> outcomesByMember = new HashMap<>();
@@ -126,6 +136,14 @@ final class LeaseHistory {
           report(Invariant.SUM_IS_KEPT, "%s read the sum %s", member, word[1]);
         }
       }
+      case COUNT ->
+          counts.add(
+              new Count(
+                  member,
+                  parseLong(word[1]),
+                  Boolean.parseBoolean(word[2]),
+                  parseLong(word[3]),
+                  parseLong(word[4])));
       case VIOLATION ->
           report(Invariant.valueOf(word[1]), "on %s, %s", member, line.split(" ", 3)[2]);
       case FINAL_ENTRY ->
@@ -182,9 +200,10 @@ final class LeaseHistory {
         + outcomes.size();
   }
 
-  /** Returns examples of each violation so far. The final entries are checked once they exist. */
+  /** Returns examples of each violation so far. */
   Map<Invariant, List<String>> check() {
     checkTokens();
+    checkCounter();
     for (FencedWrite write : fencedWrites) {
       if (isStale(write) && (outcomes.get(write.id()) == Outcome.APPLIED || isMarked(write.id()))) {
         report(Invariant.NO_STALE_WRITE, "%s was applied after a later grant", write);
@@ -195,10 +214,38 @@ final class LeaseHistory {
           .filter(next -> next.returned() < end.lastValid())
           .ifPresent(next -> report(Invariant.HOLDERS_DO_NOT_OVERLAP, "%s overlaps %s", end, next));
     }
-    if (finalMapsByMember.size() == LeaseWorkload.MEMBERS.size()) {
-      checkFinalEntries();
-    }
     return violations;
+  }
+
+  /** Also checks the final entries, which all members must have reported after the last write. */
+  Map<Invariant, List<String>> checkWithFinalEntries(int members) {
+    if (finalMapsByMember.size() != members) {
+      report(Invariant.REPLICAS_AGREE, "only %s have entries", finalMapsByMember.keySet());
+    }
+    checkFinalEntries();
+    return check();
+  }
+
+  /** Prepares for another report of the final entries. */
+  void forgetFinalEntries() {
+    finalMapsByMember.clear();
+  }
+
+  private void checkCounter() {
+    counts.sort(Comparator.comparingLong(Count::value).thenComparingLong(Count::called));
+    Map<Long, Count> increments = new HashMap<>();
+    Count lastCalled = null;
+    for (Count count : counts) {
+      Count twin = count.incremented() ? increments.put(count.value(), count) : null;
+      if (twin != null) {
+        report(Invariant.COUNTER_IS_LINEARIZABLE, "%s repeats %s", count, twin);
+      } else if (lastCalled != null && count.returned() < lastCalled.called()) {
+        report(Invariant.COUNTER_IS_LINEARIZABLE, "%s came after %s", lastCalled, count);
+      }
+      if (lastCalled == null || count.called() > lastCalled.called()) {
+        lastCalled = count;
+      }
+    }
   }
 
   private void checkTokens() {
@@ -259,8 +306,9 @@ final class LeaseHistory {
   }
 
   private Map<String, Long> finalMap(String name) {
-    return finalMapsByMember
-        .getOrDefault(LeaseWorkload.MEMBERS.get(0), Map.of())
+    return finalMapsByMember.values().stream()
+        .findFirst()
+        .orElse(Map.of())
         .getOrDefault(name, Map.of());
   }
 

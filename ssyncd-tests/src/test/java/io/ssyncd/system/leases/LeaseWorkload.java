@@ -8,7 +8,7 @@ import io.ssyncd.embed.ClusterMember;
 import io.ssyncd.embed.Codec;
 import io.ssyncd.embed.Lease;
 import io.ssyncd.embed.MapChange;
-import io.ssyncd.embed.MemberSnapshots;
+import io.ssyncd.embed.MemberInternals;
 import io.ssyncd.embed.NotAppliedException;
 import io.ssyncd.embed.OutcomeUnknownException;
 import io.ssyncd.embed.ReplicatedMap;
@@ -17,10 +17,7 @@ import io.ssyncd.system.leases.LeaseHistory.Event;
 import io.ssyncd.system.leases.LeaseHistory.Invariant;
 import io.ssyncd.system.leases.LeaseHistory.Outcome;
 import java.io.BufferedReader;
-import java.io.FileOutputStream;
-import java.io.IOException;
 import java.io.InputStreamReader;
-import java.io.OutputStream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -30,7 +27,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
-import java.util.StringJoiner;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
@@ -89,7 +85,7 @@ final class LeaseWorkload {
   }
 
   private final ClusterMember member;
-  private final OutputStream history;
+  private final HistoryFile.Writer history;
   private final AtomicLong lastId;
   private final Set<PlantedFault> planted = ConcurrentHashMap.newKeySet();
   private final Map<String, Map<String, Long>> watched = new ConcurrentHashMap<>();
@@ -97,7 +93,7 @@ final class LeaseWorkload {
   private final List<Thread> clients = new ArrayList<>();
   private volatile boolean stopped;
 
-  private LeaseWorkload(ClusterMember member, OutputStream history, long run) {
+  LeaseWorkload(ClusterMember member, HistoryFile.Writer history, long run) {
     this.member = member;
     this.history = history;
     this.lastId = new AtomicLong(run * IDS_PER_RUN);
@@ -114,7 +110,8 @@ final class LeaseWorkload {
             .start();
     var unused = member.node().halted().thenAccept(why -> exit(new AssertionError(why)));
     LeaseWorkload workload =
-        new LeaseWorkload(member, new FileOutputStream(args[2]), Long.parseLong(args[3]));
+        new LeaseWorkload(
+            member, new HistoryFile.Writer(Path.of(args[2])), Long.parseLong(args[3]));
     workload.start(new Random(Long.parseLong(args[4])));
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     for (String line = input.readLine(); line != null; line = input.readLine()) {
@@ -123,7 +120,7 @@ final class LeaseWorkload {
     System.exit(0);
   }
 
-  private static void exit(Throwable error) {
+  static void exit(Throwable error) {
     log.error("The workload has failed, so its JVM exits.", error);
     Runtime.getRuntime().halt(1);
   }
@@ -132,11 +129,15 @@ final class LeaseWorkload {
     return "home-" + member;
   }
 
-  private void start(Random seeds) throws InterruptedException {
+  void watchMaps() {
     for (String name : List.of(ACCOUNTS, MARKERS, REGISTERS)) {
       watched.put(name, new ConcurrentHashMap<>());
       var unused = map(name).watch(change -> onChange(name, change));
     }
+  }
+
+  private void start(Random seeds) throws InterruptedException {
+    watchMaps();
     var unused =
         member.onLeadershipChange(
             now -> {
@@ -180,7 +181,7 @@ final class LeaseWorkload {
         return System.currentTimeMillis();
       }
       case "snapshot" -> {
-        return MemberSnapshots.take(member);
+        return MemberInternals.takeSnapshot(member);
       }
       case "stop" -> {
         stopped = true;
@@ -235,11 +236,12 @@ final class LeaseWorkload {
   }
 
   private void holdBriefly(String name, Random random) {
-    Lease lease = acquire(name).orElse(null);
-    if (lease == null) {
-      return;
-    }
-    runConcurrently(random, MAX_CONCURRENT_FENCED_WRITES, () -> writeFenced(name, lease));
+    acquire(name)
+        .ifPresent(lease -> writeAndRelease(name, lease, random, MAX_CONCURRENT_FENCED_WRITES));
+  }
+
+  void writeAndRelease(String name, Lease lease, Random random, int maxWrites) {
+    runConcurrently(random, maxWrites, () -> writeFenced(name, lease));
     long now = System.nanoTime();
     record(Event.END, name, token(lease), lease.isValid() ? now : Long.MIN_VALUE, Long.MAX_VALUE);
     // This write is in flight during the release.
@@ -254,7 +256,7 @@ final class LeaseWorkload {
     }
   }
 
-  private Optional<Lease> acquire(String name) {
+  Optional<Lease> acquire(String name) {
     long called = System.nanoTime();
     try {
       Optional<Lease> lease = member.tryAcquire(name, TIME_TO_LIVE).join();
@@ -282,7 +284,7 @@ final class LeaseWorkload {
   }
 
   /** An absent account has the balance 0, so the sum is always 0. */
-  private CompletableFuture<Outcome> transfer(Random random) {
+  CompletableFuture<Outcome> transfer(Random random) {
     long id = lastId.incrementAndGet();
     int from = random.nextInt(ACCOUNT_COUNT);
     int to = (from + 1 + random.nextInt(ACCOUNT_COUNT - 1)) % ACCOUNT_COUNT;
@@ -322,7 +324,7 @@ final class LeaseWorkload {
     }
   }
 
-  private void sumAccounts() throws InterruptedException {
+  void sumAccounts() throws InterruptedException {
     record(Event.SUM, map(ACCOUNTS).stream().mapToLong(Map.Entry::getValue).sum());
     MILLISECONDS.sleep(30);
   }
@@ -377,7 +379,7 @@ final class LeaseWorkload {
   }
 
   /** Records the final entries. All members must have stopped their clients. */
-  private void report() throws InterruptedException {
+  void report() throws InterruptedException {
     member.awaitLeader(Duration.ofMinutes(1));
     long deadline = System.nanoTime() + SECONDS.toNanos(20);
     for (String name : watched.keySet()) {
@@ -397,16 +399,7 @@ final class LeaseWorkload {
     return member.map(name, Codec.UTF8, Codec.LONG);
   }
 
-  /** Writes without a buffer, so that a call is on record even if the JVM is killed during it. */
-  private synchronized void record(Event event, Object... fields) {
-    StringJoiner line = new StringJoiner(" ", "", "\n").add(event.name());
-    for (Object field : fields) {
-      line.add(String.valueOf(field));
-    }
-    try {
-      history.write(line.toString().getBytes(UTF_8));
-    } catch (IOException e) {
-      exit(e);
-    }
+  private void record(Event event, Object... fields) {
+    history.record(event, fields);
   }
 }

@@ -106,7 +106,9 @@ class RandomLeaseFaultsTest {
     MEMBERS.forEach(member -> cluster.execute(member, "report"));
 
     log.info("Seed {}: {}; faults {}.", seed, history, faults);
-    assertThat(history.check()).as("violations at the end, seed %d", seed).isEmpty();
+    assertThat(history.checkWithFinalEntries(MEMBERS.size()))
+        .as("violations at the end, seed %d", seed)
+        .isEmpty();
     long afterPauses = history.refusedStaleWrites(paused);
     long afterPartitions = history.refusedStaleWrites(partitioned);
     List<Long> warningTimes = history.warningTimesMs(partitioned);
