@@ -43,6 +43,7 @@ import io.ssyncd.log.atomix.server.ClusterJoiner;
 import io.ssyncd.log.atomix.server.LeadershipTransferRequester;
 import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.server.RaftMessaging;
+import io.ssyncd.log.atomix.server.RollbackDetector;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.BackupInstaller;
 import io.ssyncd.log.atomix.storage.CommittedStateRecovery;
@@ -100,6 +101,7 @@ final class EmbeddedRaftServer {
   private final RaftThreadExecutor thread;
   private final SnapshotTaker snapshots;
   private final ClusterJoiner joinState;
+  private final RollbackDetector rollbacks;
   private final ElectionEligibility eligibility;
   private final CommitIndexNotifier commitNotifier;
 
@@ -155,16 +157,16 @@ final class EmbeddedRaftServer {
     guards = dependencies.logWriteComponents();
     FlushMonitor flushes = guards.flushes();
     VotingRestrictionAfterLogLoss lostLog = new VotingRestrictionAfterLogLoss(config);
+    Supplier<Duration> requestTimeout =
+        () ->
+            RaftRequestTimeout.forElectionTimeout(config.electionTimeout())
+                .plus(flushes.timers().allowance());
     SafetyEnforcingRaftProtocol protocol =
         new SafetyEnforcingRaftProtocol(
             new RaftServerCommunicator(
                 LogFiles.PREFIX,
                 WireFormat.serializer(),
-                new RaftMessaging(
-                    dependencies.transport(),
-                    () ->
-                        RaftRequestTimeout.forElectionTimeout(config.electionTimeout())
-                            .plus(flushes.timers().allowance()))),
+                new RaftMessaging(dependencies.transport(), requestTimeout)),
             dependencies.localRequestHandlers(),
             dependencies.lastContact(),
             guards.syncer(),
@@ -201,6 +203,16 @@ final class EmbeddedRaftServer {
             commitNotifier,
             dependencies.lastContact());
     protocol.setElectionEligibility(eligibility);
+    rollbacks =
+        new RollbackDetector(
+            config,
+            context,
+            dependencies.transport(),
+            requestTimeout,
+            membership,
+            eligibility,
+            lostLog);
+    protocol.setRollbackCheck(rollbacks::exchangeWith);
     protocol.pausePreVotesWhile(context::isAwaitingSlowVotes);
     extraHeartbeats =
         new ExtraHeartbeats(
@@ -282,6 +294,8 @@ final class EmbeddedRaftServer {
                 "advance the leader's log reader",
                 () -> IdleLogReaderAdvancer.advanceReaderIfLeader(context))
             .add("take snapshots", snapshots::finalizeOrStartSnapshotIfDue)
+            .add("mark the progress", rollbacks::markProgressIfDue)
+            .add("end a rollback's restriction", rollbacks::liftRestrictionIfLevel)
             .add("apply membership changes", reconfiguration::advanceReconfigurationIfLeader)
             .add("record acknowledged entries", this::storeAcknowledgedIndexIfFsyncIsDisabled);
     // The stall detectors must run at least once per election timeout.
@@ -295,6 +309,7 @@ final class EmbeddedRaftServer {
           recovery.onCommit();
           commitNotifier.onCommit();
           commits.recordCommitProgress();
+          rollbacks.markProgressIfDue();
           ticker.onEvent();
         });
   }
@@ -325,6 +340,7 @@ final class EmbeddedRaftServer {
           lastProgressNanos = System.nanoTime();
           started = true;
           recovery.start();
+          rollbacks.start();
           if (joinState.hasJoined()) {
             context.transition(context.getCluster().getMember().getType());
           }
@@ -476,6 +492,7 @@ final class EmbeddedRaftServer {
           }
         });
     snapshots.stop();
+    rollbacks.stop();
     joinState.backup().discardPrepared();
     view = RaftRoleLeaderAndTerm.NONE;
   }

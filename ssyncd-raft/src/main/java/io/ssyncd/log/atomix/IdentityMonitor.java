@@ -4,6 +4,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
+import io.ssyncd.log.atomix.formation.JoinPolicy;
 import io.ssyncd.log.atomix.formation.PeerState;
 import io.ssyncd.log.atomix.formation.PeerStatePoller;
 import io.ssyncd.log.atomix.formation.StateRequest;
@@ -38,7 +39,8 @@ import org.slf4j.LoggerFactory;
  *   <li>On the leader of a cluster without an identity, it commits one once all members can read
  *       it. Until then, any member can be downgraded.
  *   <li>It finds the member lists that are newer than the local one.
- *   <li>It lowers a catch-up target that no member can supply any more.
+ *   <li>It finds the catch-up target after a rollback, and lowers one that no member can supply any
+ *       more.
  * </ul>
  */
 final class IdentityMonitor implements Runnable {
@@ -116,6 +118,7 @@ final class IdentityMonitor implements Runnable {
     boolean needed =
         lacksIdentity
             || warning != null
+            || raftServer.clusterJoiner().awaitsTargetAfterRollback()
             || !hasQuorum.getAsBoolean()
             || !members.stream()
                 .allMatch(name -> name.equals(config.member()) || isReachable.test(name));
@@ -144,12 +147,17 @@ final class IdentityMonitor implements Runnable {
     if (own == null) {
       return CompletableFuture.completedFuture(null);
     }
+    // A sole voter misses no change. If it was rolled back, it leads a second history, and must
+    // stay apart.
+    boolean soleVoter = own.cluster().configuration().voters().equals(List.of(config.member()));
     responses.forEach(
         (name, peer) -> {
-          if (peer.hasJoined() && isCompatible(own, name, peer)) {
+          if (!soleVoter && peer.hasJoined() && isCompatible(own, name, peer)) {
             admission.onListReported(name, peer.cluster().memberList());
           }
         });
+    JoinPolicy.targetAfterRollback(config.member(), responses)
+        .ifPresent(raftServer.clusterJoiner()::setTargetAfterRollback);
     Set<String> members = admission.newestList().members().keySet();
     responses.keySet().removeIf(name -> !members.contains(name) && !name.equals(config.member()));
     Map<String, PeerState> foreign = new TreeMap<>(responses);

@@ -320,6 +320,17 @@ final class LocalRaftMember {
     if (refused == null && rejectingPeer != null) {
       refused = rejectingPeer + " refused the last connection";
     }
+    if (refused == null
+        && raftServer.clusterJoiner().awaitsTargetAfterRollback()
+        && raftServer.roleLeaderAndTerm().leader() == null) {
+      return self
+          + " was rolled back to an older copy of its data directory, so it does not vote until"
+          + " more members are reachable; start the other members; if they are lost for good, form"
+          + " a new cluster from a survivor's backup with "
+          + config
+              .audience()
+              .choose("`ssyncdctl snapshot restore --new-cluster`", "restoreFrom(...)");
+    }
     if (refused == null || raftServer.roleLeaderAndTerm().leader() != null) {
       return hasJoined()
           ? identityMonitor.reasonClusterIsLost()

@@ -9,6 +9,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.RecordingListener;
 import io.ssyncd.log.RecordingMachine;
+import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.storage.RaftConfigurationFile;
 import io.ssyncd.session.RandomRecords;
 import java.io.IOException;
@@ -183,6 +184,26 @@ class DamagedFilesTest {
   }
 
   @Test
+  void namesEachDamagedFileOfTheMembership() throws Exception {
+    int number = 0;
+    for (String file : List.of("members", "cluster-id", "owed", "rejected-by")) {
+      Path dataDirectory = copy(number++);
+      Path target = dataDirectory.resolve(file);
+      if (Files.notExists(target)) {
+        new ChecksummedFile(dataDirectory, file, 16).write(new byte[16]);
+      }
+      byte[] intact = Files.readAllBytes(target);
+      byte[] flipped = intact.clone();
+      flipped[intact.length - 1] ^= 1;
+      for (byte[] damaged :
+          List.of(flipped, new byte[0], Arrays.copyOf(intact, 4), Arrays.copyOf(intact, 9))) {
+        Files.write(target, damaged);
+        assertThat(isStartRefused(dataDirectory, target.toString())).as(file).isTrue();
+      }
+    }
+  }
+
+  @Test
   void refusesToStartWhenRequiredFileIsMissing() throws Exception {
     int number = 0;
     for (String file : names(pristine)) {
@@ -191,7 +212,7 @@ class DamagedFilesTest {
       // of an older release, and the other members reject it. A leader sends the commit index
       // again.
       if (file.endsWith(".lock")
-          || file.matches(".*meta|.*conf|configuration|members|committed|cluster-id")) {
+          || file.matches(".*meta|.*conf|configuration|members|committed|cluster-id|progress")) {
         continue;
       }
       Path dataDirectory = copy(number++);

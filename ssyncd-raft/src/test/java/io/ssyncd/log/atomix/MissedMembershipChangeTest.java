@@ -144,6 +144,31 @@ class MissedMembershipChangeTest {
     assertAllCatchUp();
   }
 
+  @Test
+  void leaderResendsTheVotersToARolledBackFollower() throws Exception {
+    form(3);
+    onLeader(leader -> leader.log().transfer("m2"));
+    cluster.kill("m3");
+    Path image = Files.createDirectory(directory.resolve("image"));
+    try (var files = Files.newDirectoryStream(directory.resolve("m3"))) {
+      for (Path file : files) {
+        Files.copy(file, image.resolve(file.getFileName()));
+      }
+    }
+    start("m3");
+    replace("m1", "n1");
+    for (int i = 0; i < 3 * AtomixLogTest.SMALL.segmentBytes() / 100_000; i++) {
+      onLeader(leader -> leader.proposeAsync("x".repeat(100_000)));
+    }
+    commitOnAll("missed");
+    onLeader(leader -> leader.log().snapshot());
+    cluster.kill("m3");
+    cluster.wipe("m3");
+    Files.move(image, directory.resolve("m3"));
+    start("m3");
+    assertAllCatchUp();
+  }
+
   /** The leader died after it changed the member list, and before it changed the voters. */
   @Test
   void completesInterruptedRemoval() throws Exception {

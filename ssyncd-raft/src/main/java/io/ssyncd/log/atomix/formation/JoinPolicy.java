@@ -9,6 +9,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
@@ -166,6 +167,25 @@ public final class JoinPolicy {
             + " may be newer; to keep it, start the other members without a backup";
   }
 
+  /**
+   * Returns the catch-up target of a rolled-back member, or empty while too few voters respond. The
+   * rules are those for a voter that has lost its log.
+   *
+   * @param responses the members that responded, including the local one
+   */
+  public static Optional<LastLogPosition> targetAfterRollback(
+      String self, Map<String, PeerState> responses) {
+    JoinPolicy policy = new JoinPolicy(self, responses.keySet(), responses);
+    for (Cluster cluster : policy.findClusters()) {
+      if (policy.own.isRolledBack()
+          && cluster.members().containsKey(self)
+          && policy.join(cluster) instanceof JoinDecision.Join join) {
+        return Optional.of(join.catchUpTarget());
+      }
+    }
+    return Optional.empty();
+  }
+
   private JoinDecision join(Cluster cluster) {
     ClusterIdentity identity = cluster.identity();
     PeerState newest = cluster.newest();
@@ -175,7 +195,7 @@ public final class JoinPolicy {
     }
     long term =
         cluster.members().values().stream().mapToLong(p -> p.cluster().term()).max().orElse(0);
-    if (!raft.isVoter(self) || isFounder(self, own, identity)) {
+    if (!own.isRolledBack() && (!raft.isVoter(self) || isFounder(self, own, identity))) {
       return new JoinDecision.Join(identity, newest.cluster(), LastLogPosition.EMPTY, term);
     }
     // This voter may have acknowledged entries that it has lost. Every majority that stored an
@@ -184,7 +204,7 @@ public final class JoinPolicy {
     List<String> silent = voters.stream().filter(name -> !responses.containsKey(name)).toList();
     long intact =
         responses.entrySet().stream()
-            .filter(each -> voters.contains(each.getKey()))
+            .filter(each -> voters.contains(each.getKey()) && !each.getValue().isRolledBack())
             .filter(
                 each ->
                     cluster.members().containsKey(each.getKey())
@@ -201,7 +221,7 @@ public final class JoinPolicy {
         cluster.members().values().stream()
             .flatMap(
                 peer ->
-                    silent.isEmpty()
+                    silent.isEmpty() || peer.isRolledBack()
                         ? Stream.of(peer.cluster().lastEntry())
                         : Stream.of(peer.cluster().lastEntry(), peer.catchUpTarget()))
             .reduce(

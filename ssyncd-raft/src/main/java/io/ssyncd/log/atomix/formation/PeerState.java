@@ -6,6 +6,7 @@ import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.roster.ClusterIdentity;
 import io.ssyncd.log.atomix.roster.ClusterStateResponse;
 import io.ssyncd.log.atomix.roster.FormationVote;
+import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,6 +43,11 @@ public record PeerState(
   /** Returns whether the member has lost its log, and has not copied it again yet. */
   boolean isCatchingUp() {
     return !cluster.lastEntry().isAtLeastAsUpToDateAs(catchUpTarget);
+  }
+
+  /** Returns whether the member was rolled back, and does not know yet what it has lost. */
+  boolean isRolledBack() {
+    return catchUpTarget.equals(VotingRestrictionAfterLogLoss.UNKNOWN_TARGET);
   }
 
   /** Returns whether the named member has the identity, or only has yet to learn of it. */

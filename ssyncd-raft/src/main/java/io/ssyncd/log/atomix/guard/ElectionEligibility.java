@@ -101,6 +101,11 @@ public final class ElectionEligibility {
     return commitNotifier;
   }
 
+  /** Thread-safe. */
+  boolean isVotingRestricted() {
+    return !lostLog.catchUpTarget().equals(LastLogPosition.EMPTY);
+  }
+
   boolean hasJoinedCluster() {
     return configurations.hasConfiguration();
   }

@@ -83,6 +83,8 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
   private final SpareFollowerPacer pacer = new SpareFollowerPacer(System.nanoTime());
   private volatile @Nullable ElectionEligibility eligibility;
   private volatile BooleanSupplier preVotesPaused = () -> false;
+  private volatile Function<String, CompletableFuture<Void>> rollbackCheck =
+      voter -> CompletableFuture.completedFuture(null);
 
   public SafetyEnforcingRaftProtocol(
       RaftServerProtocol delegate,
@@ -108,6 +110,11 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
   /** Makes this member request no pre-votes while the condition holds on the Raft thread. */
   public void pausePreVotesWhile(BooleanSupplier condition) {
     preVotesPaused = condition;
+  }
+
+  /** Sets the exchange by which a candidate and a voter learn that either was rolled back. */
+  public void setRollbackCheck(Function<String, CompletableFuture<Void>> check) {
+    rollbackCheck = check;
   }
 
   /**
@@ -243,7 +250,13 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     if (!requireElectionEligibility().mayStandForElection()) {
       return CompletableFuture.completedFuture(refusal);
     }
-    return send.get()
+    // Both requests travel together, so that an election needs no further round trip.
+    return rollbackCheck
+        .apply(member.id())
+        .thenCombine(
+            send.get(),
+            (checked, response) ->
+                requireElectionEligibility().isVotingRestricted() ? refusal : response)
         .exceptionally(
             error -> {
               log.debug("The request for the vote of {} failed: {}", member, error.toString());

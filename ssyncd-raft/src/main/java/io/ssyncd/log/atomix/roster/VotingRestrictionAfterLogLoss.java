@@ -3,13 +3,14 @@ package io.ssyncd.log.atomix.roster;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Preserves the election restriction (Raft paper, section 5.4.1) for a voter that lost its data
- * directory, and so no longer knows which entries it acknowledged.
+ * directory or was rolled back, and so no longer knows which entries it acknowledged.
  *
  * <p>The voter stores a catch-up target in a file: the last entry of the most up-to-date log among
  * the other voters. Until its own log contains the target, the voter does not stand for election,
@@ -20,10 +21,15 @@ import org.slf4j.LoggerFactory;
 public final class VotingRestrictionAfterLogLoss {
   public static final String FILE = "owed";
   public static final int MAX_BYTES = 2 * Long.BYTES;
+
+  /** The target of a rolled-back member until enough peers have responded. No log reaches it. */
+  public static final LastLogPosition UNKNOWN_TARGET =
+      new LastLogPosition(Long.MAX_VALUE, Long.MAX_VALUE);
+
   private static final Logger log = LoggerFactory.getLogger(VotingRestrictionAfterLogLoss.class);
 
   private final ChecksummedFile file;
-  private @Nullable LastLogPosition catchUpTarget;
+  private volatile @Nullable LastLogPosition catchUpTarget;
 
   /**
    * Loads the stored catch-up target, if any. This is the log entry that a member must reach after
@@ -39,7 +45,12 @@ public final class VotingRestrictionAfterLogLoss {
 
   /** Returns the catch-up target, which is empty if this member is not restricted. */
   public LastLogPosition catchUpTarget() {
-    return catchUpTarget == null ? LastLogPosition.EMPTY : catchUpTarget;
+    return Objects.requireNonNullElse(catchUpTarget, LastLogPosition.EMPTY);
+  }
+
+  /** May be called on any thread. */
+  public boolean isTargetUnknown() {
+    return UNKNOWN_TARGET.equals(catchUpTarget);
   }
 
   /** Stores the catch-up target on disk. An empty target lifts the restriction. */
@@ -48,8 +59,9 @@ public final class VotingRestrictionAfterLogLoss {
       file.delete();
       catchUpTarget = null;
     } else {
-      file.write(target.encode());
+      // The restriction applies even if the write fails.
       catchUpTarget = target;
+      file.write(target.encode());
     }
   }
 
@@ -67,7 +79,7 @@ public final class VotingRestrictionAfterLogLoss {
       return false;
     }
     log.info(
-        "This member started with an empty Raft log and has now caught up to entry {}. It can now"
+        "This member had an empty or rolled-back log and has caught up to entry {}. It can now"
             + " vote normally and stand for election again.",
         ownLastEntry.index());
     file.delete();

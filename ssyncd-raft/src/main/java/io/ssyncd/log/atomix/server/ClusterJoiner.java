@@ -146,13 +146,35 @@ public final class ClusterJoiner {
     }
   }
 
+  /** Returns whether this member was rolled back and has no catch-up target yet. Thread-safe. */
+  public boolean awaitsTargetAfterRollback() {
+    return lostLog.isTargetUnknown();
+  }
+
+  /** Gives a rolled-back member its catch-up target. Has no effect on any other member. */
+  public void setTargetAfterRollback(LastLogPosition target) {
+    context
+        .getThreadContext()
+        .execute(
+            () -> {
+              if (lostLog.isTargetUnknown()) {
+                log.info(
+                    "{} votes normally once it has the log up to entry {}.",
+                    context.getName(),
+                    target.index());
+                lostLog.setCatchUpTarget(target);
+              }
+            });
+  }
+
   /** Lowers the catch-up target of a member that has lost its log, if the target is higher. */
   public void lowerCatchUpTarget(LastLogPosition longestLog) {
     context
         .getThreadContext()
         .execute(
             () -> {
-              if (!longestLog.isAtLeastAsUpToDateAs(lostLog.catchUpTarget())) {
+              if (!lostLog.isTargetUnknown()
+                  && !longestLog.isAtLeastAsUpToDateAs(lostLog.catchUpTarget())) {
                 log.warn(
                     "No member has log entry {} any more. The cluster continues from entry {}.",
                     lostLog.catchUpTarget().index(),
