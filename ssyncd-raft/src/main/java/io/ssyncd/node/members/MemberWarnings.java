@@ -121,7 +121,7 @@ record MemberWarnings(
                             : isLeader(known, members)
                                 ? "It is the leader only because no other member can lead, so no"
                                     + " member serves clients."
-                                : "It replicates while its daemon runs, but will not take over from"
+                                : "It replicates while it runs, but will not take over from"
                                     + " the leader."),
                     WarningField.SUBJECT.withValue("maintenance"),
                     WarningField.MEMBER.withValue(known.member().name())));
