@@ -89,9 +89,9 @@ public final class ClusterMember implements AutoCloseable {
   private static final Duration MAX_LEASE_TTL = Duration.ofDays(365);
 
   final AtomixLog raft;
+  final MapClient client;
   private final String name;
   private final Path logDirectory;
-  private final MapClient client;
   private final LeaseClient leases;
   private final ExclusiveJobs jobs;
   private final Duration requestTimeout;
@@ -304,7 +304,7 @@ public final class ClusterMember implements AutoCloseable {
         "Member "
             + name
             + " is not ready, because "
-            + client.pipeline.closeReason().orElse(cause)
+            + Objects.requireNonNullElse(client.pipeline.refusal(), cause)
             + ".");
   }
 

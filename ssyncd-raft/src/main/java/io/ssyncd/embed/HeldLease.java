@@ -48,7 +48,7 @@ final class HeldLease implements Lease {
 
   @Override
   public boolean isValid() {
-    if (valid && isOverdue()) {
+    if (valid && (isOverdue() || client.isOutvoted())) {
       // A late confirmation must not revive a lease that a caller has seen as invalid.
       valid = false;
       client.reportOverdue(this);

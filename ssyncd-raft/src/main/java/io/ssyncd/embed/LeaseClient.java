@@ -98,6 +98,10 @@ final class LeaseClient {
     return System.nanoTime() - renewedAtNanos;
   }
 
+  boolean isOutvoted() {
+    return client.isOutvoted();
+  }
+
   void reportOverdue(HeldLease lease) {
     seenOverdue.add(lease);
   }
@@ -148,6 +152,10 @@ final class LeaseClient {
       return Optional.empty();
     }
     refresh();
+    if (client.isOutvoted()) {
+      var unused = send(release);
+      throw notGranted(RequestPipeline.OUTVOTED);
+    }
     // A retried batch still names the earlier history, so its token may repeat a lost one.
     if (history.isKnown() && !history.equals(client.gate.history())) {
       var unused = send(release);
@@ -232,9 +240,9 @@ final class LeaseClient {
   }
 
   private synchronized void checkLeases(boolean leads) {
-    Optional<String> closeReason = pipeline.closeReason();
-    if (closeReason.isPresent()) {
-      lose(List.copyOf(renewed), closeReason.get());
+    String refusal = pipeline.refusal();
+    if (refusal != null) {
+      lose(List.copyOf(renewed), refusal);
       notifyAll();
       return;
     }

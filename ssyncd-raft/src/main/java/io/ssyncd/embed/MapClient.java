@@ -78,8 +78,13 @@ final class MapClient implements StatusPart {
     this.raft = raft;
     this.limits = limits;
     this.gate = new FormatGate(raft::identity, raft::restoredIndex);
-    this.pipeline = new RequestPipeline(raft, gate, limits, timeout, callbackThreads, timer);
+    this.pipeline =
+        new RequestPipeline(raft, gate, this::isOutvoted, limits, timeout, callbackThreads, timer);
     this.service = new MapService(pipeline::onApplied);
+  }
+
+  boolean isOutvoted() {
+    return service.isOutvoted();
   }
 
   /** Returns whether the command's condition held. */
@@ -127,7 +132,7 @@ final class MapClient implements StatusPart {
   private @Nullable String findRefusal(Command command) {
     // Pending requests and expiries may free space first. The state machine decides in that case.
     MapState state = service.state();
-    boolean settled = pipeline.isIdle() && !state.hasExpiredEntries();
+    boolean settled = pipeline.isIdle() && !state.hasExpiredEntries() && !isOutvoted();
     if (command instanceof MapCommand single) {
       String tooLarge =
           describeIfTooLarge(
@@ -238,6 +243,9 @@ final class MapClient implements StatusPart {
           "The map cannot be read, because this member is no longer part of the cluster: "
               + pipeline.describeMissingQuorum()
               + ".");
+    }
+    if (isOutvoted()) {
+      throw failure(MapCommand.BARRIER, /* sent= */ false, RequestPipeline.OUTVOTED);
     }
     return service.state();
   }

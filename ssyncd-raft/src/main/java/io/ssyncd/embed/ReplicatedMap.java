@@ -59,7 +59,8 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
    * reaches a leader. It then returns the values that it has, but reports no key as absent.
    *
    * @throws IllegalStateException if the member is closed, has halted or was removed
-   * @throws ClusterUnavailableException if such an older replica lacks the key
+   * @throws ClusterUnavailableException if such an older replica lacks the key, or while the
+   *     replica differs from that of a majority of the members
    */
   public Optional<V> get(K key) {
     // Check this first, because the replica may catch up just after the lookup.
@@ -173,7 +174,7 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
    * any order.
    */
   public Subscription onChange(Consumer<MapChange<K, V>> listener) {
-    return subscribe(listener, queue -> client.service.listenersOf(name).add(queue));
+    return subscribe(listener, queue -> client.service.listen(name, queue));
   }
 
   /**
@@ -185,6 +186,7 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
    * time. For a complete and consistent view, read the map itself.
    *
    * @throws IllegalStateException if the member is closed, has halted or was removed
+   * @throws ClusterUnavailableException while the replica differs from that of a majority
    */
   public Subscription watch(Consumer<MapChange<K, V>> listener) {
     var unused = client.requireState();

@@ -23,7 +23,7 @@ import java.util.HexFormat;
  * were started or stopped, and the remembered request IDs.
  *
  * <p>The digest detects accidents such as bugs, disk errors and lost batches. It does not resist
- * deliberate collisions, and only decides whether to raise a warning.
+ * deliberate collisions.
  *
  * <p>Different releases compare digests, so any change requires a new log entry version.
  * Thread-safe.

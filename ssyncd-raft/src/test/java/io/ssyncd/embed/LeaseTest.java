@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.node.NodeStatus;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -14,12 +15,15 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("library")
 @Timeout(120)
@@ -209,6 +213,62 @@ class LeaseTest {
       assertThatThrownBy(() -> other.tryAcquire("", LONG)).hasMessageContaining("1 to 255 bytes");
       assertThatThrownBy(() -> other.tryAcquire("job", Duration.ofMillis(499)))
           .hasMessageContaining("500 ms");
+    }
+  }
+
+  /** All running members go back together, so none can notice. The third member is always down. */
+  @Test
+  void tokensDoNotRepeatAfterAnUndetectableRollback(@TempDir Path directory) throws Exception {
+    String[] names = {"n1", "n2"};
+    try (RecoveryRig rig = new RecoveryRig(directory, 3)) {
+      rig.start(names);
+      rig.awaitLeader(names);
+      acquire(rig.member("n1"), "earlier", LONG).close();
+      rig.crash(names);
+      for (String name : names) {
+        String source = rig.directory(name).toString();
+        assertThat(new ProcessBuilder("cp", "-a", source, source + ".image").start().waitFor())
+            .isZero();
+      }
+      rig.start(names);
+      rig.awaitLeader(names);
+      long lost = acquire(rig.member("n1"), "job", LONG).token();
+      Optional<String> identity = rig.member("n1").node().clusterIdentity();
+
+      rig.moveAside(names);
+      for (String name : names) {
+        Files.move(directory.resolve(name + ".image"), rig.directory(name));
+      }
+      rig.start(names);
+      rig.awaitLeader(names);
+      assertThat(rig.member("n2").node().clusterIdentity()).isEqualTo(identity);
+      assertThat(acquire(rig.member("n2"), "job", LONG).token()).isGreaterThan(lost);
+    }
+  }
+
+  /** No member runs for the whole time to live, and each one starts from a snapshot. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 3})
+  void deadHoldersLeaseExpiresDuringRollingRestartsButNotEarly(int size) {
+    Duration timeToLive = Duration.ofSeconds(15);
+    try (TestCluster cluster = TestCluster.start(size, (name, builder) -> {})) {
+      long requestedNanos = System.nanoTime();
+      acquire(cluster.member("n1"), "job", timeToLive);
+      cluster.crash("n1");
+      AtomicInteger restarts = new AtomicInteger();
+      Awaitility.await()
+          .atMost(Duration.ofSeconds(100))
+          .pollInterval(Duration.ofSeconds(1))
+          .until(
+              () -> {
+                String name = "n" + (1 + restarts.getAndIncrement() % size);
+                if (restarts.get() > 1) {
+                  cluster.member(name).raft.snapshot().join();
+                }
+                cluster.restart(name);
+                return heldLeases(cluster.awaitLeader()) == 0;
+              });
+      assertThat(Duration.ofNanos(System.nanoTime() - requestedNanos)).isGreaterThan(timeToLive);
     }
   }
 

@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.DigestReport.Result;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -117,6 +118,33 @@ class DigestsTest {
     assertThat(report.scopes().get(0).members())
         .extracting(DigestReport.ScopeDigest::result)
         .containsExactly(Result.EQUAL, Result.EQUAL, Result.DIFFERS);
+  }
+
+  @Test
+  void leaderThatMissesTheOnlyChangeIsOutvotedAndHandsOver() throws Exception {
+    startLeaderWithTwoSessions();
+    // A member accepts a clear only once it has caught up.
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .ignoreExceptions()
+        .untilAsserted(() -> cluster.node("b").clear(Kind.NFT, null).join());
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .until(
+            () ->
+                cluster
+                    .node("b")
+                    .status()
+                    .digest()
+                    .equals(cluster.node("b").status().compared().digest()));
+    cluster.log.corruptEntries("a", 1);
+    cluster.node("b").clear(Kind.HTTP, null).join();
+    await()
+        .atMost(AWAIT_TIMEOUT)
+        .untilAsserted(() -> assertThat(cluster.node("a").status().leader()).isIn("b", "c"));
+    assertThat(cluster.node("a").status().warnings())
+        .anyMatch(warning -> warning.text().contains("The state of a differs"));
+    assertThat(cluster.node("a").diff("a", "b", 10).equal()).isFalse();
   }
 
   @Test

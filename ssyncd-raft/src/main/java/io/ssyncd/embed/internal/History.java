@@ -1,13 +1,14 @@
 package io.ssyncd.embed.internal;
 
 import io.ssyncd.session.Bytes;
+import java.nio.ByteBuffer;
 
 /**
  * Names a line of committed entries. It changes whenever the cluster may have lost some. The stored
  * form is {@code identity | restoredIndex i64}.
  *
  * @param identity the cluster's identity, which changes after a restore and after a majority has
- *     lost its logs
+ *     lost its logs. In the log, the time of a batch may follow; see {@link #at}.
  * @param restoredIndex the last log index of the backup from which the cluster was formed, or 0.
  *     After a restore, it exceeds every such index that the backup contains.
  */
@@ -17,5 +18,19 @@ public record History(Bytes identity, long restoredIndex) {
 
   public boolean isKnown() {
     return !equals(NONE);
+  }
+
+  /**
+   * Returns the history for a batch that is proposed at the given time. A rolled-back disk can lose
+   * committed entries without a change of the identity, so each millisecond counts as a new
+   * history. Every release that reads format 2 then raises its fencing tokens to the batch's time.
+   */
+  History at(long nowMs) {
+    if (!isKnown()) {
+      return this;
+    }
+    ByteBuffer stamped = ByteBuffer.allocate(identity.length() + Long.BYTES);
+    identity.writeTo(stamped);
+    return new History(Bytes.of(stamped.putLong(nowMs).array()), restoredIndex);
   }
 }

@@ -51,17 +51,40 @@ public final class LeaseTable {
    * A writer that holds at least one lease.
    *
    * @param sequence its last applied batch
+   * @param silentMs the longest silence since that batch that a checkpoint has recorded. It is
+   *     lower after a snapshot of release 1.2.0, so it must affect neither the digest nor any
+   *     result.
    */
-  public record Holder(long writer, long sequence, long shortestTtlMs) {}
+  public record Holder(long writer, long sequence, long shortestTtlMs, long silentMs) {}
+
+  /** One object, so that no reader attributes an earlier batch's silence to a later batch. */
+  private record LastBatch(long sequence, long silentMs) {}
+
+  /**
+   * A holder's form in a snapshot.
+   *
+   * @param remainingMs its shortest time to live, less its recorded silence. Release 1.2.0 writes
+   *     the whole time to live, and ignores the value when it reads.
+   */
+  record SavedHolder(long writer, long sequence, long remainingMs) {}
 
   /** A point-in-time copy, for a snapshot. */
-  record Copy(History history, long lastToken, List<Holder> holders, List<Grant> grants) {}
+  record Copy(History history, long lastToken, List<SavedHolder> holders, List<Grant> grants) {}
 
   private static final class Holdings {
     final NavigableSet<Grant> byTtl =
         new TreeSet<>(Comparator.comparingLong(Grant::ttlMs).thenComparingLong(Grant::token));
-    volatile long sequence;
+    volatile LastBatch last;
     volatile long shortestTtlMs = Long.MAX_VALUE;
+
+    Holdings(long sequence) {
+      last = new LastBatch(sequence, 0);
+    }
+
+    Holder describe(long writer) {
+      LastBatch batch = last;
+      return new Holder(writer, batch.sequence(), shortestTtlMs, batch.silentMs());
+    }
   }
 
   private final Map<Bytes, Grant> grants = new ConcurrentHashMap<>();
@@ -83,9 +106,7 @@ public final class LeaseTable {
 
   public List<Holder> holders() {
     return holders.entrySet().stream()
-        .map(
-            each ->
-                new Holder(each.getKey(), each.getValue().sequence, each.getValue().shortestTtlMs))
+        .map(each -> each.getValue().describe(each.getKey()))
         .toList();
   }
 
@@ -114,7 +135,7 @@ public final class LeaseTable {
     }
     Holdings holdings = holders.get(batch.writer());
     if (holdings != null) {
-      holdings.sequence = batch.sequence();
+      holdings.last = new LastBatch(batch.sequence(), 0);
     }
   }
 
@@ -168,8 +189,13 @@ public final class LeaseTable {
 
   private MapCommand.Result expire(LeaseCommand.Expire command) {
     Holdings holdings = holders.get(command.holder());
-    if (holdings == null || holdings.sequence != command.sequence()) {
+    if (holdings == null || holdings.last.sequence() != command.sequence()) {
       return MapCommand.Result.CONDITION_FAILED;
+    }
+    if (command.silentMs() < holdings.shortestTtlMs) {
+      holdings.last =
+          new LastBatch(command.sequence(), Math.max(holdings.last.silentMs(), command.silentMs()));
+      return MapCommand.Result.DONE;
     }
     while (!holdings.byTtl.isEmpty() && holdings.shortestTtlMs <= command.silentMs()) {
       remove(holdings.byTtl.first());
@@ -179,12 +205,7 @@ public final class LeaseTable {
   }
 
   private void add(Grant grant, long sequence) {
-    Holdings holdings = holders.get(grant.holder());
-    if (holdings == null) {
-      holdings = new Holdings();
-      holdings.sequence = sequence;
-      holders.put(grant.holder(), holdings);
-    }
+    Holdings holdings = holders.computeIfAbsent(grant.holder(), writer -> new Holdings(sequence));
     holdings.byTtl.add(grant);
     holdings.shortestTtlMs = holdings.byTtl.first().ttlMs();
     grants.put(grant.name(), grant);
@@ -209,7 +230,14 @@ public final class LeaseTable {
   }
 
   Copy copy() {
-    return new Copy(history, lastToken, holders(), List.copyOf(grants.values()));
+    List<SavedHolder> saved =
+        holders().stream()
+            .map(
+                each ->
+                    new SavedHolder(
+                        each.writer(), each.sequence(), each.shortestTtlMs() - each.silentMs()))
+            .toList();
+    return new Copy(history, lastToken, saved, List.copyOf(grants.values()));
   }
 
   /** Fills an empty table. */
@@ -218,8 +246,10 @@ public final class LeaseTable {
 
     lastToken = copy.lastToken();
     copy.grants().forEach(grant -> add(grant, 0));
-    for (Holder holder : copy.holders()) {
-      Objects.requireNonNull(holders.get(holder.writer())).sequence = holder.sequence();
+    for (SavedHolder holder : copy.holders()) {
+      Holdings holdings = Objects.requireNonNull(holders.get(holder.writer()));
+      holdings.last =
+          new LastBatch(holder.sequence(), holdings.shortestTtlMs - holder.remainingMs());
     }
   }
 }

@@ -5,6 +5,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The rules for the end of a lease that is not renewed. They compare only durations of monotonic
@@ -15,15 +16,23 @@ import java.util.concurrent.TimeUnit;
  * proposes the expiry only after the whole time to live. Whichever member leads by then, the holder
  * has therefore given up first. Followers count too, so that repeated elections cannot keep a dead
  * holder's lease alive.
+ *
+ * <p>The leader also commits checkpoints of each holder's silence, and a restarted member continues
+ * from the last one. A checkpoint was measured before any member applies it, so no time counts
+ * twice. Time in which no member runs does not count at all.
  */
 public final class LeaseTimers {
   /** Covers the timer's resolution and the delivery of the signal. */
   private static final long FIXED_MARGIN_MS = 100;
 
-  /** A batch of a holder, and when this member first found it applied. */
+  private static final long MIN_CHECKPOINT_INTERVAL_MS = 500;
+  private static final long MAX_CHECKPOINT_INTERVAL_MS = 60_000;
+
+  /** A batch of a holder, and a time on this member's clock by which it had been applied. */
   private record Observation(long sequence, long atNanos) {}
 
   private Map<Long, Observation> observations = Map.of();
+  private @Nullable Long startedNanos;
 
   /** Returns how long before the earliest expiry a holder gives up. It includes 10% clock drift. */
   public static long marginNanos(long ttlMs) {
@@ -41,25 +50,45 @@ public final class LeaseTimers {
   }
 
   /**
-   * Returns a command for each holder that has been silent for the time to live of a lease.
+   * Returns a command for each holder that has been silent for the time to live of a lease, or
+   * whose silence is due for a checkpoint.
    *
    * @param nowNanos must be read after {@code holders}, or a timer could start before its batch
    */
   public List<LeaseCommand.Expire> findOverdue(List<LeaseTable.Holder> holders, long nowNanos) {
+    if (startedNanos == null) {
+      startedNanos = nowNanos;
+    }
+    long uptimeMs = TimeUnit.NANOSECONDS.toMillis(nowNanos - startedNanos);
     Map<Long, Observation> current = new HashMap<>();
     List<LeaseCommand.Expire> overdue = new ArrayList<>();
     for (LeaseTable.Holder holder : holders) {
       Observation last = observations.get(holder.writer());
-      if (last == null || last.sequence() != holder.sequence()) {
-        last = new Observation(holder.sequence(), nowNanos);
+      long recordedNanos = nowNanos - TimeUnit.MILLISECONDS.toNanos(holder.silentMs());
+      if (last == null
+          || last.sequence() != holder.sequence()
+          || recordedNanos - last.atNanos() < 0) {
+        last = new Observation(holder.sequence(), recordedNanos);
       }
       current.put(holder.writer(), last);
       long silentMs = TimeUnit.NANOSECONDS.toMillis(nowNanos - last.atNanos());
-      if (silentMs >= holder.shortestTtlMs()) {
+      if (silentMs >= holder.shortestTtlMs()
+          || silentMs - holder.silentMs()
+              >= checkpointIntervalMs(holder.shortestTtlMs(), uptimeMs)) {
         overdue.add(new LeaseCommand.Expire(holder.writer(), holder.sequence(), silentMs));
       }
     }
     observations = current;
     return overdue;
+  }
+
+  /**
+   * A quarter of the time to live exceeds the renewal interval, so a live holder rarely causes a
+   * checkpoint. The uptime shortens the interval, or frequent restarts could prevent every
+   * checkpoint.
+   */
+  private static long checkpointIntervalMs(long ttlMs, long uptimeMs) {
+    long intervalMs = Math.min(Math.min(ttlMs, uptimeMs) / 4, MAX_CHECKPOINT_INTERVAL_MS);
+    return Math.max(MIN_CHECKPOINT_INTERVAL_MS, intervalMs);
   }
 }

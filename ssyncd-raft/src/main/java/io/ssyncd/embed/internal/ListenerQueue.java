@@ -43,6 +43,7 @@ public final class ListenerQueue<V> {
   private int orderedBytes;
   private long overflows;
   private boolean delivering;
+  private boolean paused;
   private boolean closed;
 
   public ListenerQueue(Executor threads, Consumer<Change<V>> listener) {
@@ -50,10 +51,12 @@ public final class ListenerQueue<V> {
     this.listener = listener;
   }
 
-  /** Queues changes that do not count towards the limit. Call this before {@link #add}. */
+  /**
+   * Queues changes that do not count towards the limit. Call this first, and then {@link
+   * #setPaused}.
+   */
   synchronized void beginWith(Iterator<Change<V>> changes) {
     initial = changes;
-    startDelivery();
   }
 
   /** Queues a change, unless both values are equal. */
@@ -62,24 +65,47 @@ public final class ListenerQueue<V> {
       return;
     }
     Change<V> change = new Change<>(key, before, after);
-    if (merged.isEmpty() && orderedBytes + change.footprint() <= MAX_ORDERED_BYTES) {
+    if (paused) {
+      merge(change);
+    } else if (merged.isEmpty() && orderedBytes + change.footprint() <= MAX_ORDERED_BYTES) {
       ordered.add(change);
       orderedBytes += change.footprint();
     } else {
       overflows++;
-      merged.merge(
-          key,
-          change,
-          (first, last) ->
-              Objects.equals(first.before(), after)
-                  ? null
-                  : new Change<>(key, first.before(), after));
+      merge(change);
+    }
+    startDelivery();
+  }
+
+  private void merge(Change<V> change) {
+    merged.merge(
+        change.key(),
+        change,
+        (first, last) ->
+            Objects.equals(first.before(), last.after())
+                ? null
+                : new Change<>(first.key(), first.before(), last.after()));
+  }
+
+  /**
+   * Holds the changes back, or continues. The listener then receives only the last value of each
+   * key, because the values in between may have been wrong.
+   */
+  synchronized void setPaused(boolean pause) {
+    paused = pause;
+    if (pause) {
+      ordered.addAll(merged.values());
+      merged.clear();
+      initial.forEachRemaining(this::merge);
+      ordered.forEach(this::merge);
+      ordered.clear();
+      orderedBytes = 0;
     }
     startDelivery();
   }
 
   private void startDelivery() {
-    if (!delivering) {
+    if (!delivering && !paused) {
       delivering = true;
       threads.execute(this::deliver);
     }
@@ -106,7 +132,7 @@ public final class ListenerQueue<V> {
     Change<V> next = ordered.poll();
     if (next != null) {
       orderedBytes -= next.footprint();
-    } else if (!merged.isEmpty()) {
+    } else if (!merged.isEmpty() && !paused) {
       next = merged.remove(merged.keySet().iterator().next());
     }
     delivering = next != null;

@@ -5,6 +5,7 @@ import io.ssyncd.log.StateMachine;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.peer.OutvotedListener;
 import io.ssyncd.session.Bytes;
 import java.io.IOException;
 import java.io.InputStream;
@@ -25,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * Connects the maps and leases to the Raft log and to their listeners. It never runs a user's code.
  * Its lock is held while the state changes and the listeners' queues receive the changes.
  */
-public final class MapService implements ClusterService {
+public final class MapService implements ClusterService, OutvotedListener {
   static final int CODE = 130;
 
   private static final Logger log = LoggerFactory.getLogger(MapService.class);
@@ -34,6 +35,7 @@ public final class MapService implements ClusterService {
   private final Consumer<MapState> onApplied;
   private volatile MapState state = new MapState();
   private volatile @Nullable ClusterLink link;
+  private volatile boolean outvoted;
 
   /**
    * @param onApplied called on the log's thread after each batch and each installed snapshot
@@ -59,7 +61,23 @@ public final class MapService implements ClusterService {
         state.copyEntries(map).stream()
             .map(entry -> new ListenerQueue.Change<>(entry.key(), null, entry.value()))
             .iterator());
+    listen(map, listener);
+  }
+
+  /** Adds a listener for the later changes. */
+  public synchronized void listen(Bytes map, ListenerQueue<Bytes> listener) {
+    listener.setPaused(outvoted);
     listenersOf(map).add(listener);
+  }
+
+  public boolean isOutvoted() {
+    return outvoted;
+  }
+
+  @Override
+  public synchronized void setOutvoted(boolean value) {
+    outvoted = value;
+    allListeners().forEach(listener -> listener.setPaused(value));
   }
 
   /**

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * n i32, then n times: map | key | value | expiresAtMs i64
  * only in format 2:
  * history | lastToken i64
- * n i32, then n times: writer i64 | sequence i64 | shortestTtlMs i64
+ * n i32, then n times: writer i64 | sequence i64 | remainingMs i64
  * n i32, then n times: name | token i64 | holder i64 | request i64 | ttlMs i64
  * </pre>
  *
@@ -55,10 +55,10 @@ record MapSnapshot(
     to.writeLong(leases.history().restoredIndex());
     to.writeLong(leases.lastToken());
     to.writeInt(leases.holders().size());
-    for (LeaseTable.Holder holder : leases.holders()) {
+    for (LeaseTable.SavedHolder holder : leases.holders()) {
       to.writeLong(holder.writer());
       to.writeLong(holder.sequence());
-      to.writeLong(holder.shortestTtlMs());
+      to.writeLong(holder.remainingMs());
     }
     to.writeInt(leases.grants().size());
     for (LeaseTable.Grant grant : leases.grants()) {
@@ -98,7 +98,8 @@ record MapSnapshot(
             new ArrayList<>(),
             new ArrayList<>());
     for (int count = from.readInt(); count > 0; count--) {
-      copy.holders().add(new LeaseTable.Holder(from.readLong(), from.readLong(), from.readLong()));
+      copy.holders()
+          .add(new LeaseTable.SavedHolder(from.readLong(), from.readLong(), from.readLong()));
     }
     for (int count = from.readInt(); count > 0; count--) {
       copy.grants()

@@ -35,10 +35,17 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Batches go to the log directly. {@code ClusterLink.propose} would refuse the first one until
  * every member had been started, and cannot tell whether a failed entry was ever sent.
+ *
+ * <p>An outvoted member proposes nothing. It would compute the results from its own state, and each
+ * batch would renew grants that it may not know of.
  */
 public final class RequestPipeline {
   public static final int MAX_PENDING = 16_384;
   public static final int MAX_PENDING_BYTES = 64 * 1024 * 1024;
+
+  /** The reason for every failure while the member is outvoted. */
+  public static final String OUTVOTED =
+      "this member's state differs from the majority's (see the warning digest-differs)";
 
   /**
    * How long the next batch waits for the callers of the previous one. Without this wait, callers
@@ -87,6 +94,7 @@ public final class RequestPipeline {
   private final long writer = new SecureRandom().nextLong();
   private final ReplicatedLog raft;
   private final FormatGate gate;
+  private final BooleanSupplier outvoted;
   private final MapLimits limits;
   private final Duration timeout;
   private final CompletionQueue completions;
@@ -111,6 +119,7 @@ public final class RequestPipeline {
   public RequestPipeline(
       ReplicatedLog raft,
       FormatGate gate,
+      BooleanSupplier outvoted,
       MapLimits limits,
       Duration timeout,
       Executor threads,
@@ -118,6 +127,7 @@ public final class RequestPipeline {
     this.lingerTimer = DeadlineTimer.on(timer, () -> sendNextBatch(/* sweepNeeded= */ false));
     this.raft = raft;
     this.gate = gate;
+    this.outvoted = outvoted;
     this.limits = limits;
     this.timeout = timeout;
     this.completions = new CompletionQueue(threads);
@@ -145,8 +155,9 @@ public final class RequestPipeline {
 
   private synchronized @Nullable String enqueue(
       Command command, Callback callback, boolean limited) {
-    if (closeReason != null) {
-      return closeReason;
+    String refusal = refusal();
+    if (refusal != null) {
+      return refusal;
     }
     if (limited
         && pending.get() + Math.max(0, completions.busyThreads() - UNCOUNTED_THREADS)
@@ -185,7 +196,7 @@ public final class RequestPipeline {
 
   /** Holds the requests back without a quorum, so that they can fail with a certain outcome. */
   private synchronized void sendNextBatch(boolean sweepNeeded) {
-    if (inFlight != null || closeReason != null || (queued.isEmpty() && !sweepNeeded)) {
+    if (inFlight != null || refusal() != null || (queued.isEmpty() && !sweepNeeded)) {
       return;
     }
     if (!sweepNeeded
@@ -199,7 +210,8 @@ public final class RequestPipeline {
     if (!status.quorum()) {
       return;
     }
-    History history = gate.history();
+    long nowMs = HostClock.system().clusterTimeMillis();
+    History history = gate.history().at(nowMs);
     if (!history.isKnown()) {
       refuseFormat2();
     }
@@ -210,7 +222,6 @@ public final class RequestPipeline {
     List<Command> commands = requests.stream().map(Request::command).toList();
     History usedHistory =
         commands.stream().anyMatch(Command::needsFormat2) ? history : History.NONE;
-    long nowMs = HostClock.system().clusterTimeMillis();
     Bytes batch =
         new MapBatch(writer, ++sequence, nowMs, leads, limits, usedHistory, commands).encode();
     inFlight =
@@ -282,7 +293,10 @@ public final class RequestPipeline {
   public synchronized void onApplied(MapState state) {
     InFlight batch = inFlight;
     MapState.Receipt receipt = state.receipt(writer);
-    if (batch == null || receipt == null || receipt.sequence() != sequence) {
+    if (batch == null
+        || receipt == null
+        || receipt.sequence() != sequence
+        || outvoted.getAsBoolean()) {
       return;
     }
     lastConfirmedSendNanos = batch.sentNanos;
@@ -310,6 +324,9 @@ public final class RequestPipeline {
   }
 
   private synchronized void checkRequests(boolean sweepNeeded) {
+    if (outvoted.getAsBoolean()) {
+      failPending(OUTVOTED);
+    }
     long now = System.nanoTime();
     InFlight batch = inFlight;
     if (batch != null) {
@@ -390,6 +407,10 @@ public final class RequestPipeline {
   /** Fails all pending and later requests. Keep calling {@link #tick} until {@link #isIdle}. */
   public synchronized void close(String reason) {
     closeReason = Objects.requireNonNullElse(closeReason, reason);
+    failPending(reason);
+  }
+
+  private void failPending(String reason) {
     if (inFlight != null) {
       inFlight.requests.forEach(
           each -> finish(each, callback -> callback.onFailure(/* sent= */ true, reason)));
@@ -407,6 +428,11 @@ public final class RequestPipeline {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+  }
+
+  /** Returns why all requests are refused now, or null. */
+  public @Nullable String refusal() {
+    return closeReason == null && outvoted.getAsBoolean() ? OUTVOTED : closeReason;
   }
 
   public Optional<String> closeReason() {

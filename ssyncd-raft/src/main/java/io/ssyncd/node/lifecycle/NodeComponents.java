@@ -54,6 +54,7 @@ import io.ssyncd.node.leader.LocalReplicaRestorer;
 import io.ssyncd.node.leader.PlannedHandovers;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MembershipMismatchCheck;
+import io.ssyncd.node.members.OutvotedFlag;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.merge.ProposalRouter;
@@ -219,9 +220,10 @@ public final class NodeComponents {
     this.overrides = new OverrideCommands(table, proposer, feeds);
     this.purges =
         new PurgeCoordinator(config, raft, table, proposer, members, purgeCompactor, feeds);
+    OutvotedFlag outvoted =
+        new OutvotedFlag(config.log().directory(), threads.persistence(), services::setOutvoted);
     this.digests =
-        new ReplicaConsistencyChecker(
-            proposer, table, members, loop, tuning, config.digestEvery(), config.log().audience());
+        new ReplicaConsistencyChecker(proposer, table, members, loop, tuning, config, outvoted);
     this.snapshots =
         new ReplicatedStateBackupAndRestore(
             config, limits, table, proposer, raft, services.servicesByCode());
@@ -305,6 +307,7 @@ public final class NodeComponents {
                 vipMonitor::vipWatch,
                 this::readinessToHoldVip,
                 maintenanceMode::isEnabled,
+                outvoted::isSet,
                 servingRecord,
                 clears::canDetectReplayedClearCommands,
                 new StandbyRunsProxiesMarkerFile(

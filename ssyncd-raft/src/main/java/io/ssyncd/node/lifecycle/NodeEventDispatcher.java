@@ -364,7 +364,7 @@ public final class NodeEventDispatcher {
     components.statusPublisher.publish();
     components.readinessLog.logChanges(
         components.members.readinessByMember(components.readiness.reportedReadiness()));
-    components.digests.tick(leads);
+    components.digests.tick(leads, components.raft.status().quorum());
     components.diffs.tick();
   }
 

@@ -7,6 +7,7 @@ import io.ssyncd.node.DigestReport.ScopeDigest;
 import io.ssyncd.node.DigestReport.ScopeDigests;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.MarkedScopes;
+import io.ssyncd.table.TableMark;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -86,6 +87,47 @@ final class DigestComparison {
     }
     return new DigestReport(
         compared.isEmpty() ? 0 : index, majorityDigest, members, compareDigestsPerScope(compared));
+  }
+
+  /**
+   * Decides whether the local member is outvoted. Only a majority of all voters with one digest at
+   * one index changes the result, so a tie or an outage neither begins nor ends the condition.
+   *
+   * @param voters the last report of every voter, including the local member if it votes
+   * @param appliedIndex an index that the local state had reached before {@code ownMarks} was read
+   * @param ownMarks the local member's recent digests, oldest first
+   */
+  static boolean isOutvoted(
+      boolean wasOutvoted,
+      List<ReportedDigest> voters,
+      long appliedIndex,
+      List<TableMark> ownMarks) {
+    long index =
+        voters.stream()
+            .map(ReportedDigest::markIndex)
+            .filter(each -> findMajorityDigest(voters, each) != null)
+            .findAny()
+            .orElse(0L);
+    for (TableMark own : ownMarks) {
+      if (own.index() == index) {
+        return !own.digest().equals(findMajorityDigest(voters, index));
+      }
+    }
+    boolean forgotten = !ownMarks.isEmpty() && index < ownMarks.get(0).index();
+    boolean skipped = index > 0 && index <= appliedIndex && !forgotten;
+    return skipped || wasOutvoted;
+  }
+
+  private static @Nullable String findMajorityDigest(List<ReportedDigest> voters, long index) {
+    List<String> digests =
+        voters.stream()
+            .filter(each -> hasDigestAtLogIndex(each, index))
+            .map(each -> requireStateDigest(each).digest())
+            .toList();
+    return digests.stream()
+        .filter(each -> Collections.frequency(digests, each) > voters.size() / 2)
+        .findAny()
+        .orElse(null);
   }
 
   private static long chooseLogIndexToCompare(List<ReportedDigest> reports, long minIndex) {

@@ -8,6 +8,7 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.DigestReport;
+import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
@@ -20,6 +21,7 @@ import io.ssyncd.table.TableMark;
 import java.time.Duration;
 import java.util.List;
 import java.util.SortedMap;
+import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -33,6 +35,10 @@ import org.slf4j.LoggerFactory;
  * proposes such an entry periodically while the state changes, and an operator can request one
  * through any member.
  *
+ * <p>A member whose digest a majority contradicts is <em>outvoted</em> until it agrees with a
+ * majority again. It still votes and replicates, but its maps stop, and it reports itself as not
+ * ready.
+ *
  * <p>{@link #tick} runs on the node thread; the other methods are thread-safe.
  */
 public final class ReplicaConsistencyChecker {
@@ -45,28 +51,30 @@ public final class ReplicaConsistencyChecker {
   private final NodeTuning tuning;
   private final Duration interval;
   private final Audience audience;
+  private final String self;
+  private final OutvotedFlag outvoted;
   private volatile DigestReport latestReport = DigestComparison.of(List.of(), 0);
   private long markedNanos = System.nanoTime();
+  private long lastMarkIndex;
   private boolean proposing;
 
-  /**
-   * @param interval how often the leader starts a comparison while the replicated state changes
-   */
   public ReplicaConsistencyChecker(
       Proposer proposer,
       SessionTable table,
       ClusterMemberView members,
       NodeLoop loop,
       NodeTuning tuning,
-      Duration interval,
-      Audience audience) {
-    this.audience = audience;
+      NodeConfig config,
+      OutvotedFlag outvoted) {
+    this.audience = config.log().audience();
+    this.self = config.name();
+    this.outvoted = outvoted;
     this.proposer = proposer;
     this.table = table;
     this.members = members;
     this.loop = loop;
     this.tuning = tuning;
-    this.interval = interval;
+    this.interval = config.digestEvery();
   }
 
   /**
@@ -99,17 +107,18 @@ public final class ReplicaConsistencyChecker {
 
   private DigestReport compareLastReportedDigests(long minLogIndex) {
     return DigestComparison.of(
-        members.listMembers().stream()
-            .map(
-                known ->
-                    new DigestComparison.ReportedDigest(
-                        known.member().name(),
-                        known.member().reachable(),
-                        known.member().role() == Role.LEADER,
-                        known.statusMessage() == null ? null : known.statusMessage().stateDigest(),
-                        appliedIndexOf(known.statusMessage())))
-            .toList(),
+        members.listMembers().stream().map(ReplicaConsistencyChecker::reportOf).toList(),
         minLogIndex);
+  }
+
+  private static DigestComparison.ReportedDigest reportOf(ClusterMemberView.MemberInfo known) {
+    MemberStatusMessage status = known.statusMessage();
+    return new DigestComparison.ReportedDigest(
+        known.name(),
+        known.member().reachable(),
+        known.member().role() == Role.LEADER,
+        status == null ? null : status.stateDigest(),
+        appliedIndexOf(status));
   }
 
   /**
@@ -119,27 +128,77 @@ public final class ReplicaConsistencyChecker {
     return status == null || status.release() == null ? 0 : status.appliedIndex();
   }
 
-  public static @Nullable Warning warningIfReplicasDiffer(DigestReport report) {
-    return report.differs()
-        ? ClusterWarning.DIGEST_DIFFERS.createWarning(
-            "The replicated state differs between members at log index "
-                + report.index()
-                + ": "
-                + DigestComparison.describeDigestMismatch(report)
-                + ".")
-        : null;
+  public @Nullable Warning warningIfReplicasDiffer(DigestReport report) {
+    StringJoiner text = new StringJoiner(" ");
+    if (report.differs()) {
+      text.add(
+          "The replicated state differs between members at log index "
+              + report.index()
+              + ": "
+              + DigestComparison.describeDigestMismatch(report)
+              + ".");
+    }
+    if (outvoted.isSet()) {
+      text.add(describeOutvoted());
+    }
+    return text.length() == 0 ? null : ClusterWarning.DIGEST_DIFFERS.createWarning(text.toString());
+  }
+
+  private String describeOutvoted() {
+    return "The state of "
+        + self
+        + " differs from the majority's, so "
+        + audience.choose("other members are preferred as leader.", "it serves no maps or leases.")
+        + " Save a backup on it, and restart it with an empty data directory.";
   }
 
   /**
-   * Compares the digests that the members last reported. On the leader, also periodically proposes
-   * a log entry that makes all members compute a new digest. Call several times a second.
+   * Compares the digests that the members last reported, and periodically proposes a log entry that
+   * makes all members compute a new digest. Call several times a second.
    */
-  public void tick(boolean isLeader) {
+  public void tick(boolean isLeader, boolean hasQuorum) {
+    long appliedIndex = table.appliedIndex();
+    List<TableMark> marks = table.marks();
+    updateOutvoted(appliedIndex, marks);
     DigestReport report = refreshDigestReport();
-    boolean due = System.nanoTime() - markedNanos >= interval.toNanos();
-    if (!isLeader || !due || proposing || !(hasStateChangedSinceLastDigest() || report.differs())) {
+    long markIndex = marks.isEmpty() ? 0 : marks.get(marks.size() - 1).index();
+    if (markIndex != lastMarkIndex) {
+      lastMarkIndex = markIndex;
+      markedNanos = System.nanoTime();
+    }
+    // A follower steps in after two intervals, because a leader that has missed a change sees no
+    // reason to compare. One that has missed the leader's request needs a digest of its own sooner.
+    int intervals = isLeader || DigestComparison.hasDiverged(report, self) ? 1 : 2;
+    if (!hasQuorum
+        || proposing
+        || (System.nanoTime() - markedNanos) / intervals < interval.toNanos()) {
       return;
     }
+    if (report.differs() || outvoted.isSet() || hasStateChangedSinceLastDigest()) {
+      startComparison();
+    } else if (!isLeader) {
+      markedNanos = System.nanoTime();
+    }
+  }
+
+  private void updateOutvoted(long appliedIndex, List<TableMark> marks) {
+    List<DigestComparison.ReportedDigest> voters =
+        members.listMembers().stream()
+            .filter(known -> known.member().voter())
+            .map(ReplicaConsistencyChecker::reportOf)
+            .toList();
+    boolean now = DigestComparison.isOutvoted(outvoted.isSet(), voters, appliedIndex, marks);
+    if (now != outvoted.isSet()) {
+      outvoted.set(now);
+      if (now) {
+        log.error("{}", describeOutvoted());
+      } else {
+        log.info("The state of {} agrees with the majority's again.", self);
+      }
+    }
+  }
+
+  private void startComparison() {
     markedNanos = System.nanoTime();
     proposing = true;
     var unused =

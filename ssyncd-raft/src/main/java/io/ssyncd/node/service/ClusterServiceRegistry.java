@@ -11,6 +11,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.peer.OutvotedListener;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.table.TableView;
 import java.nio.ByteBuffer;
@@ -125,6 +126,15 @@ public final class ClusterServiceRegistry {
    */
   public long totalReplicationLagOf(String member) {
     return services.values().stream().mapToLong(service -> service.lag(member)).sum();
+  }
+
+  /** Notifies each service that is an {@link OutvotedListener}. */
+  public void setOutvoted(boolean outvoted) {
+    for (ClusterService service : services.values()) {
+      if (service instanceof OutvotedListener listener) {
+        listener.setOutvoted(outvoted);
+      }
+    }
   }
 
   /** Transfers leadership, running each service's hooks before and after the transfer. */

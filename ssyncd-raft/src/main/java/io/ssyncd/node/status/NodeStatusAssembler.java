@@ -235,7 +235,7 @@ public final class NodeStatusAssembler {
     raft.warnings().forEach(each -> warnings.add(new Warning(each.code(), each.text())));
     addWarningIfPromotionDeadlinePassed(promotionSnapshot, warnings);
     warnings.addAll(members.warnings(memberStatuses));
-    Warning differ = ReplicaConsistencyChecker.warningIfReplicasDiffer(digestComparison);
+    Warning differ = digests.warningIfReplicasDiffer(digestComparison);
     if (differ != null) {
       warnings.add(differ);
     }

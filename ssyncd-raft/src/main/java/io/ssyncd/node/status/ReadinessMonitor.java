@@ -72,6 +72,7 @@ public final class ReadinessMonitor {
       Supplier<VipWatch> vip,
       Supplier<Readiness> vipReadiness,
       BooleanSupplier maintenanceMode,
+      BooleanSupplier outvoted,
       ServingRecord servingRecord,
       BooleanSupplier caughtUp,
       StandbyRunsProxiesMarkerFile marker) {}
@@ -130,7 +131,12 @@ public final class ReadinessMonitor {
         addResourceIfNotReady(
             subjects, MemberReadiness.HANDOVER, inputs.servingRecord().readiness());
       }
-
+      if (inputs.outvoted().getAsBoolean()) {
+        // As the leader, this member would spread its state through snapshots. This impact causes a
+        // handover even without a VIP, but withdraws no proxy.
+        subjects.put(
+            "replica", Readiness.notReplicating("the member's state differs from the majority's"));
+      }
       if (inputs.maintenanceMode().getAsBoolean()) {
         subjects.put(
             MemberReadiness.MAINTENANCE,

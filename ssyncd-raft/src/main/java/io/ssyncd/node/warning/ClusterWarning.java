@@ -167,7 +167,8 @@ public enum ClusterWarning implements WarningType {
       "Members hold different records",
       "Save a snapshot on each member, then compare them with ssyncdctl diff.",
       "The replicated state differs between members at the same log index. The message names the"
-          + " members and the affected farms, tables or maps.",
+          + " members and the affected farms, tables or maps. A member that a majority of all"
+          + " voters contradicts is not ready, and serves no maps or leases of the library.",
       "`ssyncdctl digest` compares the members' checksums again, and `ssyncdctl diff MEMBER MEMBER`"
           + " lists the records that differ. The majority is not always right, so first run"
           + " `ssyncdctl snapshot save` on each member. Then stop the member whose state you give"

@@ -104,7 +104,58 @@ class LeaseTableTest {
     assertThat(leases().size()).isEqualTo(2);
     apply(2, new Expire(1, renewed, 1000));
     assertThat(leases().get(A)).isNull();
-    assertThat(leases().holders()).containsExactly(new LeaseTable.Holder(1, renewed, 5000));
+    assertThat(leases().holders()).containsExactly(new LeaseTable.Holder(1, renewed, 5000, 999));
+  }
+
+  @Test
+  void checkpointSurvivesASnapshotButNotARenewalAndStaysOutOfTheDigest() throws IOException {
+    acquire(1, A, 1000);
+    long granted = sequence;
+    long digest = service.stateDigest();
+    apply(2, new Expire(1, granted, 600));
+    apply(3, new Expire(1, granted, 500));
+    reloadSnapshot();
+    assertThat(leases().holders()).containsExactly(new LeaseTable.Holder(1, granted, 1000, 600));
+    assertThat(service.stateDigest()).isEqualTo(digest);
+
+    apply(1, MapCommand.BARRIER);
+    long renewed = sequence;
+    apply(2, new Expire(1, granted, 900));
+    assertThat(leases().holders()).containsExactly(new LeaseTable.Holder(1, renewed, 1000, 0));
+  }
+
+  @Test
+  void onlyAHistoryWithATimeRaisesTheTokensToTheClock() {
+    History plain = history;
+    assertThat(acquire(1, A, 1000)).isEqualTo(1001);
+    nowMs = 5;
+    assertThat(acquire(1, B, 1000)).isEqualTo(1002);
+    long[][] timesAndTokens = {{5, 5001}, {5, 5002}, {2, 5003}, {6, 6001}};
+    for (long[] each : timesAndTokens) {
+      apply(1, new Release(B, 1));
+      nowMs = each[0];
+      history = plain.at(nowMs);
+      assertThat(acquire(1, B, 1000)).isEqualTo(each[1]);
+    }
+    assertThat(leases().get(A).token()).isEqualTo(1001);
+  }
+
+  @Test
+  void listenersOfAnOutvotedMemberSkipTheBacklogAndReceiveOnlyTheRepairedValue() {
+    List<Runnable> threads = new ArrayList<>();
+    List<ListenerQueue.Change<Bytes>> seen = new ArrayList<>();
+    apply(1, writes(key(A, "wrong")));
+    service.watch(MAP, new ListenerQueue<>(threads::add, seen::add));
+    apply(1, writes(key(B, "wrong")));
+    service.setOutvoted(true);
+    service.watch(MAP, new ListenerQueue<>(Runnable::run, seen::add));
+    apply(1, writes(key(A, "c"), key(B, null)));
+    threads.remove(0).run();
+    assertThat(seen).isEmpty();
+
+    service.setOutvoted(false);
+    threads.remove(0).run();
+    assertThat(seen).hasSize(2).containsOnly(new ListenerQueue.Change<>(A, null, C));
   }
 
   @Test

@@ -35,7 +35,7 @@ class LeaseTimersTest {
 
   @Test
   @Tag("library")
-  void holderGivesUpBeforeTheExpiryAndElectionsDoNotPostponeIt() {
+  void holderGivesUpBeforeTheExpiryAndElectionsAndRestartsDoNotPostponeIt() {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
     System.out.println("seed " + seed);
     for (int round = 0; round < 1000; round++) {
@@ -43,13 +43,26 @@ class LeaseTimersTest {
     }
   }
 
+  @Test
+  void restartedMemberContinuesFromTheCheckpointWhateverItsClockShows() {
+    List<LeaseTable.Holder> holders = List.of(new LeaseTable.Holder(HOLDER, 1, 10_000, 9700));
+    Clock clock = new Clock(Long.MAX_VALUE, 1);
+    LeaseTimers timers = new LeaseTimers();
+    assertThat(timers.findOverdue(holders, clock.nanos(0))).isEmpty();
+    assertThat(timers.findOverdue(holders, clock.nanos(299))).isEmpty();
+    assertThat(timers.findOverdue(holders, clock.nanos(300)))
+        .containsExactly(new LeaseCommand.Expire(HOLDER, 1, 10_000));
+  }
+
   private static void simulate(long seed) {
     Random random = new Random(seed);
     long ttlMs = random.nextLong(500, 20_000);
     long cutOffMs = random.nextLong(30_000);
     Clock holderClock = new Clock(random);
-    List<Clock> clocks = Stream.generate(() -> new Clock(random)).limit(3).toList();
-    List<LeaseTimers> timers = Stream.generate(LeaseTimers::new).limit(3).toList();
+    List<Clock> clocks =
+        new ArrayList<>(Stream.generate(() -> new Clock(random)).limit(3).toList());
+    List<LeaseTimers> timers = new ArrayList<>(Stream.generate(LeaseTimers::new).limit(3).toList());
+    boolean restarts = random.nextBoolean();
     Queue<Proposal> network = new PriorityQueue<>(Comparator.comparingLong(Proposal::commitMs));
     MapState state = new MapState();
     state.apply(batch(HOLDER, 1, new LeaseCommand.Acquire(NAME, 1, ttlMs, 1)), (m, k, b, a) -> {});
@@ -61,6 +74,11 @@ class LeaseTimersTest {
       long silentNanos = holderClock.nanos(now) - holderClock.nanos(confirmedSendMs);
       if (now < cutOffMs && silentNanos >= LeaseTimers.renewalNanos(ttlMs)) {
         sent.add(delay(batch(HOLDER, ++sequence, MapCommand.BARRIER), now, random));
+      }
+      if (restarts && now % 1000 == 0) {
+        int restarted = (int) (now / 1000 % 3);
+        clocks.set(restarted, new Clock(random));
+        timers.set(restarted, new LeaseTimers());
       }
       int leader = random.nextInt(3);
       for (int member = 0; member < 3; member++) {
@@ -89,7 +107,7 @@ class LeaseTimersTest {
       }
       assertThat(now)
           .as("the time without an expiry, with seed %d", seed)
-          .isLessThan(cutOffMs + ttlMs * 11 / 10 + 2 * MAX_DELAY_MS + 1000);
+          .isLessThan(cutOffMs + ttlMs * (restarts ? 15 : 11) / 10 + 2 * MAX_DELAY_MS + 1000);
     }
   }
 

@@ -7,9 +7,14 @@ import io.ssyncd.node.DigestReport.Result;
 import io.ssyncd.node.members.DigestComparison.ReportedDigest;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.MarkedScopes.Marked;
+import io.ssyncd.table.TableMark;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class DigestComparisonTest {
   private static final String A = "000000000000000a";
@@ -31,6 +36,46 @@ class DigestComparisonTest {
 
   private static List<Result> results(DigestReport report) {
     return report.members().stream().map(DigestReport.Member::result).toList();
+  }
+
+  /** A report is an index and a digest, and a minus marks an unreachable voter. */
+  @ParameterizedTest
+  @CsvSource({
+    "7a 7b 7b, outvoted",
+    "7a 5b 5b, outvoted",
+    "7a 7a 7b 7b 7b, outvoted",
+    "7a 6b 6b, outvoted",
+    "7a 8b 8b, outvoted",
+    "7a, agreed",
+    "7a 7a 7b, agreed",
+    "7a 7a 7b-, agreed",
+    "7a 7b, unchanged",
+    "7a 7b 7c, unchanged",
+    "7a 7a 7b 7b, unchanged",
+    "7a 7b 7b-, unchanged",
+    "7a 7b 7b 7a- 7a-, unchanged",
+    "7a 7b 5b, unchanged",
+    "7a 9b 9b, unchanged",
+    "7a 4b 4b, unchanged",
+    "7a 7a- 7a-, unchanged"
+  })
+  void onlyAMajorityOfAllVotersDecidesWhetherAMemberIsOutvoted(String reports, String expected) {
+    UUID request = new UUID(0, 0);
+    List<TableMark> own = List.of(new TableMark(request, 5, "a"), new TableMark(request, 7, "a"));
+    List<ReportedDigest> voters = new ArrayList<>();
+    for (String each : reports.split(" ", -1)) {
+      voters.add(
+          memberDigest(
+              "n" + voters.size(),
+              each.charAt(0) - '0',
+              each.substring(1, 2),
+              !each.endsWith("-"),
+              false));
+    }
+    assertThat(DigestComparison.isOutvoted(false, voters, 8, own))
+        .isEqualTo(expected.equals("outvoted"));
+    assertThat(DigestComparison.isOutvoted(true, voters, 8, own))
+        .isEqualTo(!expected.equals("agreed"));
   }
 
   @Test

@@ -84,7 +84,7 @@ public final class StoredMapRecorder {
   /** Leaves one lease held and one released. One transaction succeeds and two fail. */
   private static void useLeasesAndTransactions(
       ClusterMember member, String prefix, ObjectNode leases) {
-    // The time to live is the maximum. It starts again with the cluster, whatever the date is.
+    // The time to live is the maximum. It passes only while the cluster runs, whatever the date is.
     Duration timeToLive = Duration.ofDays(365);
     Lease held = member.tryAcquire(prefix + "held", timeToLive).join().orElseThrow();
     Lease released = member.tryAcquire(prefix + "released", timeToLive).join().orElseThrow();

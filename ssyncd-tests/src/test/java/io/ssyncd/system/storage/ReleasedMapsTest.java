@@ -170,6 +170,65 @@ class ReleasedMapsTest {
     }
   }
 
+  @Test
+  @Timeout(value = 15, unit = TimeUnit.MINUTES)
+  void sharesLeasesAndDigestsWithAMemberOfRelease120() throws Exception {
+    Path release = buildRelease("1.2.0");
+    // The archive has leases of dead holders, so the new members commit checkpoints throughout.
+    ReleasedDataArchive.extract("1.2.0", "maps.tgz", dir);
+    try (EmbeddedMapCluster cluster = EmbeddedMapCluster.start(dir, List.of("n1", "n2"))) {
+      ClusterMember member = cluster.members().get(0);
+      long token = readLeases("1.2.0").required("lastToken").asLong();
+      for (String leader : List.of("n2", "n3")) {
+        Lease lease = awaitLease(member, "job");
+        assertThat(lease.token()).isGreaterThan(token);
+        // The purge discards the log, so the old member must load a snapshot of this release.
+        cluster.awaitAllMembersCaughtUp().node().purge(record -> false, /* dryRun= */ false);
+        try (DaemonProcess old =
+            startOldMember(release, ReleasedLeaseMember.class, leader + ".log")) {
+          assertThat(acquireOnOldMember(old, member, "job")).isZero();
+          await()
+              .atMost(TIMEOUT)
+              .ignoreExceptions()
+              .until(
+                  () -> {
+                    if (!member.awaitLeader(TIMEOUT).equals(leader)) {
+                      member.node().transfer(leader).join();
+                    }
+                    return member.awaitLeader(TIMEOUT).equals(leader);
+                  });
+          lease.close();
+          token = acquireOnOldMember(old, member, "job");
+          assertThat(token).isGreaterThan(lease.token());
+          assertThat(member.tryAcquire("job", TIME_TO_LIVE).join()).isEmpty();
+          assertThat(awaitLease(member, "under " + leader).token()).isGreaterThan(token);
+          assertThat(member.node().compareDigests().join().equal()).isTrue();
+          old.kill();
+        }
+      }
+      assertThat(awaitLease(member, "job").token()).isGreaterThan(token);
+    }
+  }
+
+  private static Lease awaitLease(ClusterMember member, String name) {
+    return await(name)
+        .atMost(TIMEOUT)
+        .until(() -> member.tryAcquire(name, TIME_TO_LIVE).join(), Optional::isPresent)
+        .orElseThrow();
+  }
+
+  /** Returns the token, or 0 if the lease is held. */
+  private static long acquireOnOldMember(DaemonProcess old, ClusterMember observer, String name)
+      throws IOException {
+    textMap(observer, "tokens").remove(name).join();
+    old.sendLine(name);
+    return Long.parseLong(
+        await(name)
+            .atMost(TIMEOUT)
+            .until(() -> textMap(observer, "tokens").get(name), Optional::isPresent)
+            .orElseThrow());
+  }
+
   /** Returns the release's distribution. The upgrade drill reuses the cached build. */
   private static Path buildRelease(String release) {
     ExternalCommand.ExitCodeAndOutput build =
@@ -180,15 +239,20 @@ class ReleasedMapsTest {
   }
 
   private DaemonProcess startOldMember(Path release, String logName) throws Exception {
+    return startOldMember(release, ReleasedMapMember.class, logName);
+  }
+
+  private DaemonProcess startOldMember(Path release, Class<?> program, String logName)
+      throws Exception {
     StringJoiner classPath = new StringJoiner(":").add(release + "/lib/*");
-    for (Class<?> type : List.of(ReleasedMapMember.class, EmbeddedMapCluster.class)) {
+    for (Class<?> type : List.of(program, EmbeddedMapCluster.class)) {
       classPath.add(
           Path.of(type.getProtectionDomain().getCodeSource().getLocation().toURI()).toString());
     }
     return DaemonProcess.startProgram(
         List.of(),
         classPath.toString(),
-        ReleasedMapMember.class,
+        program,
         List.of(dir.toString()),
         Map.of(),
         dir.resolve(logName));
