@@ -141,6 +141,40 @@ class ChangingMembersTest {
   }
 
   @Test
+  void memberThatMissedAReplacementFormsAQuorumWithTheNewMember() {
+    try (DaemonCluster cluster = specWithThreeOfFourMembers().build()) {
+      cluster
+          .startPounds()
+          .start(FIRST)
+          .awaitLeader()
+          .pound("f1")
+          .simulateClientRequests("before-", 100);
+      cluster.awaitSessionCount("f1", 100);
+      TestClusterMember second = cluster.member("lb2");
+      TestClusterMember added = cluster.member("lb4");
+      cluster.member("lb3").kill();
+      cluster.awaitLeader();
+      second.runCtl("member", "add", "lb4", added.raftHostAndPort()).assertSuccess();
+      added.start();
+      cluster.awaitThat("lb4 votes", () -> voters(second).size() == 4);
+      second.runCtl("member", "remove", "lb1").assertSuccess();
+      cluster.awaitThat(
+          "lb4 knows of the removal", () -> voters(added).equals(List.of("lb2", "lb3", "lb4")));
+      cluster.member("lb1").kill();
+      second.kill();
+
+      TestClusterMember returned = cluster.member("lb3");
+      returned.replaceInConfigFile(
+          cluster.member("lb1").raftHostAndPort(), added.raftHostAndPort());
+      returned.replaceInConfigFile("lb1", "lb4");
+      returned.start();
+      cluster.awaitThat("lb3 catches up", () -> voters(returned).contains("lb4"));
+      cluster.awaitLeader().pound("f1").simulateClientRequests("after-", 100);
+      cluster.awaitSessionCount("f1", 200);
+    }
+  }
+
+  @Test
   void replacingAMemberUnderLoadLosesNoAcknowledgedSessions() {
     try (DaemonCluster cluster = specWithThreeOfFourMembers().build()) {
       TestClusterMember leader = cluster.startPounds().start(FIRST).awaitLeader();
