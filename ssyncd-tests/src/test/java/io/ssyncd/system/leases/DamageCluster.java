@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -75,6 +76,9 @@ final class DamageCluster implements AutoCloseable {
     private Duration roundTrip = Duration.ZERO;
     private @Nullable Run run;
 
+    /** Outlives a run that was closed or refused. */
+    private @Nullable DaemonProcess jvm;
+
     private Member() throws IOException {
       disk = new LoopDisk(namespace, directory.resolve(name));
     }
@@ -95,7 +99,14 @@ final class DamageCluster implements AutoCloseable {
     }
 
     DaemonProcess process() {
-      return requireNonNull(run).process;
+      return requireNonNull(jvm);
+    }
+
+    private void killJvm() {
+      if (jvm != null) {
+        jvm.close();
+        jvm = null;
+      }
     }
 
     @Override
@@ -110,6 +121,7 @@ final class DamageCluster implements AutoCloseable {
     final DelayingProxy proxy;
     final HistoryFile.Reader records;
     final DaemonProcess process;
+    final int earlierLogLength;
     final boolean startedDamaged;
     final Set<String> storedFiles;
     final Set<String> newSnapshots = new HashSet<>();
@@ -117,6 +129,7 @@ final class DamageCluster implements AutoCloseable {
     boolean leads;
     boolean started;
     boolean closing;
+    boolean closed;
     boolean killed;
     long progress = Long.MIN_VALUE;
     long acknowledgements;
@@ -136,24 +149,19 @@ final class DamageCluster implements AutoCloseable {
       proxy.setRoundTrip(member.roundTrip);
       String stem = directory.resolve("%s-%03d".formatted(member, ++runs)).toString();
       records = new HistoryFile.Reader(Files.createFile(Path.of(stem + ".history")));
-      List<String> command = new ArrayList<>(member.disk.commandPrefix());
-      command.addAll(javaCommand);
-      command.addAll(member.jvmOptions);
-      command.addAll(
-          List.of(
-              "-XX:ErrorFile=" + stem + ".crash",
-              DamageWorkload.class.getName(),
-              member.name,
-              member.disk.mountPoint().resolve("data").toString(),
-              stem + ".history",
-              Integer.toString(runs),
-              Long.toString(seed + runs),
-              Stream.concat(members.stream(), Stream.of(member))
-                  .distinct()
-                  .map(Member::toString)
-                  .collect(Collectors.joining(","))));
-      process =
-          DaemonProcess.launch(command, member.disk.environmentVariables(), Path.of(stem + ".log"));
+      process = member.jvm == null ? launch(member, stem) : member.jvm;
+      member.jvm = process;
+      earlierLogLength = process.readLog().length();
+      String names =
+          Stream.concat(members.stream(), Stream.of(member))
+              .distinct()
+              .map(Member::toString)
+              .collect(Collectors.joining(","));
+      process.sendLine("start %d %d %s %s.history".formatted(runs, seed + runs, names, stem));
+    }
+
+    String readLog() {
+      return process.readLog().substring(earlierLogLength);
     }
 
     void readRecords() throws IOException {
@@ -184,6 +192,7 @@ final class DamageCluster implements AutoCloseable {
         }
         case PROGRESS -> progress = Long.parseLong(text);
         case HALTED -> haltReason = text;
+        case CLOSED -> closed = true;
         case NOT_SERVING -> {
           if (member.damage == null && !member.diskFull && !member.removed && !closing) {
             throw new AssertionError("The undamaged " + member + " refused a read: " + text);
@@ -194,20 +203,18 @@ final class DamageCluster implements AutoCloseable {
 
     void release() throws IOException {
       member.run = null;
-      process.close();
       proxy.close();
       records.close();
     }
 
-    /** Kills the JVM if it still runs. */
+    /** Called after the member has closed, or its JVM has exited. */
     void end() throws IOException {
-      boolean crashed = !process.isAlive() && process.awaitExit() != 0 && !killed;
-      process.close();
+      boolean crashed = !closed && !killed;
       readRecords();
       release();
       var unused = history.takeReply(member.name);
       SAVED_SNAPSHOT
-          .matcher(process.readLog())
+          .matcher(readLog())
           .results()
           .forEach(
               saved -> {
@@ -235,7 +242,7 @@ final class DamageCluster implements AutoCloseable {
         tally.accept(startedDamaged ? "damage named after a start" : "damage named while running");
       } else if (damage.isTruncatedSegment()
           && !startedDamaged
-          && BUS_ERROR.matcher(process.readLog()).find()) {
+          && BUS_ERROR.matcher(readLog()).find()) {
         tally.accept("deaths from a truncated mapping");
       } else {
         throw new AssertionError(
@@ -285,6 +292,21 @@ final class DamageCluster implements AutoCloseable {
     }
   }
 
+  private DaemonProcess launch(Member member, String stem) {
+    tally.accept("JVMs started");
+    List<String> command = new ArrayList<>(member.disk.commandPrefix());
+    command.addAll(javaCommand);
+    command.addAll(member.jvmOptions);
+    Collections.addAll(
+        command,
+        "-XX:ErrorFile=" + stem + ".crash",
+        DamageWorkload.class.getName(),
+        member.name,
+        member.disk.mountPoint().resolve("data").toString());
+    return DaemonProcess.launch(
+        command, member.disk.environmentVariables(), Path.of(stem + ".log"));
+  }
+
   /** Sends SIGKILL to all these members before it waits for any of them. */
   void kill(List<Member> some) throws IOException {
     for (Run run : runsOf(some)) {
@@ -293,8 +315,10 @@ final class DamageCluster implements AutoCloseable {
     }
     for (Run run : runsOf(some)) {
       note("kill " + run.member);
+      run.member.killJvm();
       run.end();
     }
+    some.forEach(Member::killJvm);
   }
 
   void shutDown(List<Member> some) throws Exception {
@@ -419,6 +443,9 @@ final class DamageCluster implements AutoCloseable {
     for (Run run : runsOf(created)) {
       run.readRecords();
       if (!run.process.isAlive()) {
+        run.member.killJvm();
+        run.end();
+      } else if (run.closed) {
         run.end();
       }
     }
@@ -449,9 +476,7 @@ final class DamageCluster implements AutoCloseable {
           ExternalCommand.run(List.of("timeout", "20", jstack.toString(), "" + run.process.pid()));
       Files.writeString(directory.resolve(run.member + ".threads"), dump.stdout() + dump.stderr());
     }
-    for (Run run : runsOf(created)) {
-      run.release();
-    }
+    created.forEach(Member::killJvm);
     for (Member member : created) {
       if (Files.exists(member.data())) {
         ExternalCommand.run(
@@ -473,6 +498,7 @@ final class DamageCluster implements AutoCloseable {
   @Override
   public void close() throws IOException, InterruptedException {
     try (namespace) {
+      created.forEach(Member::killJvm);
       for (Run run : runsOf(created)) {
         run.release();
       }

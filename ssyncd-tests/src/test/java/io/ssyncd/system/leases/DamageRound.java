@@ -69,7 +69,7 @@ final class DamageRound {
       case DAMAGE_RUNNING -> damageRunning(drawVictims());
       case DAMAGE_STOPPED -> damageStopped(drawVictims());
       case POWER_CUT ->
-          cutPowerAfterAcknowledgement(random.nextBoolean() ? members : drawVictims());
+          cutPowerAfterAcknowledgement(random.nextInt(3) == 0 ? members : drawVictims());
       case FULL_DISK -> fillDisks(drawVictims());
       case SLOW_CATCH_UP -> catchUp(drawVictims());
       case REPLACE_MEMBER -> replaceMember();
@@ -269,18 +269,20 @@ final class DamageRound {
       command("cp", "-a", victim.data(), copy);
       victim.process().resume();
     }
+    // The copy must survive a power cut.
+    command("sync", "-f", copy);
     fillSegment();
     cluster.awaitProgress();
     List<Member> outdated = draw(without(members, victims), restarts ? minority : 0);
     stop(restarts ? outdated : victims);
     cluster.awaitProgress();
     if (restarts) {
-      cluster.kill(members);
+      stop(cluster.running());
     }
     cluster.note("roll back " + victim);
     command("rm", "-r", victim.data());
     command("mv", copy, victim.data());
-    command("sync", "-f", victim.data());
+
     if (restarts) {
       // This majority lacks acknowledged writes, so it must not elect a leader.
       cluster.start(victims);
@@ -295,11 +297,12 @@ final class DamageRound {
     cluster.execute(draw(cluster.running(), 1), "fill-segment");
   }
 
+  /** Favours the clean shutdown, which needs no new JVM. */
   private void stop(List<Member> some) throws Exception {
-    switch (random.nextInt(3)) {
-      case 0 -> cluster.shutDown(some);
+    switch (random.nextInt(6)) {
+      case 0 -> cutPower(some);
       case 1 -> cluster.kill(some);
-      default -> cutPower(some);
+      default -> cluster.shutDown(some);
     }
   }
 

@@ -33,7 +33,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import java.util.zip.CRC32;
@@ -44,8 +43,8 @@ import org.slf4j.LoggerFactory;
  * The program in each JVM of {@link RandomDamageTest}: one member, and one client that makes the
  * calls of {@link LeaseWorkload} at a low rate. It may use only the API of release 1.2.0.
  *
- * <p>It replies to a command with 1, or with 0 if the cluster was unavailable. The commands {@code
- * wake} and {@code close} have no reply.
+ * <p>A running member replies to a command with 1, or with 0 if the cluster was unavailable. The
+ * commands {@code wake} and {@code close} have no reply.
  */
 final class DamageWorkload {
   /** The records that describe the member, and are no part of the {@link LeaseHistory}. */
@@ -56,8 +55,10 @@ final class DamageWorkload {
     PROGRESS,
     /** The message with which the member refused a read because of its own state. */
     NOT_SERVING,
-    /** The message with which the member halted or refused to start. The JVM then exits. */
-    HALTED
+    /** The message with which the member halted or refused to start. */
+    HALTED,
+    /** The last record of a run after which the JVM can start the member again. */
+    CLOSED
   }
 
   /** The port of the proxies. The members listen on the next one. */
@@ -88,6 +89,7 @@ final class DamageWorkload {
   /** Ends the client's idle time when the test waits for progress. */
   private final Semaphore wakeUps = new Semaphore(0);
 
+  private volatile boolean closing;
   private boolean watching;
   private String status = "";
 
@@ -109,44 +111,57 @@ final class DamageWorkload {
     return "127.0.1." + name.substring(1);
   }
 
-  /** The arguments are the name, data directory, history file, run number, seed and all names. */
+  /**
+   * The arguments are the member's name and data directory. A JVM can run the member several times,
+   * because warming up a new JVM is most of a round's cost.
+   */
   public static void main(String[] args) throws Exception {
     // Parsing a configuration file would slow down every start.
     LoggerContext loggers = (LoggerContext) LoggerFactory.getILoggerFactory();
     loggers.getLogger(Logger.ROOT_LOGGER_NAME).setLevel(Level.WARN);
     loggers.getLogger("io.ssyncd").setLevel(Level.INFO);
     Thread.currentThread().setUncaughtExceptionHandler((thread, e) -> LeaseWorkload.exit(e));
-    HistoryFile.Writer history = new HistoryFile.Writer(Path.of(args[2]));
-    Consumer<String> halt =
-        why -> {
-          history.record(Notice.HALTED, why);
-          Runtime.getRuntime().halt(1);
-        };
-    try (ClusterMember member =
-        ClusterMember.builder("damage", args[0])
-            .members(
-                Stream.of(args[5].split(","))
-                    .map(name -> name + "=" + host(name) + ":" + PORT)
-                    .toArray(String[]::new))
-            .listen(host(args[0]) + ":" + (PORT + 1))
-            .directory(Path.of(args[1]))
-            .plainText()
-            .start()) {
-      var unused = member.node().halted().thenAccept(halt);
-      new DamageWorkload(member, history, Long.parseLong(args[3]), Long.parseLong(args[4])).run();
-    } catch (LogRefusedException e) {
-      log.error("The member refused to start.", e);
-      halt.accept(e.toString());
+    BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
+    for (String line; (line = input.readLine()) != null && !line.equals("exit"); ) {
+      // Any other command was meant for a member that has refused to start.
+      if (line.startsWith("start ")) {
+        runMember(args[0], Path.of(args[1]), line.split(" ", 5), input);
+      }
     }
     System.exit(0);
   }
 
-  private void run() throws IOException, InterruptedException {
+  /** The words after "start" are the run number, the seed, all names and the history file. */
+  private static void runMember(String name, Path directory, String[] words, BufferedReader input)
+      throws IOException, InterruptedException {
+    log.info("Run {} begins.", words[1]);
+    HistoryFile.Writer history = new HistoryFile.Writer(Path.of(words[4]));
+    try {
+      ClusterMember member =
+          ClusterMember.builder("damage", name)
+              .members(
+                  Stream.of(words[3].split(","))
+                      .map(each -> each + "=" + host(each) + ":" + PORT)
+                      .toArray(String[]::new))
+              .listen(host(name) + ":" + (PORT + 1))
+              .directory(directory)
+              .plainText()
+              .start();
+      new DamageWorkload(member, history, Long.parseLong(words[1]), Long.parseLong(words[2]))
+          .runUntilClosed(input);
+    } catch (LogRefusedException e) {
+      log.error("The member refused to start.", e);
+      history.record(Notice.HALTED, e);
+    }
+    history.record(Notice.CLOSED, name);
+  }
+
+  private void runUntilClosed(BufferedReader input) throws IOException, InterruptedException {
+    var unused = member.node().halted().thenAccept(this::onHalt);
     // A member serves its stored state before it reaches a leader.
     attempt(this::checkLocalValues);
-    repeat(this::reportStatus);
-    repeat(this::takeTurn);
-    BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
+    Thread reporter = repeat(this::reportStatus);
+    Thread client = repeat(this::takeTurn);
     for (String line; (line = input.readLine()) != null && !line.equals("close"); ) {
       String[] words = line.split(" ");
       if (line.equals("wake")) {
@@ -155,14 +170,26 @@ final class DamageWorkload {
         history.record(Event.REPLY, attempt(() -> execute(words)) ? 1 : 0);
       }
     }
+    closing = true;
+    member.close();
+    turn.release();
+    wakeUps.release();
+    reporter.join();
+    client.join();
   }
 
-  private void repeat(Step step) {
+  /** The manual requires a new process after a halt. */
+  private void onHalt(String reason) {
+    history.record(Notice.HALTED, reason);
+    Runtime.getRuntime().halt(1);
+  }
+
+  private Thread repeat(Step step) {
     Thread thread =
         new Thread(
             () -> {
               try {
-                while (true) {
+                while (!closing) {
                   attempt(step);
                   TimeUnit.MILLISECONDS.sleep(50);
                 }
@@ -170,8 +197,8 @@ final class DamageWorkload {
                 LeaseWorkload.exit(e);
               }
             });
-    thread.setDaemon(true);
     thread.start();
+    return thread;
   }
 
   /** Returns false if the step failed in one of the documented ways. */

@@ -82,7 +82,7 @@ class RandomDamageTest {
   private record Shape(int members, int maxRounds) {}
 
   private static final List<Shape> SHAPES =
-      List.of(new Shape(3, 18), new Shape(1, 8), new Shape(5, 6));
+      List.of(new Shape(3, 24), new Shape(1, 10), new Shape(5, 8));
 
   @TempDir(cleanup = CleanupMode.ON_SUCCESS)
   Path dir;
@@ -255,6 +255,8 @@ class RandomDamageTest {
       trial.compact();
       trial.check();
       trial.shutDown(List.of(recorder));
+      recorder.process().sendLine("exit");
+      trial.await("the class archive", () -> !recorder.process().isAlive());
     }
     javaCommand.add("-XX:SharedArchiveFile=" + archive);
   }
