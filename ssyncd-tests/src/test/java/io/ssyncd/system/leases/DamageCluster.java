@@ -453,7 +453,7 @@ final class DamageCluster implements AutoCloseable {
 
   /** Pauses the clients, and checks the whole history against every member's entries. */
   void check() throws Exception {
-    for (String command : List.of("pause", "settle", "report", "resume")) {
+    for (String command : List.of("pause", "settle", "report")) {
       execute(members, command);
     }
     var violations = history.checkWithFinalEntries(members.size());
@@ -461,6 +461,7 @@ final class DamageCluster implements AutoCloseable {
     if (!violations.isEmpty()) {
       throw new AssertionError("The history violates " + violations.keySet() + ".");
     }
+    execute(members, "resume");
   }
 
   void note(String event) {
