@@ -6,6 +6,7 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 
@@ -39,6 +40,19 @@ public final class SegmentFiles {
   /** Returns the path of the segment with this number. The file need not exist. */
   public static Path segmentPath(Path directory, String prefix, long number) {
     return directory.resolve(prefix + "-" + number + SUFFIX);
+  }
+
+  /**
+   * Returns the newest segment, to which entries are appended.
+   *
+   * @throws IOException if the directory is unreadable or has no segment
+   */
+  static Map.Entry<Long, Path> findNewestSegment(Path directory, String prefix) throws IOException {
+    Map.Entry<Long, Path> newest = list(directory, prefix).lastEntry();
+    if (newest == null) {
+      throw new IOException(directory + " contains no log segment");
+    }
+    return newest;
   }
 
   /** Syncs a directory, so that file creations, renames and deletions survive a power failure. */

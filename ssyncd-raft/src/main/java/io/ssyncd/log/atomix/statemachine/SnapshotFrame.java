@@ -1,8 +1,8 @@
 package io.ssyncd.log.atomix.statemachine;
 
+import io.atomix.storage.buffer.BufferInput;
+import io.atomix.storage.buffer.BufferOutput;
 import io.ssyncd.log.atomix.roster.MemberList;
-import java.io.DataInputStream;
-import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -23,20 +23,28 @@ import java.util.zip.CRC32C;
  */
 public final class SnapshotFrame {
   /**
-   * The maximum size of a snapshot's payload. Releases up to 1.2.0 loop forever when they receive a
-   * snapshot of more than 1 GiB. The last MiB is reserved for headers.
+   * The maximum size of a snapshot's payload. Atomix loops forever when a buffer must grow beyond 1
+   * GiB, because the doubled capacity overflows an int. The last MiB is reserved for headers.
    */
   public static final int MAX_PAYLOAD_BYTES = 1023 * 1024 * 1024;
 
   /** The maximum payload size of one checksummed chunk. */
   static final int CHUNK_BYTES = 64 * 1024;
 
+  /**
+   * The number of bytes written to a snapshot between two fsync calls. One large fsync at the end
+   * would delay the Raft log's fsyncs on the same disk.
+   */
+  private static final int SYNC_BYTES = 16 * CHUNK_BYTES;
+
   private static final int MAGIC = 0x73737964;
   private static final int VERSION = 2;
+  private static final int HEADER_BYTES = 16;
+  private static final int CHUNK_HEADER_BYTES = 8;
 
   private SnapshotFrame() {}
 
-  static void writeHeader(DataOutputStream to, long lastAppliedIndex) throws IOException {
+  static void writeHeader(BufferOutput<?> to, long lastAppliedIndex) {
     to.writeInt(MAGIC);
     to.writeInt(VERSION);
     to.writeLong(lastAppliedIndex);
@@ -51,8 +59,11 @@ public final class SnapshotFrame {
   public record Header(boolean hasMemberList, long lastAppliedIndex) {}
 
   /** Reads the header, and validates its magic number and version. */
-  public static Header readHeader(DataInputStream from) throws IOException {
-
+  public static Header readHeader(BufferInput<?> from) throws IOException {
+    if (from.remaining() < HEADER_BYTES) {
+      throw new IOException(
+          "the snapshot's header is truncated after " + from.remaining() + " bytes");
+    }
     int magic = from.readInt();
     if (magic != MAGIC) {
       throw new IOException(
@@ -74,18 +85,18 @@ public final class SnapshotFrame {
    * which the snapshot is invalid.
    */
   static final class ChunkWriter extends OutputStream {
-    private final DataOutputStream to;
+    private final BufferOutput<?> to;
     private final byte[] chunk = new byte[CHUNK_BYTES];
     private final CRC32C checksum = new CRC32C();
     private int used;
     private long total;
 
-    ChunkWriter(DataOutputStream to) {
+    ChunkWriter(BufferOutput<?> to) {
       this.to = to;
     }
 
     @Override
-    public void write(int b) throws IOException {
+    public void write(int b) {
       if (used == chunk.length) {
         flushChunk();
       }
@@ -93,7 +104,7 @@ public final class SnapshotFrame {
     }
 
     @Override
-    public void write(byte[] bytes, int offset, int length) throws IOException {
+    public void write(byte[] bytes, int offset, int length) {
       Objects.checkFromIndexSize(offset, length, bytes.length);
       int from = offset;
       int left = length;
@@ -109,7 +120,7 @@ public final class SnapshotFrame {
       }
     }
 
-    private void flushChunk() throws IOException {
+    private void flushChunk() {
       if (used == 0) {
         return;
       }
@@ -117,10 +128,14 @@ public final class SnapshotFrame {
         throw new SnapshotTooLargeException();
       }
       checksum.update(chunk, 0, used);
-      to.writeLong((long) used << Integer.SIZE | checksum.getValue());
+      to.writeInt(used);
+      to.writeInt((int) checksum.getValue());
       to.write(chunk, 0, used);
       total += used;
       used = 0;
+      if (total % SYNC_BYTES == 0) {
+        to.flush();
+      }
     }
 
     /**
@@ -128,7 +143,7 @@ public final class SnapshotFrame {
      * the snapshot complete.
      */
     @Override
-    public void close() throws IOException {
+    public void close() {
       flushChunk();
       to.writeInt(0);
       to.writeInt((int) checksum.getValue());
@@ -141,14 +156,14 @@ public final class SnapshotFrame {
    * the chunk's bytes.
    */
   public static final class ChunkReader extends InputStream {
-    private final DataInputStream from;
+    private final BufferInput<?> from;
     private final CRC32C checksum = new CRC32C();
     private byte[] chunk = new byte[0];
     private int position;
     private long total;
     private boolean ended;
 
-    public ChunkReader(DataInputStream from) {
+    public ChunkReader(BufferInput<?> from) {
       this.from = from;
     }
 
@@ -187,9 +202,9 @@ public final class SnapshotFrame {
     }
 
     private void readNextChunk() throws IOException {
-      long lengthAndChecksum = from.readLong();
-      int length = (int) (lengthAndChecksum >> Integer.SIZE);
-      int expected = (int) lengthAndChecksum;
+      requireRemainingBytes(CHUNK_HEADER_BYTES);
+      int length = from.readInt();
+      int expected = from.readInt();
       if (length < 0 || length > CHUNK_BYTES) {
         throw new IOException(
             "the snapshot chunk after byte "
@@ -198,10 +213,11 @@ public final class SnapshotFrame {
                 + length
                 + " bytes");
       }
-      chunk = chunk.length == length ? chunk : new byte[length];
+      chunk = new byte[length];
       position = 0;
       if (length > 0) {
-        from.readFully(chunk, 0, length);
+        requireRemainingBytes(length);
+        from.read(chunk, 0, length);
         checksum.update(chunk, 0, length);
       }
       if ((int) checksum.getValue() != expected) {
@@ -215,6 +231,7 @@ public final class SnapshotFrame {
 
     private void verifyStoredTotalLength() throws IOException {
       ended = true;
+      requireRemainingBytes(Long.BYTES);
       long expected = from.readLong();
       if (expected != total) {
         throw new IOException(
@@ -223,6 +240,12 @@ public final class SnapshotFrame {
                 + " bytes, but its stored length is "
                 + expected
                 + " bytes");
+      }
+    }
+
+    private void requireRemainingBytes(int bytes) throws IOException {
+      if (from.remaining() < bytes) {
+        throw new IOException("the snapshot is truncated after " + total + " bytes");
       }
     }
   }

@@ -18,7 +18,6 @@ public final class AcknowledgedIndexRecorder implements LogSyncer.FsyncTarget {
   private final LogEndTracker logEnd;
   private final AcknowledgedIndexFile acks;
   private final FlushMonitor flushes;
-  private volatile long syncedIndex;
 
   /**
    * @param disk syncs the log segments, or null if fsync is disabled
@@ -46,7 +45,6 @@ public final class AcknowledgedIndexRecorder implements LogSyncer.FsyncTarget {
     } else {
       acks.raiseAcknowledgedIndex(position.term(), position.index(), disk != null);
     }
-    syncedIndex = position.index();
   }
 
   /**
@@ -60,25 +58,15 @@ public final class AcknowledgedIndexRecorder implements LogSyncer.FsyncTarget {
     }
   }
 
-  /** Returns the last index that is as durable as the configuration requires. Never blocks. */
-  public long durableIndex() {
-    return disk == null ? Long.MAX_VALUE : syncedIndex;
-  }
-
   /**
-   * Removes the entries after {@code index}. The acknowledged index is lowered first, or the
-   * startup check could report them as lost. The removal is synced, because the disk may reorder
-   * writes, and a removed entry could otherwise reappear directly after a new one.
+   * Lowers the stored acknowledged index to {@code index}. Must be called before a truncation or
+   * reset removes the entries after {@code index}, or the startup check could report them as lost.
    */
-  synchronized void truncate(long index, DurabilityTrackingLogWriter.LogWriteOperation removal)
-      throws IOException {
-    syncedIndex = Math.min(syncedIndex, index);
+  synchronized void lowerAcknowledgedIndexBeforeTruncation(long index) throws IOException {
     logEnd.truncateTo(index);
     acks.lowerAcknowledgedIndex(index);
     if (disk != null) {
       disk.beforeTruncation();
     }
-    removal.run();
-    sync();
   }
 }

@@ -2,6 +2,10 @@ package io.ssyncd.log.atomix.storage;
 
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.storage.log.entry.InitializeEntry;
+import io.atomix.protocols.raft.storage.snapshot.Snapshot;
+import io.atomix.protocols.raft.storage.snapshot.SnapshotWriter;
+import io.atomix.storage.buffer.Buffer;
+import io.atomix.utils.time.WallClockTimestamp;
 import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
@@ -9,6 +13,7 @@ import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.roster.IdentityStore;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
+import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -33,7 +38,7 @@ public final class BackupInstaller {
   private final RaftContext context;
   private final AcknowledgedIndexRecorder ledger;
   private final @Nullable InitialState state;
-  private volatile CrashSafeSnapshotStore.@Nullable Draft prepared;
+  private volatile @Nullable Snapshot prepared;
 
   /**
    * @param state null if this member was not given a backup
@@ -91,18 +96,28 @@ public final class BackupInstaller {
     if (state == null || prepared != null) {
       return;
     }
-    CrashSafeSnapshotStore.Draft snapshot =
-        CrashSafeSnapshotStore.of(context).create(index(), System.currentTimeMillis());
-    try {
-      snapshot.write(AtomixServiceSnapshot.withoutSessions(index(), TIMESTAMP));
+    Snapshot snapshot = context.getSnapshotStore().newSnapshot(index(), new WallClockTimestamp());
+    try (SnapshotWriter writer = snapshot.openWriter()) {
+      Buffer to = writer.buffer();
+      int start = to.position();
+      to.writeInt(0);
+      writeServiceHeader(to);
       StateMachineAdapter.writeSnapshot(
-          snapshot, index(), MemberList.fromConfig(config).encode(), state::writeSnapshot);
-      snapshot.finish();
-    } catch (IOException | RuntimeException e) {
-      snapshot.close();
-      throw e;
+          to, index(), MemberList.fromConfig(config).encode(), state::writeSnapshot);
+      to.writeInt(start, to.position() - start - Integer.BYTES);
     }
     prepared = snapshot;
+  }
+
+  /** Writes Atomix's metadata for a service without sessions; see {@link AtomixServiceSnapshot}. */
+  private void writeServiceHeader(Buffer to) {
+    String name = StateMachineServiceType.NAME;
+    long serviceId = 1;
+    to.writeLong(serviceId).writeString(name).writeString(name);
+    to.writeInt(StateMachineServiceType.CONFIG.length).write(StateMachineServiceType.CONFIG);
+    to.writeLong(serviceId).writeString(name).writeString(name);
+    int sessionCount = 0;
+    to.writeLong(index()).writeLong(TIMESTAMP).writeInt(sessionCount);
   }
 
   /**
@@ -113,16 +128,15 @@ public final class BackupInstaller {
   public void install(Runnable join) {
     ChecksummedFile marker = marker(config.directory());
     marker.write(new byte[0]);
-    try (CrashSafeSnapshotStore.Draft snapshot = Objects.requireNonNull(prepared)) {
-      snapshot.adopt();
-      prepared = null;
-      context.setTerm(TERM);
-      context.getLogWriter().reset(index());
-      // A member stands for election only if its log reaches its snapshot. Without the second
-      // entry,
-      // a first leader of release 1.2.0 would send its snapshot to the other founders.
-      context.getLogWriter().append(new InitializeEntry(TERM, TIMESTAMP));
-      context.getLogWriter().append(new InitializeEntry(TERM, TIMESTAMP));
+    Objects.requireNonNull(prepared).complete();
+    prepared = null;
+    context.setTerm(TERM);
+    context.getLogWriter().reset(index());
+    // A member stands for election only if its log reaches its snapshot. Without the second entry,
+    // the first leader would send its snapshot to the other founders.
+    context.getLogWriter().append(new InitializeEntry(TERM, TIMESTAMP));
+    context.getLogWriter().append(new InitializeEntry(TERM, TIMESTAMP));
+    try {
       ledger.sync();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -137,10 +151,10 @@ public final class BackupInstaller {
 
   /** Deletes a prepared snapshot that was not installed. */
   public void discardPrepared() {
-    CrashSafeSnapshotStore.Draft unused = prepared;
+    Snapshot unused = prepared;
     prepared = null;
     if (unused != null) {
-      unused.close();
+      unused.delete();
     }
   }
 }

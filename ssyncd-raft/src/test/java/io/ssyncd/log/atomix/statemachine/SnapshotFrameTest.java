@@ -3,10 +3,7 @@ package io.ssyncd.log.atomix.statemachine;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
-import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
-import java.io.DataInputStream;
-import java.io.DataOutputStream;
+import io.atomix.storage.buffer.HeapBuffer;
 import java.io.IOException;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -18,18 +15,20 @@ class SnapshotFrameTest {
     return bytes;
   }
 
-  private static byte[] frame(byte[] content) throws IOException {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    DataOutputStream buffer = new DataOutputStream(bytes);
+  private static byte[] frame(byte[] content) {
+    HeapBuffer buffer = HeapBuffer.allocate(64, Integer.MAX_VALUE);
     SnapshotFrame.writeHeader(buffer, 42);
     try (SnapshotFrame.ChunkWriter out = new SnapshotFrame.ChunkWriter(buffer)) {
       out.write(content, 0, content.length);
     }
-    return bytes.toByteArray();
+    byte[] bytes = new byte[buffer.position()];
+    buffer.flip().read(bytes);
+    return bytes;
   }
 
   private static byte[] read(byte[] frame) throws IOException {
-    DataInputStream buffer = new DataInputStream(new ByteArrayInputStream(frame));
+    HeapBuffer buffer = HeapBuffer.wrap(frame);
+    buffer.limit(frame.length);
     assertThat(SnapshotFrame.readHeader(buffer)).isEqualTo(new SnapshotFrame.Header(true, 42));
     SnapshotFrame.ChunkReader in = new SnapshotFrame.ChunkReader(buffer);
     return in.readAllBytes();
@@ -43,7 +42,7 @@ class SnapshotFrameTest {
   }
 
   @Test
-  void detectsTruncationAtAnyOffset() throws IOException {
+  void detectsTruncationAtAnyOffset() {
     byte[] intactFrame = frame(random(150_000));
     for (int length = 0; length < intactFrame.length; length += 997) {
       byte[] cut = java.util.Arrays.copyOf(intactFrame, length);
@@ -52,7 +51,7 @@ class SnapshotFrameTest {
   }
 
   @Test
-  void detectsFlippedBitAtAnyOffset() throws IOException {
+  void detectsFlippedBitAtAnyOffset() {
     byte[] intactFrame = frame(random(70_000));
     for (int at = 16; at < intactFrame.length; at += 311) {
       byte[] flipped = intactFrame.clone();
@@ -65,7 +64,8 @@ class SnapshotFrameTest {
   void detectsCorruptionInUnreadRemainderOfSnapshot() throws Exception {
     byte[] intactFrame = frame(random(100_000));
     intactFrame[intactFrame.length - 20] ^= 1;
-    DataInputStream buffer = new DataInputStream(new ByteArrayInputStream(intactFrame));
+    HeapBuffer buffer = HeapBuffer.wrap(intactFrame);
+    buffer.limit(intactFrame.length);
     var unused = SnapshotFrame.readHeader(buffer);
     SnapshotFrame.ChunkReader in = new SnapshotFrame.ChunkReader(buffer);
     assertThat(in.readNBytes(100)).hasSize(100);

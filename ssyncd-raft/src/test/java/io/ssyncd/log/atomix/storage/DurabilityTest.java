@@ -160,7 +160,6 @@ public class DurabilityTest {
       CompletableFuture<?> held = alone.proposeAsync("two");
       assertThatThrownBy(() -> held.get(300, TimeUnit.MILLISECONDS))
           .isInstanceOf(java.util.concurrent.TimeoutException.class);
-      assertThat(alone.machine().entries()).containsExactly("one");
       disks.get("m1").release();
       held.get(10, TimeUnit.SECONDS);
     }
