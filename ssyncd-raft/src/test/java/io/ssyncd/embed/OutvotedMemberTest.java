@@ -54,7 +54,12 @@ class OutvotedMemberTest {
     ReplicatedMap<String, String> map = map(member);
     for (Runnable read :
         List.<Runnable>of(
-            () -> map.get("owner"), map::size, map::iterator, () -> map.watch(change -> {}))) {
+            () -> map.get("owner"),
+            map::size,
+            () -> {
+              var unused = map.iterator();
+            },
+            () -> map.watch(change -> {}))) {
       assertThatThrownBy(read::run)
           .isInstanceOf(ClusterUnavailableException.class)
           .hasMessageContaining("digest-differs");

@@ -17,6 +17,7 @@ import java.util.function.Function;
  * both, although only the candidate's configuration decides whose votes count (Ongaro's
  * dissertation, section 4.1). All other requests go to Atomix. Thread-safe.
  */
+@SuppressWarnings("FutureReturnValueIgnored") // Each nested future is unwrapped and returned.
 final class OutdatedVoter {
   private final ElectionEligibility eligibility;
   private final RaftContext context;
