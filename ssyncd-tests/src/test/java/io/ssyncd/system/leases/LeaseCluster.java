@@ -103,6 +103,7 @@ final class LeaseCluster implements AutoCloseable {
       run.process.close();
       run.readRecords();
       run.records.close();
+      history.onKilled(member);
     }
   }
 

@@ -180,6 +180,11 @@ final class LeaseHistory {
         .filter(grant -> !ends.containsKey(grant.token()) && !hasSuccessor(grant));
   }
 
+  /** A lease outlives its holder's JVM, but the member's next JVM does not hold it. */
+  void onKilled(String member) {
+    lastHomeGrants.remove(member);
+  }
+
   boolean hasSuccessor(Grant grant) {
     return successor(grant.lease(), grant.token()).isPresent();
   }

@@ -173,6 +173,7 @@ class RandomLeaseFaultsTest {
       assertThat(cluster.execute(member, "snapshot")).as("the index of the snapshot").isPositive();
     }
     cluster.kill(MEMBERS);
+    assertThat(MEMBERS).allSatisfy(member -> assertThat(history.homeGrant(member)).isEmpty());
     cluster.start(MEMBERS);
   }
 
@@ -183,6 +184,7 @@ class RandomLeaseFaultsTest {
     awaitSuccessor(grant);
     cluster.await("the time to live", () -> System.nanoTime() - end > 0);
     cluster.process(member).resume();
+    awaitRecordsOfLoss(grant);
     paused.add(grant);
   }
 
@@ -199,6 +201,7 @@ class RandomLeaseFaultsTest {
     awaitSuccessor(grant);
     cluster.await("a failure on " + member, () -> failedTransactions(member) > failures);
     cluster.setConnected(member, true);
+    awaitRecordsOfLoss(grant);
     partitioned.add(grant);
   }
 
@@ -217,6 +220,14 @@ class RandomLeaseFaultsTest {
 
   private Grant awaitHomeGrant(String member) {
     return cluster.awaitValue(member + " to hold its lease", () -> history.homeGrant(member));
+  }
+
+  /**
+   * Keeps the next kill or the final stop from cutting off a former holder's records. It acquires
+   * its lease again only after it has recorded the loss and the outcomes of its stale writes.
+   */
+  private void awaitRecordsOfLoss(Grant lost) {
+    assertThat(awaitHomeGrant(lost.member()).token()).isGreaterThan(lost.token());
   }
 
   private void awaitSuccessor(Grant grant) {
