@@ -32,9 +32,12 @@ class RecentSourceTest extends RecentSourceFixture {
   @Test
   void reportsWallClockTimestampsInsteadOfJiffies() {
     long before = System.currentTimeMillis();
-    startWith(ParsedRecentRows.formatRow(A, 64, then));
+    long aMinuteAgo = kernel.jiffies() - 250 * 60;
+    long after = System.currentTimeMillis();
+    startWith(ParsedRecentRows.formatRow(A, 64, aMinuteAgo));
 
-    assertThat(before - replicatedEntry(A).lastSeenMs()).isBetween(59_980L, 60_020L);
+    // Rounding to a tick and the calibration each cost up to one tick of 4 ms.
+    assertThat(replicatedEntry(A).lastSeenMs() + 60_000).isBetween(before - 8, after + 8);
   }
 
   @Test
