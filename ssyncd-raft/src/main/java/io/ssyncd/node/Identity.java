@@ -3,6 +3,7 @@ package io.ssyncd.node;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.file.AtomicFile;
 import java.io.IOException;
+import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -47,6 +48,8 @@ public record Identity(String cluster, String member) {
               lines.get(0).substring(CLUSTER.length()), lines.get(1).substring(MEMBER.length())));
     } catch (NoSuchFileException e) {
       return Optional.empty();
+    } catch (CharacterCodingException e) {
+      throw new LogRefusedException(file + " is damaged: it is not valid UTF-8.", e);
     }
   }
 

@@ -3,7 +3,9 @@ package io.ssyncd.files.cluster;
 import io.ssyncd.files.Hash;
 import io.ssyncd.log.OwnFiles;
 import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.log.file.ChecksumAttribute;
 import io.ssyncd.session.Bytes;
+import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -42,7 +44,7 @@ final class FileSetStateFile {
   FileSetStateFile(Path file) {
     this.file = file;
     if (Files.exists(file)) {
-      try (InputStream in = Files.newInputStream(file)) {
+      try (InputStream in = new ByteArrayInputStream(ChecksumAttribute.readVerified(file))) {
         properties.load(in);
       } catch (IOException | IllegalArgumentException e) {
         log.warn("Cannot read the file set state in {}. Continuing with an empty state.", file, e);
@@ -212,6 +214,7 @@ final class FileSetStateFile {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     newProperties.store(bytes, null);
     AtomicFile.replace(file, next, bytes.toByteArray(), AtomicFile.FsyncMode.CONTENT);
+    ChecksumAttribute.store(file, bytes.toByteArray());
     properties = newProperties;
   }
 }

@@ -181,7 +181,9 @@ public final class DataDirectory implements AutoCloseable {
               + "], but this member is ["
               + wanted.text()
               + "]. Give each member its own directory, or move this one aside to join the cluster"
-              + " again.");
+              + " again. If the stored names are garbled, "
+              + directory.resolve("identity")
+              + " is damaged.");
     }
   }
 

@@ -103,4 +103,19 @@ class DataDirectoryTest {
         .isThrownBy(() -> DataDirectory.open(directory, "prod", "lb1", false))
         .withMessageContaining("identity");
   }
+
+  @Test
+  void namesTheIdentityFileWhicheverBitIsFlipped() throws Exception {
+    DataDirectory.open(directory, "prod", "lb1", false).close();
+    Path file = directory.resolve("identity");
+    byte[] intact = Files.readAllBytes(file);
+    for (int bit = 0; bit < 8 * intact.length; bit++) {
+      byte[] damaged = intact.clone();
+      damaged[bit / 8] ^= (byte) (1 << (bit % 8));
+      Files.write(file, damaged);
+      assertThatExceptionOfType(LogRefusedException.class)
+          .isThrownBy(() -> DataDirectory.open(directory, "prod", "lb1", false))
+          .withMessageContaining(file.toString());
+    }
+  }
 }

@@ -1,6 +1,7 @@
 package io.ssyncd.source.pound;
 
 import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.log.file.ChecksumAttribute;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -33,11 +34,8 @@ final class FarmConfigCache {
   Optional<PoundFarm> load(PeerProcess poundParentProcess) {
     Path file = cacheFilePath();
     try {
-      String first;
-      try (var lines = Files.newBufferedReader(file, StandardCharsets.ISO_8859_1)) {
-        first = lines.readLine();
-      }
-      return cacheFileHeaderFor(poundParentProcess).equals(first)
+      String text = new String(ChecksumAttribute.readVerified(file), StandardCharsets.ISO_8859_1);
+      return text.startsWith(cacheFileHeaderFor(poundParentProcess) + "\n")
           ? Optional.of(PoundFarm.read(file, farm))
           : Optional.empty();
     } catch (NoSuchFileException e) {
@@ -59,7 +57,9 @@ final class FarmConfigCache {
           cacheFileHeaderFor(poundParentProcess)
               + "\n"
               + loadedConfig.configLinesAffectingSessions();
-      writePrivateFile(cacheFilePath(), text.getBytes(StandardCharsets.ISO_8859_1));
+      byte[] content = text.getBytes(StandardCharsets.ISO_8859_1);
+      writePrivateFile(cacheFilePath(), content);
+      ChecksumAttribute.store(cacheFilePath(), content);
     } catch (IOException e) {
       log.warn(
           "Farm {}: cannot save a copy of Pound's running configuration. If you edit pound.cfg and"

@@ -1,11 +1,11 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.log.file.ChecksumAttribute;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.PoundWarning;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.source.pound.PoundctlStatusParser.PoundComponentIndexes;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -57,7 +57,7 @@ public final class MaintenanceLink {
 
   private void loadSavedPoundctlOverrides(Path from) {
     try {
-      overrides = Bytes.of(Files.readAllBytes(from));
+      overrides = Bytes.of(ChecksumAttribute.readVerified(from));
     } catch (NoSuchFileException e) {
       log.debug(
           "Farm {}: there is no saved list of disabled services and backends.",
@@ -95,6 +95,7 @@ public final class MaintenanceLink {
         to -> {
           try {
             FarmConfigCache.writePrivateFile(to, now.toArray());
+            ChecksumAttribute.store(to, now.toArray());
           } catch (IOException e) {
             log.warn(
                 "Farm {}: cannot save the list of disabled services and backends to {}: {}",

@@ -1,6 +1,7 @@
 package io.ssyncd.source.pound;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -88,5 +89,18 @@ class LoadedPoundConfigTrackerTest {
       monitor.getOutputStream().close();
       monitor.waitFor();
     }
+  }
+
+  @Test
+  void ignoresADamagedCopyOfTheLoadedConfig() throws Exception {
+    assumeTrue(Files.getFileStore(directory).supportsFileAttributeView("user"));
+    FarmConfigCache cache = new FarmConfigCache(directory.resolve("cache"), FARM);
+    PeerProcess process = new PeerProcess(0, 1);
+    cache.save(process, PoundFarm.read(cfg, FARM));
+    assertThat(cache.load(process)).isPresent();
+
+    Path copy = directory.resolve("cache/shop.cfg");
+    Files.writeString(copy, Files.readString(copy).replace("Port 80", "Port 81"));
+    assertThat(cache.load(process)).isEmpty();
   }
 }
