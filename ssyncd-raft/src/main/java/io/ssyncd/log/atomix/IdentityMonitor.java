@@ -147,13 +147,11 @@ final class IdentityMonitor implements Runnable {
     if (own == null) {
       return CompletableFuture.completedFuture(null);
     }
-    // A sole voter misses no change. If it was rolled back, it leads a second history, and must
-    // stay apart.
-    boolean soleVoter = own.cluster().configuration().voters().equals(List.of(config.member()));
+    List<String> voters = own.cluster().configuration().voters();
     responses.forEach(
         (name, peer) -> {
-          if (!soleVoter && peer.hasJoined() && isCompatible(own, name, peer)) {
-            admission.onListReported(name, peer.cluster().memberList());
+          if (peer.hasJoined() && isCompatible(own, name, peer)) {
+            admission.onListReported(name, peer.cluster().memberList(), voters);
           }
         });
     JoinPolicy.targetAfterRollback(config.member(), responses)

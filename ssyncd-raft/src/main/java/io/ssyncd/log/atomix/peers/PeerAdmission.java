@@ -7,6 +7,7 @@ import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
 import io.ssyncd.log.atomix.roster.ClusterIdentity;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.Membership;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -65,8 +66,10 @@ public final class PeerAdmission {
   }
 
   /** Takes note of the committed list of a peer that has the same cluster identity. */
-  public synchronized void onListReported(String peer, MemberList list) {
-    if (list.index() <= newestList().index()) {
+  public synchronized void onListReported(String peer, MemberList list, List<String> ownVoters) {
+    // A sole voter misses no change. If it was rolled back, it leads a second history, and must
+    // stay apart.
+    if (ownVoters.equals(List.of(config.member())) || list.index() <= newestList().index()) {
       return;
     }
     if (!list.members().equals(newestList().members())) {
