@@ -11,7 +11,6 @@ import io.ssyncd.log.LogSlice;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.LoggedEntry;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
-import io.ssyncd.log.atomix.storage.RaftLogCompactor;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,15 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Reads entries from Atomix's log, a few at a time. All reads run on the Raft thread. A read on
- * another thread could crash the process, because a memory-mapped segment may be unmapped
- * meanwhile.
- *
- * <p>After each read, the cursor calls {@code hasNext()}, which moves Atomix's log reader out of a
- * fully read segment. If the reader stayed there and compaction deleted the segment, later reads
- * could fail; see {@link RaftLogCompactor}.
- */
+/** Reads entries from the log, a few at a time, on the Raft thread. */
 final class AtomixLogCursor implements LogCursor {
   /**
    * The maximum number of bytes that the cursor reads at a time, so that a read occupies the Raft
@@ -76,6 +67,9 @@ final class AtomixLogCursor implements LogCursor {
       currentReader = raftLog.openReader(1, JournalReader.Mode.ALL);
       reader = currentReader;
     }
+    if (currentReader.getNextIndex() < currentReader.getFirstIndex()) {
+      currentReader.reset();
+    }
     List<LoggedEntry> entries = new ArrayList<>();
     long begin = currentReader.getNextIndex();
     int bytes = 0;
@@ -93,24 +87,11 @@ final class AtomixLogCursor implements LogCursor {
             new LoggedEntry(next.index(), command.timestamp(), command.operation().value()));
       }
     }
-    boolean more = currentReader.hasNext() && currentReader.getNextIndex() <= maxIndex;
+    boolean more =
+        currentReader.getNextIndex() <= Math.min(maxIndex, raftLog.writer().getLastIndex());
     return new LogSlice(begin, currentReader.getNextIndex(), !more, entries);
   }
 
   @Override
-  public void close() {
-    if (raftServer == null) {
-      return;
-    }
-    var unused =
-        raftServer.readLogOnRaftThread(
-            from -> {
-              RaftLogReader currentReader = reader;
-              reader = null;
-              if (currentReader != null) {
-                currentReader.close();
-              }
-              return true;
-            });
-  }
+  public void close() {}
 }

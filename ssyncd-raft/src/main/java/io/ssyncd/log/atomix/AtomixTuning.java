@@ -31,9 +31,7 @@ public record AtomixTuning(
   public static final int MIN_SEGMENT_BYTES = 1024 * 1024;
 
   /**
-   * The default for the minimum free disk space, equal to five log segments of the default size. If
-   * there is no space for five segments, Atomix starts to take its own snapshots. If there is no
-   * space for three, Atomix cannot create a new segment.
+   * The default for the minimum free disk space, equal to five log segments of the default size.
    */
   public static final long DEFAULT_MIN_FREE_BYTES = 160L * 1024 * 1024;
 

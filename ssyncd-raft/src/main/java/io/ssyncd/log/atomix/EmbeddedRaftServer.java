@@ -4,9 +4,8 @@ import io.atomix.cluster.MemberId;
 import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.cluster.RaftMember;
 import io.atomix.protocols.raft.partition.impl.RaftServerCommunicator;
+import io.atomix.protocols.raft.protocol.RaftServerProtocol;
 import io.atomix.protocols.raft.storage.log.RaftLog;
-import io.atomix.protocols.raft.storage.snapshot.Snapshot;
-import io.atomix.protocols.raft.storage.snapshot.SnapshotReader;
 import io.atomix.utils.concurrent.ThreadModel;
 import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
@@ -22,8 +21,11 @@ import io.ssyncd.log.atomix.base.RaftRequestTimeout;
 import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import io.ssyncd.log.atomix.base.ShutdownSequence;
+import io.ssyncd.log.atomix.catchup.FollowerCatchUp;
+import io.ssyncd.log.atomix.catchup.SnapshotReceiver;
 import io.ssyncd.log.atomix.client.PendingOperation;
 import io.ssyncd.log.atomix.codec.WireFormat;
+import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.guard.CheckQuorum;
 import io.ssyncd.log.atomix.guard.CommitIndexAdvancer;
@@ -31,7 +33,6 @@ import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
 import io.ssyncd.log.atomix.guard.ExtraHeartbeats;
 import io.ssyncd.log.atomix.guard.LeaderHeartbeats;
-import io.ssyncd.log.atomix.guard.LeakedLogReaderCloser;
 import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
 import io.ssyncd.log.atomix.guard.RaftStallWatchdog;
 import io.ssyncd.log.atomix.guard.SafetyEnforcingRaftProtocol;
@@ -47,8 +48,8 @@ import io.ssyncd.log.atomix.server.RollbackDetector;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.BackupInstaller;
 import io.ssyncd.log.atomix.storage.CommittedStateRecovery;
+import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
-import io.ssyncd.log.atomix.storage.IdleLogReaderAdvancer;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.SnapshotTaker;
 import io.ssyncd.log.concurrent.AdaptiveTicker;
@@ -62,7 +63,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.LongAccumulator;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -100,6 +100,8 @@ final class EmbeddedRaftServer {
   private final DurabilityTrackingLogWriter.LogWriteComponents guards;
   private final RaftThreadExecutor thread;
   private final SnapshotTaker snapshots;
+  private final FollowerCatchUp catchUp;
+  private final SnapshotReceiver snapshotReceiver;
   private final ClusterJoiner joinState;
   private final RollbackDetector rollbacks;
   private final ElectionEligibility eligibility;
@@ -117,8 +119,6 @@ final class EmbeddedRaftServer {
 
   /** Whether the log files have been closed. Accessed only on the Raft thread. */
   private boolean closed;
-
-  private final LongAccumulator highestAppliedIndex = new LongAccumulator(Math::max, 0);
 
   /**
    * The collaborators of the Raft server.
@@ -161,15 +161,17 @@ final class EmbeddedRaftServer {
         () ->
             RaftRequestTimeout.forElectionTimeout(config.electionTimeout())
                 .plus(flushes.timers().allowance());
+    RaftServerProtocol network =
+        new RaftServerCommunicator(
+            LogFiles.PREFIX,
+            WireFormat.serializer(),
+            new RaftMessaging(dependencies.transport(), requestTimeout));
     SafetyEnforcingRaftProtocol protocol =
         new SafetyEnforcingRaftProtocol(
-            new RaftServerCommunicator(
-                LogFiles.PREFIX,
-                WireFormat.serializer(),
-                new RaftMessaging(dependencies.transport(), requestTimeout)),
+            network,
             dependencies.localRequestHandlers(),
             dependencies.lastContact(),
-            guards.syncer(),
+            guards.durability(),
             flushes);
     context =
         new ServerContext(
@@ -202,11 +204,28 @@ final class EmbeddedRaftServer {
             () -> !membership.includesLocalMember(),
             commitNotifier,
             dependencies.lastContact());
+    FreeSpace space = new FreeSpace(config.directory(), tuning.minFreeBytes(), config.audience());
+    Supplier<CompletableFuture<?>> appendNoOp =
+        () ->
+            dependencies
+                .submitOperation()
+                .apply(PendingOperation.forReadBarrier(tuning.proposalTimeout()));
+    catchUp =
+        new FollowerCatchUp(
+            context,
+            network,
+            dependencies.lastContact(),
+            guards.counters(),
+            space,
+            appendNoOp::get);
+    snapshotReceiver = new SnapshotReceiver(context, space);
+    protocol.setCatchUp(catchUp, snapshotReceiver);
     protocol.setElectionEligibility(eligibility);
     rollbacks =
         new RollbackDetector(
             config,
             context,
+            context::hasAllReportedCommits,
             dependencies.transport(),
             requestTimeout,
             membership,
@@ -251,17 +270,12 @@ final class EmbeddedRaftServer {
         new SnapshotTaker(
             context,
             dependencies.serviceType().stateMachineAdapter(),
-            files,
+            space,
             tuning.compactBytes(),
-            () -> {
-              var unused =
-                  dependencies
-                      .submitOperation()
-                      .apply(PendingOperation.forReadBarrier(tuning.proposalTimeout()));
-            },
+            catchUp::firstNeededIndex,
+            appendNoOp,
             guards.fatalErrorHandler());
 
-    LeakedLogReaderCloser readers = new LeakedLogReaderCloser(context);
     RaftStallWatchdog liveness =
         new RaftStallWatchdog(
             context,
@@ -289,11 +303,9 @@ final class EmbeddedRaftServer {
             .add("update the cluster view", this::refreshRoleLeaderAndTerm)
             .add("check that a leader exists", liveness::recoverStalledElectionOrReplication)
             .add("check the leader's quorum", () -> quorum.stepDownIfQuorumLost(System.nanoTime()))
-            .add("update the log readers", readers::closeReplacedLogReaders)
-            .add(
-                "advance the leader's log reader",
-                () -> IdleLogReaderAdvancer.advanceReaderIfLeader(context))
-            .add("take snapshots", snapshots::finalizeOrStartSnapshotIfDue)
+            .add("check the outgoing snapshots", catchUp::cancelObsoleteTransfers)
+            .add("check the incoming snapshot", snapshotReceiver::discardAbandonedTransfer)
+            .add("take snapshots", () -> snapshots.tick(System.nanoTime()))
             .add("mark the progress", rollbacks::markProgressIfDue)
             .add("end a rollback's restriction", rollbacks::liftRestrictionIfLevel)
             .add("apply membership changes", reconfiguration::advanceReconfigurationIfLeader)
@@ -373,12 +385,8 @@ final class EmbeddedRaftServer {
                                 new LogUnavailableException("the Raft log is closed"))));
   }
 
-  /** Opens the current snapshot, if any. The caller must close the reader. */
-  CompletableFuture<Optional<SnapshotReader>> openSnapshot() {
-    return readLogOnRaftThread(
-        unused ->
-            Optional.ofNullable(context.getSnapshotStore().getCurrentSnapshot())
-                .map(Snapshot::openReader));
+  CrashSafeSnapshotStore snapshotStore() {
+    return CrashSafeSnapshotStore.of(context);
   }
 
   /** Runs a task on the Raft thread. A null result becomes an empty optional. */
@@ -492,6 +500,7 @@ final class EmbeddedRaftServer {
           }
         });
     snapshots.stop();
+    snapshotReceiver.stop();
     rollbacks.stop();
     joinState.backup().discardPrepared();
     view = RaftRoleLeaderAndTerm.NONE;
@@ -502,10 +511,7 @@ final class EmbeddedRaftServer {
     ticker.stop();
   }
 
-  /**
-   * Closes the Raft server's files. Must run on the Raft thread, because closing unmaps the log
-   * segments and a concurrent read would crash the process.
-   */
+  /** Closes the Raft server's files. Must run on the Raft thread. */
   private void closeFiles(ShutdownSequence shutdown) {
     closed = true;
     electionTimer.stop();
@@ -513,7 +519,7 @@ final class EmbeddedRaftServer {
         .runStep("the Raft membership", context.getCluster()::close)
         .runStep("the commit index file", recovery::close)
         .runStep("the Raft files", context::close)
-        .runStep("the log segment preallocator", guards.preallocator()::close);
+        .runStep("the outgoing snapshots", catchUp::cancelObsoleteTransfers);
   }
 
   /** Returns the current role, leader and term. Must be called on the Raft thread. */
@@ -554,23 +560,7 @@ final class EmbeddedRaftServer {
    *     machine. Raft's internal entries never do, so this index can be lower than the result.
    */
   long computeLastAppliedLogIndex(long lastIndexAppliedToStateMachine) {
-    long applied = context.getLastApplied();
-    Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();
-    // Atomix's applied index can be ahead of the state machine. Atomix advances the index as soon
-    // as it receives a snapshot from the leader, but loads that snapshot only when it applies the
-    // next entry. The index is therefore reliable only if no received snapshot is waiting to be
-    // loaded.
-    boolean complete =
-        snapshot == null
-            || applied > snapshot.index()
-            || snapshot.index() <= snapshots.lastLocallyTakenSnapshotIndex();
-    // Keep the highest applied index seen so far, so that the reported index does not decrease
-    // while a received snapshot is waiting to be loaded.
-    highestAppliedIndex.accumulate(
-        complete
-            ? Math.max(applied, lastIndexAppliedToStateMachine)
-            : lastIndexAppliedToStateMachine);
-    return highestAppliedIndex.get();
+    return Math.max(context.getLastApplied(), lastIndexAppliedToStateMachine);
   }
 
   /** Returns the names of the voting members. May be called from any thread. */

@@ -25,7 +25,6 @@ import io.ssyncd.log.atomix.base.ShutdownSequence;
 import io.ssyncd.log.atomix.base.SlowDiskTimers;
 import io.ssyncd.log.atomix.client.ProposalPipeline;
 import io.ssyncd.log.atomix.disk.FreeSpace;
-import io.ssyncd.log.atomix.disk.SegmentPreallocator;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.guard.LeaderStickiness;
 import io.ssyncd.log.atomix.net.SubjectRouter;
@@ -42,10 +41,10 @@ import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.AcknowledgedIndexRecorder;
 import io.ssyncd.log.atomix.storage.DiskSpaceMonitor;
+import io.ssyncd.log.atomix.storage.DurabilityGate;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.LeaderChangeLogger;
 import io.ssyncd.log.atomix.storage.LogEndTracker;
-import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import io.ssyncd.log.atomix.storage.SlowDiskWarning;
 import io.ssyncd.log.concurrent.Threads;
@@ -173,8 +172,7 @@ final class LocalRaftMember {
     AcknowledgedIndexRecorder ledger =
         new AcknowledgedIndexRecorder(disk, logEnd, ledgers.acks(), flushes);
     LogSyncer syncer = new LogSyncer(disk == null ? null : ledger, syncThread, halt, counters);
-    SegmentPreallocator preallocator =
-        new SegmentPreallocator(config.directory(), LogFiles.PREFIX, LogFiles.MAX_ENTRY_BYTES);
+
     proposals =
         new ProposalPipeline(
             local,
@@ -198,7 +196,13 @@ final class LocalRaftMember {
                 lastContact,
                 ledgers,
                 new DurabilityTrackingLogWriter.LogWriteComponents(
-                    preallocator, logEnd, ledger, syncer, flushes, counters, halt),
+                    logEnd,
+                    ledger,
+                    syncer,
+                    new DurabilityGate(syncer, ledger),
+                    flushes,
+                    counters,
+                    halt),
                 peers::isReachable,
                 probeThread,
                 proposals::submit,

@@ -2,31 +2,31 @@ package io.ssyncd.log.atomix;
 
 import io.atomix.cluster.ClusterMembershipService;
 import io.atomix.cluster.MemberId;
-import io.atomix.primitive.PrimitiveTypeRegistry;
 import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.impl.RaftServiceManager;
 import io.atomix.protocols.raft.protocol.RaftServerProtocol;
 import io.atomix.protocols.raft.storage.RaftStorage;
 import io.atomix.protocols.raft.storage.log.RaftLog;
+import io.atomix.protocols.raft.storage.log.RaftLogReader;
 import io.atomix.protocols.raft.storage.log.RaftLogWriter;
 import io.atomix.protocols.raft.storage.snapshot.SnapshotStore;
 import io.atomix.protocols.raft.storage.system.MetaStore;
-import io.atomix.protocols.raft.utils.LoadMonitor;
 import io.atomix.utils.concurrent.SingleThreadContext;
-import io.atomix.utils.concurrent.ThreadContext;
 import io.atomix.utils.concurrent.ThreadContextFactory;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.disk.SegmentFiles;
 import io.ssyncd.log.atomix.disk.VoteLedger;
+import io.ssyncd.log.atomix.guard.AtomixLeaderInternals;
+import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.ChecksummedRaftConfigurationStore;
 import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
+import io.ssyncd.log.atomix.storage.DurabilityGate;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
-import io.ssyncd.log.atomix.storage.FastSeekingRaftLog;
-import io.ssyncd.log.atomix.storage.SnapshotTaker;
+import io.ssyncd.log.atomix.storage.EntryApplier;
+import io.ssyncd.log.atomix.storage.SegmentedRaftLog;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.lang.reflect.Field;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -35,33 +35,25 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An Atomix Raft context that replaces Atomix's storage with ssyncd's own: {@link VoteLedger} for
- * votes, {@link CrashSafeSnapshotStore} for snapshots, and {@link
- * ChecksummedRaftConfigurationStore} for the membership.
- *
- * <p>Snapshots are taken by {@link SnapshotTaker} and not by Atomix. Atomix would take one every 10
- * s when a segment is compactable, hold it in memory for another 10 to 20 s, and keep it even if it
- * is incomplete. To prevent that, this context always reports high load, under which Atomix
- * postpones snapshots unless the disk is almost full.
+ * An Atomix Raft context that leaves only elections, log replication and client sessions to Atomix.
+ * {@link SegmentedRaftLog}, {@link CrashSafeSnapshotStore}, {@link VoteLedger} and {@link
+ * ChecksummedRaftConfigurationStore} replace its storage. {@link DurabilityGate} admits each
+ * commit, and {@link EntryApplier} feeds the state machine.
  *
  * <p>Atomix asks this context for the previous vote before it grants another vote. Each vote is
  * stored before this member responds to the candidate or requests votes for itself (Raft paper,
  * Figure 2). Pre-votes are not stored.
  */
 public final class ServerContext extends RaftContext {
-  private static final long MAX_USUAL_COMMIT_STEP = 1000;
-
-  /**
-   * A load monitor that always reports high load. This suppresses Atomix's automatic snapshots,
-   * which Atomix postpones under high load. The monitor's constructor requires a thread, but the
-   * monitor does not need it later, so the thread is closed immediately.
-   */
-  private final LoadMonitor highLoadMonitor;
 
   private final VoteLedger votes;
   private final FatalErrorHandler halt;
   private final FlushMonitor flushes;
-  private final @Nullable FastSeekingRaftLog log;
+  private final DurabilityGate durability;
+  private final EntryApplier applier;
+  private final AtomixLeaderInternals leaderInternals = new AtomixLeaderInternals(this);
+  private final @Nullable SegmentedRaftLog log;
+  private final @Nullable RaftLogReader reader;
   private final @Nullable DurabilityTrackingLogWriter writer;
   private final @Nullable CrashSafeSnapshotStore snapshots;
   private final @Nullable ChecksummedRaftConfigurationStore members;
@@ -73,6 +65,7 @@ public final class ServerContext extends RaftContext {
   private @Nullable Long termStartNanos;
 
   private long lastTermWithLeader;
+  private long leaderCommitIndex;
 
   ServerContext(
       String name,
@@ -80,7 +73,7 @@ public final class ServerContext extends RaftContext {
       ClusterMembershipService membership,
       RaftServerProtocol protocol,
       RaftStorage storage,
-      PrimitiveTypeRegistry types,
+      StateMachineServiceType types,
       ThreadContextFactory threads,
       VoteLedger votes,
       DurabilityTrackingLogWriter.LogWriteComponents guards) {
@@ -88,23 +81,27 @@ public final class ServerContext extends RaftContext {
     this.votes = votes;
     this.halt = guards.fatalErrorHandler();
     this.flushes = guards.flushes();
-    this.log = new FastSeekingRaftLog(super.getLog());
+    this.durability = guards.durability();
+    // The superclass has opened the same files with Atomix's journal.
+    super.getLog().close();
     try {
-      this.writer =
-          new DurabilityTrackingLogWriter(
-              super.getLogWriter(), getLogReader(), this::getCommitIndex, guards);
-    } catch (IOException e) {
+      this.log = new SegmentedRaftLog(this, super.getLog(), guards);
+      this.writer = new DurabilityTrackingLogWriter(log, this::getCommitIndex, guards);
+      this.members = new ChecksummedRaftConfigurationStore(storage, halt);
+    } catch (IOException | ReflectiveOperationException | FatalErrorHandler.HaltedError e) {
       close();
-      throw new UncheckedIOException(e);
+      throw new IllegalStateException(e.getMessage(), e);
     }
+    replaceMetaStore(members);
+    this.reader = log.openReader(1);
+    getCluster().getRemoteMemberStates().forEach(member -> member.resetState(getLog()));
     Path directory = storage.directory().toPath();
     this.snapshots =
-        new CrashSafeSnapshotStore(storage, () -> SegmentFiles.syncDirectory(directory), halt);
-    this.members = new ChecksummedRaftConfigurationStore(storage);
-    replaceMetaStore(members);
-    ThreadContext idle = new SingleThreadContext("raft-load-" + name);
-    highLoadMonitor = new AlwaysHighLoadMonitor(idle);
-    idle.close();
+        new CrashSafeSnapshotStore(
+            storage, () -> SegmentFiles.syncDirectory(directory), guards.counters());
+    this.applier =
+        new EntryApplier(
+            this, super.getServiceManager().executor(), threads, types.stateMachineAdapter(), halt);
     discardCancelledTimers();
   }
 
@@ -208,37 +205,40 @@ public final class ServerContext extends RaftContext {
     Objects.requireNonNull(writer).setObserver(observer);
   }
 
+  /** Atomix calls this with the commit index of every append request that it accepts. */
+  @Override
+  public void setFirstCommitIndex(long index) {
+    leaderCommitIndex = Math.max(leaderCommitIndex, index);
+    super.setFirstCommitIndex(index);
+  }
+
+  /** Returns whether this member has every entry that a leader has reported as committed. */
+  boolean hasAllReportedCommits() {
+    return getCommitIndex() >= leaderCommitIndex;
+  }
+
   @Override
   public long setCommitIndex(long commitIndex) {
-    if (commitIndex - getCommitIndex() > MAX_USUAL_COMMIT_STEP) {
-      skipEntriesBeforeLogStart();
-    }
-    long previous = super.setCommitIndex(commitIndex);
-    if (commitIndex > previous && commitListener != null) {
-      commitListener.run();
+    long previous = getCommitIndex();
+    if (commitIndex > previous
+        && durability.admitCommit(this, commitIndex, leaderInternals::commitUpTo)) {
+      super.setCommitIndex(commitIndex);
+      if (commitListener != null) {
+        commitListener.run();
+      }
+      applier.advance();
     }
     return previous;
   }
 
-  /**
-   * Stops Atomix from queueing a task for every index that a snapshot has replaced. A member that
-   * joins a cluster with a hundred million past entries would run out of memory.
-   */
-  private void skipEntriesBeforeLogStart() {
-    try {
-      Field enqueued = RaftServiceManager.class.getDeclaredField("lastEnqueued");
-      enqueued.setAccessible(true);
-      long beforeLog = getLogReader().getFirstIndex() - 1;
-      enqueued.setLong(
-          getServiceManager(), Math.max(beforeLog, enqueued.getLong(getServiceManager())));
-    } catch (ReflectiveOperationException e) {
-      throw new IllegalStateException("unsupported Atomix version; ssyncd requires 3.1.12", e);
-    }
+  @Override
+  public RaftServiceManager getServiceManager() {
+    return applier;
   }
 
   @Override
-  public LoadMonitor getLoadMonitor() {
-    return highLoadMonitor;
+  public RaftLogReader getLogReader() {
+    return reader == null ? super.getLogReader() : reader;
   }
 
   @Override
@@ -265,6 +265,8 @@ public final class ServerContext extends RaftContext {
 
   @Override
   public void close() {
+    getLog().close();
+    getSnapshotStore().close();
     super.close();
     if (replacedMetaStore != null) {
       replacedMetaStore.close();
@@ -291,20 +293,6 @@ public final class ServerContext extends RaftContext {
     // Atomix throws for a candidate that was added while this member was down.
     if (getCluster().getMember(candidate) != null) {
       super.setLastVotedFor(candidate);
-    }
-  }
-
-  private static final class AlwaysHighLoadMonitor extends LoadMonitor {
-    AlwaysHighLoadMonitor(ThreadContext thread) {
-      super(1, 1, thread);
-    }
-
-    @Override
-    public void recordEvent() {}
-
-    @Override
-    public boolean isUnderHighLoad() {
-      return true;
     }
   }
 }

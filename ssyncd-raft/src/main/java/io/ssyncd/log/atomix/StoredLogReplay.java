@@ -1,17 +1,14 @@
 package io.ssyncd.log.atomix;
 
-import io.atomix.protocols.raft.storage.snapshot.SnapshotReader;
-import io.atomix.storage.buffer.Buffer;
 import io.ssyncd.log.LogCursor;
 import io.ssyncd.log.LogSlice;
 import io.ssyncd.log.LoggedEntry;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.statemachine.SnapshotFrame;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
-import io.ssyncd.log.atomix.storage.SnapshotFileVerifier;
+import io.ssyncd.log.atomix.storage.SnapshotFile;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -50,18 +47,15 @@ final class StoredLogReplay {
   }
 
   /** Returns the last log index that the snapshot covers, or 0 without a snapshot. */
-  private long loadSnapshot(StateMachine target) throws IOException, InterruptedException {
-    Optional<SnapshotReader> opened = await(server.openSnapshot());
-    if (opened.isEmpty()) {
+  private long loadSnapshot(StateMachine target) throws IOException {
+    if (server.snapshotStore().index() == 0) {
       return 0;
     }
-    try (SnapshotReader reader = opened.get()) {
-      Buffer in = reader.buffer();
-      if (in.hasRemaining()) {
-        SnapshotFileVerifier.skipAtomixServiceHeader(in);
-        StateMachineAdapter.readSnapshotBody(SnapshotFrame.readHeader(in), in, target);
-      }
-      return reader.snapshot().index();
+    try (SnapshotFile snapshot = server.snapshotStore().openVerified()) {
+      snapshot.read(
+          (atomixPart, state) ->
+              StateMachineAdapter.readSnapshotBody(SnapshotFrame.readHeader(state), state, target));
+      return snapshot.index();
     }
   }
 

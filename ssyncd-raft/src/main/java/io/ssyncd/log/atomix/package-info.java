@@ -4,9 +4,8 @@
  *
  * <h2>Reading the log</h2>
  *
- * <p>Log segments are memory-mapped, and reading a segment while it is deleted crashes the process.
- * All log reads therefore run on the Raft server's thread, in slices of 256 KiB so that heartbeats
- * are not delayed.
+ * <p>All log reads run on the Raft server's thread, in slices of 256 KiB so that heartbeats are not
+ * delayed.
  *
  * <h2>When to replace Atomix</h2>
  *

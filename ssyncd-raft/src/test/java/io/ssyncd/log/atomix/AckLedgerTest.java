@@ -6,16 +6,15 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import io.atomix.protocols.raft.protocol.AppendResponse;
 import io.atomix.protocols.raft.storage.log.entry.InitializeEntry;
 import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
-import io.atomix.protocols.raft.storage.snapshot.Snapshot;
-import io.atomix.utils.time.WallClockTimestamp;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.atomix.base.LastContactTracker;
-import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
 import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
 import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
+import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
+import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -151,10 +150,7 @@ class AckLedgerTest {
   void restartSucceedsIfLogBeginsRightAfterSnapshot() throws Exception {
     try (StandaloneRaftServer server = open()) {
       assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 10)), 10);
-      Snapshot snapshot =
-          server.context.getSnapshotStore().newSnapshot(5_000, new WallClockTimestamp());
-      snapshot.openWriter().close();
-      snapshot.complete();
+      writeEmptySnapshot(server, 5_000);
       assertAppendedAndSynced(server, server.append("A", 2, 5_000, 0, entries(2, 3)), 5_003);
       assertThat(server.ledgers.acks().acknowledgedIndex()).isEqualTo(5_003);
     }
@@ -174,11 +170,11 @@ class AckLedgerTest {
       writeEmptySnapshot(server, 5_000);
       assertThat(server.append("A", 2, 5_000, 0, entries(2, 3)).succeeded()).isTrue();
     }
-    Path log = directory.resolve("ssyncd-1.log");
+    Path log = directory.resolve("ssyncd-2.log");
     Files.write(log, new byte[(int) Files.size(log)]);
     try (StandaloneRaftServer server = open()) {
       assertThat(server.context.getLogWriter().getLastIndex()).isZero();
-      assertThat(server.context.getSnapshotStore().getCurrentSnapshot().index()).isEqualTo(5_000);
+      assertThat(CrashSafeSnapshotStore.of(server.context).index()).isEqualTo(5_000);
       // The member must not stand for election, nor vote for a candidate whose log ends before the
       // snapshot (Raft paper, section 5.4.1).
       ElectionEligibility eligibility =
@@ -201,11 +197,13 @@ class AckLedgerTest {
     }
   }
 
-  private static void writeEmptySnapshot(StandaloneRaftServer server, long index) {
-    Snapshot snapshot =
-        server.context.getSnapshotStore().newSnapshot(index, new WallClockTimestamp());
-    snapshot.openWriter().close();
-    snapshot.complete();
+  private static void writeEmptySnapshot(StandaloneRaftServer server, long index)
+      throws IOException {
+    try (CrashSafeSnapshotStore.Draft draft =
+        CrashSafeSnapshotStore.of(server.context).create(index, 0)) {
+      draft.finish();
+      draft.adopt();
+    }
   }
 
   /**
@@ -238,7 +236,6 @@ class AckLedgerTest {
   @Test
   void deletesObsoleteLogSegmentLeftBehindByCrash() throws Exception {
     Path first = directory.resolve("ssyncd-1.log");
-    byte[] content;
     try (StandaloneRaftServer server = open()) {
       for (int round = 0; round < 80; round++) {
         long before = round * 2_000L;
@@ -246,14 +243,9 @@ class AckLedgerTest {
       }
       assertAppendedAndSynced(server, server.append("A", 2, 160_000, 2, entries(2, 1)), 160_001);
       assertThat(directory.resolve("ssyncd-3.log")).exists();
-      content = Files.readAllBytes(first);
       writeEmptySnapshot(server, 160_001);
-      new RaftThreadExecutor(server.context)
-          .runAndWait(() -> server.context.getLog().compact(160_001), Duration.ofSeconds(10));
-      assertThat(first).doesNotExist();
-      assertThat(directory.resolve("ssyncd-2.log")).doesNotExist();
     }
-    Files.write(first, content);
+    Files.delete(directory.resolve("ssyncd-2.log"));
     try (StandaloneRaftServer server = open()) {
       assertThat(first).doesNotExist();
       assertThat(server.context.getLogWriter().getLastIndex()).isEqualTo(160_001);
@@ -263,12 +255,9 @@ class AckLedgerTest {
   @Test
   void keepsCommittedEntriesWhenLeaderResendsItsLog() throws Exception {
     try (StandaloneRaftServer server = open()) {
-      String file = "ssyncd-1.log";
+      String file = "ssyncd-2.log";
       assertAppendedAndSynced(server, server.append("A", 2, 0, 0, entries(2, 5)), 5);
-      Snapshot snapshot =
-          server.context.getSnapshotStore().newSnapshot(5, new WallClockTimestamp());
-      snapshot.openWriter().close();
-      snapshot.complete();
+      writeEmptySnapshot(server, 5);
       // A previous term of 0 means that the leader's log starts at index 6, right after the
       // snapshot.
       assertAppendedAndSynced(server, server.append("A", 2, 5, 0, entries(2, 10)), 15);

@@ -125,12 +125,7 @@ class DamagedFilesTest {
       return false;
     } catch (LogRefusedException e) {
       assertThat(e.getMessage()).contains(dataDirectory.toString()).contains("mv " + dataDirectory);
-      // A snapshot with a damaged completion marker is discarded as unfinished, so the error
-      // reports a missing snapshot instead of a file name.
-      String named = file.endsWith(".snapshot") ? "snapshot" : file;
-      if (!file.endsWith(".log")) {
-        assertThat(e.getMessage()).contains(named);
-      }
+      assertThat(e.getMessage()).contains(file);
       return true;
     } finally {
       log.abort();
@@ -149,16 +144,14 @@ class DamagedFilesTest {
             DamagedFilesTest::randomBytes);
     int number = 0;
     for (String file : names(pristine)) {
-      if (file.endsWith(".lock")) {
-        continue;
-      }
+
       for (Damage damage : damages) {
         Path dataDirectory = copy(number++);
         Path target = dataDirectory.resolve(file);
         Files.write(target, damage.apply(Files.readAllBytes(target), random));
         boolean refused = isStartRefused(dataDirectory, file);
         // Truncation may be harmless, because it may remove only unused bytes.
-        assertThat(refused || damage == damages.get(1) || !file.matches("votes|.*meta"))
+        assertThat(refused || damage == damages.get(1) || !file.matches("votes"))
             .as("seed %d, %s, damage %d", seed, file, damages.indexOf(damage))
             .isTrue();
       }
@@ -171,9 +164,7 @@ class DamagedFilesTest {
     Random random = new Random(seed);
     int number = 0;
     for (String file : names(pristine)) {
-      if (file.endsWith(".lock")) {
-        continue;
-      }
+
       for (int within : new int[] {20, 20, 64, 50_000}) {
         Path dataDirectory = copy(number++);
         Path target = dataDirectory.resolve(file);
@@ -217,7 +208,9 @@ class DamagedFilesTest {
       }
       Path dataDirectory = copy(number++);
       Files.delete(dataDirectory.resolve(file));
-      assertThat(isStartRefused(dataDirectory, file.endsWith("t") ? "" : file)).as(file).isTrue();
+      assertThat(isStartRefused(dataDirectory, file.startsWith("ssyncd-") ? "" : file))
+          .as(file)
+          .isTrue();
     }
   }
 
@@ -308,17 +301,22 @@ class DamagedFilesTest {
   }
 
   @Test
-  void startSucceedsOnceOperatorRenamesDamagedMetaFile() throws Exception {
-    Path dataDirectory = copy(0);
-    Path meta = dataDirectory.resolve("ssyncd.meta");
-    Files.write(meta, new byte[16]);
-    assertThatExceptionOfType(LogRefusedException.class)
-        .isThrownBy(
-            () ->
-                new AtomixLog(withDirectory(config, dataDirectory), AtomixLogTest.SMALL)
-                    .start(new RecordingMachine(), new RecordingListener()))
-        .withMessageContaining("`mv " + meta + " " + meta + ".damaged`");
-    Files.move(meta, dataDirectory.resolve("ssyncd.meta.damaged"));
-    assertThat(isStartRefused(dataDirectory, "")).isFalse();
+  void ignoresATermThatNoChecksumConfirms() throws Exception {
+    Path meta = copy(0).resolve("ssyncd.meta");
+    byte[] content = Files.readAllBytes(meta);
+    long term = ByteBuffer.wrap(content).getLong();
+    content[3] ^= 1;
+    Files.write(meta, content);
+
+    assertThat(isStartRefused(meta.getParent(), "")).isFalse();
+    assertThat(ByteBuffer.wrap(Files.readAllBytes(meta)).getLong()).isBetween(term, term + 10);
+  }
+
+  @Test
+  void dropsADamagedSegmentThatTheSnapshotCovers() throws Exception {
+    Path segment = Files.write(copy(0).resolve("ssyncd-1.log"), new byte[100]);
+
+    assertThat(isStartRefused(segment.getParent(), "")).isFalse();
+    assertThat(segment).doesNotExist();
   }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.RaftServer.Role;
+import io.atomix.protocols.raft.protocol.RaftResponse;
 import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -73,8 +74,8 @@ class DeposedLeaderTest {
   void staysLeaderOnRequestsWithOlderTerm() throws Exception {
     transitionTo(Role.LEADER);
     assertThatThrownBy(() -> server.configure("A", 1)).isInstanceOf(ExecutionException.class);
-    assertThatThrownBy(() -> server.install("A", 1, 1000, new byte[] {1}))
-        .isInstanceOf(ExecutionException.class);
+    assertThat(server.install("A", 1, 1000, new byte[] {1}).status())
+        .isEqualTo(RaftResponse.Status.ERROR);
     assertThat(server.context.getRole()).isEqualTo(Role.LEADER);
   }
 }

@@ -210,7 +210,6 @@ class DiskSpaceTest {
     }
   }
 
-  /** Atomix writes to memory-mapped sparse files, which raises SIGBUS when the disk is full. */
   @Test
   void suddenlyFullDiskHaltsMemberWithoutCrashingJvm() throws Exception {
     try (LogCluster cluster = cluster(0).startAll()) {
@@ -225,7 +224,7 @@ class DiskSpaceTest {
                 cluster.node("m2").log().propose(large).get(10, TimeUnit.SECONDS);
                 return full.listener().haltReason() != null;
               });
-      assertThat(full.listener().haltReason()).contains("cannot write", "disk is full");
+      assertThat(full.listener().haltReason()).contains("cannot write", "No space left");
       Files.delete(mountPoint.resolve("filler"));
       cluster.kill("m1");
       cluster.start("m1");

@@ -10,17 +10,10 @@ import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.protocol.AppendResponse;
 import io.atomix.protocols.raft.storage.log.entry.CommandEntry;
 import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
-import io.atomix.protocols.raft.storage.snapshot.Snapshot;
-import io.atomix.utils.time.WallClockTimestamp;
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.atomix.base.RaftThreadExecutor;
-import io.ssyncd.log.atomix.disk.CompactedSegmentDeleter;
 import io.ssyncd.log.atomix.guard.StaleResponseFilter;
-import io.ssyncd.log.atomix.storage.LogFiles;
-import io.ssyncd.log.atomix.storage.RaftLogCompactor;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -160,10 +153,7 @@ class FollowerStallTest {
   void followerIgnoresAppendedEntriesThatPrecedeStartOfItsLog() throws Exception {
     try (StandaloneRaftServer server = StandaloneRaftServer.openGuarded(directory, NEVER)) {
       assertAppendedUpTo(server.append("A", 1, 0, 0, entries(1, 5, 10), 5), 5);
-      Snapshot snapshot =
-          server.context.getSnapshotStore().newSnapshot(20, new WallClockTimestamp());
-      snapshot.openWriter().close();
-      snapshot.complete();
+      server.install("A", 1, 20, new byte[0]);
       // Leave the log empty, as a power loss during a log reset would.
       runOnRaftThread(server, () -> server.context.getLogWriter().reset(21));
       assertThat(server.append("B", 2, 22, 2, List.of()).succeeded()).isFalse();
@@ -175,36 +165,6 @@ class FollowerStallTest {
       // The batch starts at index 11 with sequence number 0, so index 21 has sequence number 10.
       assertThat(sequenceNumberAt(server, 21)).isEqualTo(10);
       awaitApplied(server, 25);
-    }
-  }
-
-  @Test
-  void readersKeepWorkingAfterSegmentIsCompacted() throws Exception {
-    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
-      assertAppendedUpTo(server.append("A", 1, 0, 0, entries(1, 13, LARGE_BYTES), 13), 13);
-      awaitApplied(server, 13);
-      // Positions the log reader at the first entry of the second segment.
-      assertAppendedUpTo(server.append("A", 1, 10, 1, List.of()), 10);
-      RaftMemberContext member = server.context.getCluster().getMemberState(MemberId.from("B"));
-      runOnRaftThread(server, () -> member.getLogReader().reset(11));
-      CompactedSegmentDeleter replaced = new CompactedSegmentDeleter(directory, LogFiles.PREFIX);
-      runOnRaftThread(
-          server,
-          () -> {
-            try {
-              RaftLogCompactor.compact(server.context, replaced, 12);
-            } catch (IOException e) {
-              throw new UncheckedIOException(e);
-            }
-          });
-      assertThat(directory.resolve("ssyncd-1.log")).doesNotExist();
-      assertThat(directory.resolve("ssyncd-1.log.replaced")).exists();
-      assertAppendedUpTo(server.append("A", 1, 11, 1, List.of()), 11);
-      AtomicReference<Long> next = new AtomicReference<>();
-      runOnRaftThread(server, () -> next.set(member.getLogReader().next().index()));
-      assertThat(next).hasValue(11L);
-      replaced.deleteCompactedSegmentFiles();
-      assertThat(directory.resolve("ssyncd-1.log.replaced")).doesNotExist();
     }
   }
 

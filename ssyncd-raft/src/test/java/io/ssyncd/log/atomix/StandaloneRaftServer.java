@@ -38,7 +38,9 @@ import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.base.RaftThreadExecutor;
-import io.ssyncd.log.atomix.disk.SegmentPreallocator;
+import io.ssyncd.log.atomix.catchup.FollowerCatchUp;
+import io.ssyncd.log.atomix.catchup.SnapshotReceiver;
+import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
@@ -49,6 +51,7 @@ import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.AcknowledgedIndexRecorder;
+import io.ssyncd.log.atomix.storage.DurabilityGate;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogFiles;
@@ -100,6 +103,11 @@ public final class StandaloneRaftServer implements AutoCloseable {
   /** Its clock is {@link #contactClock}, so real flushes take no time. */
   public final FlushMonitor flushes = new FlushMonitor(contactClock::get);
 
+  /** Added to the time of each {@link #tick}. */
+  public volatile Duration clockOffset = Duration.ZERO;
+
+  public final FatalErrorHandler halt = new FatalErrorHandler(why -> {});
+  public final RaftLogEventCounters counters = new RaftLogEventCounters();
   final VoteAndAckFiles ledgers;
   public final ServerContext context;
   public final LogSyncer syncer;
@@ -158,19 +166,20 @@ public final class StandaloneRaftServer implements AutoCloseable {
             Duration.ofMillis(20),
             Durability.FSYNC);
     ledgers = VoteAndAckFiles.open(directory);
-    FatalErrorHandler halt = new FatalErrorHandler(why -> {});
+
     LogFiles files = new LogFiles(config);
     LogEndTracker end =
         new LogEndTracker(ledgers.acks().acknowledgedTerm(), files.verifyAndRecoverLog(ledgers));
     AcknowledgedIndexRecorder ledger =
         new AcknowledgedIndexRecorder(disk, end, ledgers.acks(), flushes);
-    RaftLogEventCounters counters = new RaftLogEventCounters();
+
     syncer = new LogSyncer(ledger, Runnable::run, halt, counters);
+    DurabilityGate durability = new DurabilityGate(syncer, ledger);
     Membership membership = new Membership(config);
     LastContactTracker lastContact = new LastContactTracker(contactClock::get);
     SafetyEnforcingRaftProtocol guards =
         new SafetyEnforcingRaftProtocol(
-            protocol(), new LocalRaftRequestHandlers(), lastContact, syncer, flushes);
+            protocol(), new LocalRaftRequestHandlers(), lastContact, durability, flushes);
     storage = files.buildStorage(AtomixLogTest.SMALL.segmentBytes());
     type =
         new StateMachineServiceType(
@@ -188,15 +197,13 @@ public final class StandaloneRaftServer implements AutoCloseable {
                 "bare-%d", 1, LoggerFactory.getLogger(StandaloneRaftServer.class)),
             ledgers.votes(),
             new DurabilityTrackingLogWriter.LogWriteComponents(
-                new SegmentPreallocator(directory, LogFiles.PREFIX, LogFiles.MAX_ENTRY_BYTES),
-                end,
-                ledger,
-                syncer,
-                flushes,
-                counters,
-                halt));
+                end, ledger, syncer, durability, flushes, counters, halt));
     context.setElectionTimeout(election);
     guards.pausePreVotesWhile(context::isAwaitingSlowVotes);
+    FreeSpace space = new FreeSpace(directory, AtomixTuning.DEFAULT_MIN_FREE_BYTES);
+    guards.setCatchUp(
+        new FollowerCatchUp(context, protocol(), lastContact, counters, space, () -> {}),
+        new SnapshotReceiver(context, space));
     guards.setElectionEligibility(
         new ElectionEligibility(
             context,
@@ -207,7 +214,13 @@ public final class StandaloneRaftServer implements AutoCloseable {
             lastContact));
     taker =
         new SnapshotTaker(
-            context, type.stateMachineAdapter(), files, Long.MAX_VALUE, () -> {}, halt);
+            context,
+            type.stateMachineAdapter(),
+            space,
+            Long.MAX_VALUE,
+            () -> Long.MAX_VALUE,
+            CompletableFuture::new,
+            halt);
     new RaftThreadExecutor(context)
         .runAndWait(
             () -> {
@@ -421,16 +434,19 @@ public final class StandaloneRaftServer implements AutoCloseable {
                 .build());
   }
 
-  /**
-   * Requests a snapshot. To complete it, the test must call {@link #tick} and commit a later entry.
-   */
+  public InstallResponse install(InstallRequest chunk) throws Exception {
+    return (InstallResponse) invokeHandler("registerInstallHandler", chunk);
+  }
+
+  /** Requests a snapshot. To complete it, the test must call {@link #tick} . */
   public CompletableFuture<Void> takeSnapshot() {
     return taker.requestSnapshot();
   }
 
   public void tick() throws TimeoutException {
     new RaftThreadExecutor(context)
-        .runAndWait(taker::finalizeOrStartSnapshotIfDue, Duration.ofSeconds(10));
+        .runAndWait(
+            () -> taker.tick(System.nanoTime() + clockOffset.toNanos()), Duration.ofSeconds(10));
   }
 
   public void heartbeat(String leader, long term) throws Exception {
@@ -450,6 +466,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
     } catch (TimeoutException e) {
       throw new IllegalStateException(e);
     }
+    taker.stop();
     ledgers.close();
   }
 }

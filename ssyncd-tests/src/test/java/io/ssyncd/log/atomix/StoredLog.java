@@ -6,7 +6,6 @@ import io.atomix.protocols.raft.storage.log.RaftLog;
 import io.atomix.protocols.raft.storage.log.RaftLogReader;
 import io.atomix.protocols.raft.storage.log.entry.CommandEntry;
 import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
-import io.atomix.storage.buffer.HeapBuffer;
 import io.atomix.storage.journal.Indexed;
 import io.atomix.storage.journal.JournalReader;
 import io.ssyncd.log.LogConfig;
@@ -14,6 +13,7 @@ import io.ssyncd.log.atomix.statemachine.SnapshotFrame;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.table.SessionTable;
+import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -39,8 +39,8 @@ record StoredLog(LogConfig config) {
     while (ByteBuffer.wrap(bytes).getInt(begin) != FRAME_MAGIC) {
       begin++;
     }
-    HeapBuffer from = HeapBuffer.wrap(bytes);
-    from.position(begin);
+    DataInputStream from =
+        new DataInputStream(new ByteArrayInputStream(bytes, begin, bytes.length - begin));
     assertThat(SnapshotFrame.readHeader(from).hasMemberList()).isTrue();
     DataInputStream in = new DataInputStream(new SnapshotFrame.ChunkReader(from));
     in.skipNBytes(in.readInt());

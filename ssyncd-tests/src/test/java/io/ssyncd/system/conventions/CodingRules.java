@@ -145,7 +145,7 @@ final class CodingRules {
             "NewClusterRestore",
             "SnapshotSaveCommand",
             "VersionStagingDirectory",
-            "CrashSafeSnapshot",
+            "CrashSafeSnapshotStore",
             "ZfsPreservedCopies");
   }
 

@@ -67,7 +67,7 @@ import org.slf4j.LoggerFactory;
  *   <li>{@code ssyncd.timeout}: the limit of each wait, in seconds.
  * </ul>
  */
-@Tag("soak")
+@Tag("cluster")
 class RandomDamageTest {
   private static final Logger log = LoggerFactory.getLogger(RandomDamageTest.class);
   private static final int ROUNDS = Integer.getInteger("ssyncd.rounds", 6);

@@ -29,6 +29,14 @@ public final class RaftLogEventCounters {
   /** Periodic Raft tasks that threw an unexpected exception. */
   public final LongAdder failedTicks = new LongAdder();
 
+  /** Snapshots and log segments that this member found damaged, and replaced from its state. */
+  public final LongAdder damagedFiles = new LongAdder();
+
+  public final LongAdder snapshotsSent = new LongAdder();
+
+  /** Snapshot transfers from this member that ended early. */
+  public final LongAdder snapshotsAborted = new LongAdder();
+
   /** Returns the current counter values by metric name. */
   public Map<String, Long> snapshot() {
     Map<String, Long> counts = new LinkedHashMap<>();
@@ -40,6 +48,9 @@ public final class RaftLogEventCounters {
     counts.put("syncs", syncs.sum());
     counts.put("cuts", truncations.sum());
     counts.put("failed_ticks", failedTicks.sum());
+    counts.put("damaged_files", damagedFiles.sum());
+    counts.put("snapshots_sent", snapshotsSent.sum());
+    counts.put("snapshots_aborted", snapshotsAborted.sum());
     return counts;
   }
 }

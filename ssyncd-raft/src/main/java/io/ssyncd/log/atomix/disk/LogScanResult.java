@@ -2,9 +2,12 @@ package io.ssyncd.log.atomix.disk;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,15 +17,17 @@ import org.jspecify.annotations.Nullable;
  * @param lastIndex the index of the last valid entry, or {@code firstIndex - 1} if there is none
  * @param damage a description of the corruption with the file name, or null if the log is intact
  * @param segmentsAfterDamage the segments that are unreadable or follow the corruption
- * @param obsoleteSegments old segments that a power failure during compaction left behind. A gap
- *     separates them from the rest of the log, and the snapshot covers the missing entries
+ * @param obsoleteSegments the segments before a gap or a corruption that the snapshot covers. A
+ *     power failure during a compaction can leave such a gap
+ * @param lastSegment the segment in which the readable part ends, or null if there is none
  */
 record LogScanResult(
     long firstIndex,
     long lastIndex,
     @Nullable String damage,
     List<Path> segmentsAfterDamage,
-    List<Path> obsoleteSegments) {
+    List<Path> obsoleteSegments,
+    @Nullable Path lastSegment) {
   LogScanResult {
     segmentsAfterDamage = List.copyOf(segmentsAfterDamage);
     obsoleteSegments = List.copyOf(obsoleteSegments);
@@ -38,42 +43,50 @@ record LogScanResult(
     long first = 1;
     long last = 0;
     String damage = null;
-    boolean hasValidSegment = false;
+
     List<Path> segmentsAfterDamage = new ArrayList<>();
     List<Path> obsoleteSegments = new ArrayList<>();
-    List<Path> validSegments = new ArrayList<>();
+    Deque<Path> validSegments = new ArrayDeque<>();
     for (Map.Entry<Long, Path> file : SegmentFiles.list(directory, prefix).entrySet()) {
-      if (damage != null) {
-        segmentsAfterDamage.add(file.getValue());
-        continue;
-      }
-      SegmentFile found = SegmentFile.read(file.getValue(), file.getKey(), maxEntryBytes);
-      if (found.isUnreadable()) {
-        damage = file.getValue() + ": " + found.problem();
-        segmentsAfterDamage.add(file.getValue());
-        continue;
-      }
-      if (hasValidSegment
+      Path path = file.getValue();
+      SegmentFile found = SegmentFile.read(path, file.getKey(), maxEntryBytes, Long.MAX_VALUE);
+      boolean isFirst = validSegments.isEmpty() && segmentsAfterDamage.isEmpty();
+      boolean continues =
+          isFirst || (segmentsAfterDamage.isEmpty() && found.firstIndex() == last + 1);
+      // An empty segment after a crash is dropped. Earlier releases would take it for an empty log,
+      // and vote for any candidate.
+      boolean usable =
+          !found.isUnreadable() && (isFirst || found.lastIndex() >= found.firstIndex());
+      if (usable
+          && !continues
           && found.firstIndex() > last + 1
           && found.firstIndex() <= snapshotIndex + 1) {
         obsoleteSegments.addAll(validSegments);
+        obsoleteSegments.addAll(segmentsAfterDamage);
         validSegments.clear();
-        hasValidSegment = false;
+        segmentsAfterDamage.clear();
+        continues = true;
       }
-      if (hasValidSegment && found.firstIndex() != last + 1) {
-        damage =
-            String.format(
-                "the log segment %s begins at index %d, but the previous segment ends at index %d",
-                file.getValue(), found.firstIndex(), last);
-        segmentsAfterDamage.add(file.getValue());
-      } else {
-        first = hasValidSegment ? first : found.firstIndex();
+      if (usable && continues) {
+        first = validSegments.isEmpty() ? found.firstIndex() : first;
         last = found.lastIndex();
-        hasValidSegment = true;
-        validSegments.add(file.getValue());
-        damage = found.problem() == null ? null : file.getValue() + ": " + found.problem();
+        validSegments.add(path);
+        damage = found.problem() == null ? null : path + ": " + found.problem();
+      } else {
+        segmentsAfterDamage.add(path);
+        if (damage == null) {
+          damage =
+              usable
+                  ? String.format(
+                      "the log segment %s begins at index %d, but %s ends at index %d",
+                      path, found.firstIndex(), validSegments.getLast(), last)
+                  : path
+                      + ": "
+                      + Objects.requireNonNullElse(found.problem(), "the segment has no entry");
+        }
       }
     }
-    return new LogScanResult(first, last, damage, segmentsAfterDamage, obsoleteSegments);
+    return new LogScanResult(
+        first, last, damage, segmentsAfterDamage, obsoleteSegments, validSegments.peekLast());
   }
 }

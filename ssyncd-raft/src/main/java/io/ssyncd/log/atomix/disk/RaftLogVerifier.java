@@ -58,10 +58,7 @@ public final class RaftLogVerifier {
                     : "the newest snapshot ends at index " + snapshotIndex,
                 CorruptLogRecoveryAdvice.formatRecoverySteps(directory)));
       }
-      if (scan.lastIndex() > 0 || voteAndAckFiles.highestTerm() > 0) {
-        TermAndVoteFileValidator.validate(
-            directory.resolve(prefix + ".meta"), voteAndAckFiles.highestTerm());
-      }
+      TermFile.verifyAndRepair(directory.resolve(prefix + ".meta"), voteAndAckFiles.highestTerm());
       if (scan.damage() != null) {
         log.warn(
             "The Raft log in {} has an incomplete write after index {}. Truncating the log there,"
@@ -71,9 +68,12 @@ public final class RaftLogVerifier {
             scan.damage());
         deleteFilesThenSyncDirectory(scan.segmentsAfterDamage());
       }
-      // An interrupted compaction can leave old segments that are separated from the rest of the
-      // log by a gap. Delete them, because Atomix would treat the valid segments after the gap as
-      // corrupt.
+      if (!scan.obsoleteSegments().isEmpty()) {
+        log.warn(
+            "Deleting the log segments {}, because they are damaged or precede a gap. No data is"
+                + " lost, because the snapshot covers their entries.",
+            scan.obsoleteSegments());
+      }
       deleteFilesThenSyncDirectory(scan.obsoleteSegments());
       return scan.lastIndex();
     } catch (IOException e) {
@@ -91,7 +91,11 @@ public final class RaftLogVerifier {
             scan.lastIndex(),
             acks.acknowledgedIndex(),
             acks.acknowledgedTerm(),
-            scan.damage() == null ? "" : " (" + scan.damage() + ")");
+            scan.damage() != null
+                ? " (" + scan.damage() + ")"
+                : scan.lastSegment() != null
+                    ? " (the log ends in " + scan.lastSegment() + ")"
+                    : "");
     if (acks.isLogSyncedToAcknowledgedIndex()) {
       throw new LogRefusedException(
           problem

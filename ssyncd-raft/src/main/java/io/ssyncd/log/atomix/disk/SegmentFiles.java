@@ -1,12 +1,12 @@
 package io.ssyncd.log.atomix.disk;
 
 import java.io.IOException;
+import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 
@@ -42,23 +42,16 @@ public final class SegmentFiles {
     return directory.resolve(prefix + "-" + number + SUFFIX);
   }
 
-  /**
-   * Returns the newest segment, to which entries are appended.
-   *
-   * @throws IOException if the directory is unreadable or has no segment
-   */
-  static Map.Entry<Long, Path> findNewestSegment(Path directory, String prefix) throws IOException {
-    Map.Entry<Long, Path> newest = list(directory, prefix).lastEntry();
-    if (newest == null) {
-      throw new IOException(directory + " contains no log segment");
-    }
-    return newest;
-  }
-
   /** Syncs a directory, so that file creations, renames and deletions survive a power failure. */
   public static void syncDirectory(Path directory) throws IOException {
     try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
       channel.force(true);
     }
+  }
+
+  /** Returns false if a read failed only because it was interrupted or lacked a file descriptor. */
+  public static boolean indicatesDamage(IOException failure) {
+    return !(failure instanceof ClosedChannelException)
+        && !failure.toString().contains("Too many open files");
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Stores votes and acknowledgements durably, and verifies the Raft log at startup. Start with
- * {@link io.ssyncd.log.atomix.disk.RaftLogVerifier}. Atomix writes the log segments; this package
- * knows their format but does not depend on Atomix.
+ * Stores the log segments, the term, votes and acknowledgements, and verifies the Raft log at
+ * startup. Start with {@link io.ssyncd.log.atomix.disk.RaftLogVerifier}. The files have Atomix's
+ * formats, but this package does not depend on Atomix.
  *
  * <p>The files {@code votes} and {@code acknowledged} each have two checksummed slots that are
  * written alternately. A vote is written to both slots. The acknowledged index is lowered and

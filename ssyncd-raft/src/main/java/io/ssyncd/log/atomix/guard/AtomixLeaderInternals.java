@@ -1,5 +1,6 @@
 package io.ssyncd.log.atomix.guard;
 
+import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.roles.LeaderRole;
@@ -11,20 +12,23 @@ import java.lang.reflect.Method;
  * Calls private methods of Atomix's leader through reflection. Must be used on the Raft thread
  * while this member is the leader.
  */
-final class AtomixLeaderInternals {
+public final class AtomixLeaderInternals {
   private final RaftContext context;
   private final Field roleField;
   private final Field appenderField;
   private final Method commitMethod;
+  private final Method completeMethod;
   private final Method appendMethod;
   private final Method cancelTimerMethod;
 
-  AtomixLeaderInternals(RaftContext context) {
+  public AtomixLeaderInternals(RaftContext context) {
     this.context = context;
     try {
       roleField = RaftContext.class.getDeclaredField("role");
       appenderField = LeaderRole.class.getDeclaredField("appender");
       commitMethod = appenderField.getType().getDeclaredMethod("commitEntries");
+      completeMethod =
+          appenderField.getType().getDeclaredMethod("completeCommits", long.class, long.class);
       appendMethod =
           appenderField.getType().getDeclaredMethod("appendEntries", RaftMemberContext.class);
       cancelTimerMethod = LeaderRole.class.getDeclaredMethod("cancelAppendTimer");
@@ -34,6 +38,7 @@ final class AtomixLeaderInternals {
     roleField.setAccessible(true);
     appenderField.setAccessible(true);
     commitMethod.setAccessible(true);
+    completeMethod.setAccessible(true);
     appendMethod.setAccessible(true);
     cancelTimerMethod.setAccessible(true);
   }
@@ -41,6 +46,15 @@ final class AtomixLeaderInternals {
   /** Commits the entries that a majority has stored. */
   void commitReplicatedEntries() {
     invoke(() -> commitMethod.invoke(appenderField.get(roleField.get(context))));
+  }
+
+  /** Sets the commit index, and resumes the requests that wait for it. */
+  public void commitUpTo(long index) {
+    long previous = context.setCommitIndex(index);
+    if (context.getRole() == RaftServer.Role.LEADER) {
+      invoke(
+          () -> completeMethod.invoke(appenderField.get(roleField.get(context)), previous, index));
+    }
   }
 
   /** Sends a member the entries that it lacks, or a heartbeat if it lacks none. */

@@ -1,6 +1,5 @@
 package io.ssyncd.log.atomix.guard;
 
-import io.atomix.cluster.MemberId;
 import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.protocol.AppendRequest;
@@ -10,11 +9,11 @@ import io.atomix.protocols.raft.protocol.ConfigureResponse;
 import io.atomix.protocols.raft.protocol.PollResponse;
 import io.atomix.protocols.raft.protocol.RaftResponse;
 import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
-import io.atomix.protocols.raft.storage.snapshot.Snapshot;
 import io.atomix.storage.journal.Indexed;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
+import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
@@ -23,7 +22,7 @@ import java.util.function.Supplier;
 /**
  * Decides whether this member has joined its cluster, may vote, and may stand for election. It also
  * gives {@link SafetyEnforcingRaftProtocol} access to the other safety checks on Raft messages,
- * such as {@link FollowerLogGapDetector}. The methods that return futures may be called from any
+ * such as {@link StaleResponseFilter}. The methods that return futures may be called from any
  * thread, and do their work on the Raft thread.
  */
 public final class ElectionEligibility {
@@ -31,8 +30,6 @@ public final class ElectionEligibility {
   private final RaftConfigurationTracker configurations;
   private final VotingRestrictionAfterLogLoss lostLog;
   private final BooleanSupplier isRemoved;
-  private final FollowerLogGapDetector gapGuard;
-  private final CompactedLogEntryFilter prefixGuard;
   private final StaleResponseFilter staleResponses;
   private final SuccessorCatchUpWaiter transferCatchUp;
   private final AtomixLeaderInternals leaderInternals;
@@ -55,8 +52,7 @@ public final class ElectionEligibility {
     this.configurations = configurations;
     this.lostLog = lostLog;
     this.isRemoved = isRemoved;
-    this.gapGuard = new FollowerLogGapDetector(context);
-    this.prefixGuard = new CompactedLogEntryFilter(context);
+
     this.staleResponses = new StaleResponseFilter(context);
     this.transferCatchUp = new SuccessorCatchUpWaiter(context, System::nanoTime);
     this.leaderInternals = new AtomixLeaderInternals(context);
@@ -67,14 +63,6 @@ public final class ElectionEligibility {
 
   RaftConfigurationTracker configurationTracker() {
     return configurations;
-  }
-
-  FollowerLogGapDetector followerLogGapDetector() {
-    return gapGuard;
-  }
-
-  CompactedLogEntryFilter compactedEntrySkipper() {
-    return prefixGuard;
   }
 
   RaftContext raftContext() {
@@ -108,10 +96,6 @@ public final class ElectionEligibility {
 
   boolean hasJoinedCluster() {
     return configurations.hasConfiguration();
-  }
-
-  boolean isSoleVoter() {
-    return context.getCluster().getActiveMemberStates().isEmpty();
   }
 
   public LastLogPosition lastLogEntry() {
@@ -157,8 +141,7 @@ public final class ElectionEligibility {
    * received, or if the power fails while the log is being reset.
    */
   private long snapshotIndex() {
-    Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();
-    return snapshot == null ? 0 : snapshot.index();
+    return CrashSafeSnapshotStore.of(context).index();
   }
 
   /**
@@ -186,8 +169,8 @@ public final class ElectionEligibility {
    * Makes a leader or candidate step down when it receives a request from another leader, unless
    * the request's term is older than its own (Raft paper, section 5.1).
    *
-   * <p>Atomix omits this step for configure and snapshot requests. A former leader would then adopt
-   * the newer term and keep acting as a leader.
+   * <p>Atomix omits this step for configure requests. A former leader would then adopt the newer
+   * term and keep acting as a leader.
    *
    * @return a future that completes with false if the request's term is outdated, and with true
    *     otherwise
@@ -213,23 +196,6 @@ public final class ElectionEligibility {
         () -> {
           configurations.rollBackIfLeaderConfigurationIsOlder(request);
           configurations.persistConfiguration();
-          return response;
-        });
-  }
-
-  /**
-   * Makes the leader resend its snapshot if an append response shows that the follower has lost its
-   * data.
-   *
-   * @return a future that completes with the unchanged {@code response} after the check
-   */
-  CompletableFuture<AppendResponse> onAppendResponse(MemberId member, AppendResponse response) {
-    if (!isOk(response) || response.succeeded()) {
-      return CompletableFuture.completedFuture(response);
-    }
-    return callOnRaftThread(
-        () -> {
-          configurations.resendSnapshotIfFollowerLostIt(member, response.lastLogIndex());
           return response;
         });
   }

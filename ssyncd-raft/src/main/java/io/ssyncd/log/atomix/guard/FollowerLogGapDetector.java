@@ -1,72 +1,60 @@
 package io.ssyncd.log.atomix.guard;
 
+import io.atomix.cluster.MemberId;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.protocol.AppendRequest;
 import io.atomix.protocols.raft.protocol.AppendResponse;
-import io.atomix.protocols.raft.storage.snapshot.Snapshot;
+import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
+import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 
 /**
- * Prevents a follower from applying entries while it lacks earlier ones (Raft paper, section 5.3).
- * Thread-safe.
+ * Completes the log matching check (Raft paper, sections 5.3 and 7) where the leader's or the
+ * follower's log is compacted. Thread-safe.
  *
- * <p>A leader with a compacted log assumes that the follower has the snapshot, and sends only the
- * entries after it. Atomix accepts these entries even if the follower lacks the snapshot, and the
- * follower then silently diverges.
+ * <p>A request from the start of the leader's log has a prevLogTerm of 0, and Atomix accepts it
+ * without any check. A follower that lacks the earlier entries would silently diverge. It therefore
+ * reports an empty log, and the leader sends its snapshot.
  *
- * <p>To prevent that, the follower treats such an append request as a heartbeat and reports an
- * empty log. The leader then resends its snapshot.
+ * <p>Members compact independently, so a request can also begin before the follower's log. Those
+ * entries are committed, and are dropped because Atomix would store them under wrong indexes.
  */
 final class FollowerLogGapDetector {
-  private final RaftContext server;
+  private FollowerLogGapDetector() {}
 
-  FollowerLogGapDetector(RaftContext server) {
-    this.server = server;
-  }
-
-  /**
-   * Returns whether accepting the append request would leave a gap, because this follower lacks
-   * entries up to the request's prevLogIndex.
-   */
-  boolean lacksEntriesPreceding(AppendRequest request) {
-    // Raft's log matching check normally prevents gaps, but it needs prevLogTerm. A leader that has
-    // compacted away its entry at prevLogIndex sends a prevLogTerm of 0, so only such requests need
-    // a check here. If prevLogIndex is 0, there are no earlier entries to miss.
-    if (request.prevLogTerm() != 0 || request.prevLogIndex() == 0) {
-      return false;
+  static CompletableFuture<AppendResponse> append(
+      RaftContext server,
+      AppendRequest request,
+      Function<AppendRequest, CompletableFuture<AppendResponse>> atomix) {
+    long previous = request.prevLogIndex();
+    long beforeLog = server.getLogReader().getFirstIndex() - 1;
+    if (ExtraHeartbeats.acknowledgesNothing(request)
+        || (request.prevLogTerm() != 0 && previous > beforeLog)) {
+      return atomix.apply(request);
     }
-    Snapshot snapshot = server.getSnapshotStore().getCurrentSnapshot();
-    long lastHeldIndex = Math.max(server.getLastApplied(), snapshot == null ? 0 : snapshot.index());
-    return lastHeldIndex < request.prevLogIndex();
+    if (previous > Math.max(server.getCommitIndex(), CrashSafeSnapshotStore.of(server).index())) {
+      return atomix
+          .apply(heartbeat(request.term(), request.leader()))
+          .thenApply(
+              response ->
+                  response.succeeded()
+                      ? new AppendResponse(response.status(), null, response.term(), false, 0)
+                      : response);
+    }
+    int dropped = (int) Math.max(0, Math.min(beforeLog - previous, request.entries().size()));
+    List<RaftLogEntry> rest = request.entries().subList(dropped, request.entries().size());
+    // Without entries, Atomix keeps the local log unchecked. It may hold entries that the snapshot
+    // has replaced, so it must not be committed.
+    long commitIndex = rest.isEmpty() ? 0 : request.commitIndex();
+    return atomix.apply(
+        new AppendRequest(
+            request.term(), request.leader().id(), previous + dropped, 0, rest, commitIndex));
   }
 
-  /**
-   * Returns a heartbeat with the request's term and leader. It has no entries and a commit index of
-   * 0, so it cannot change the follower's log.
-   */
-  static AppendRequest toEmptyHeartbeat(AppendRequest request) {
-    return AppendRequest.builder()
-        .withTerm(request.term())
-        .withLeader(request.leader())
-        .withPrevLogIndex(0)
-        .withPrevLogTerm(0)
-        .withEntries(List.of())
-        .withCommitIndex(0)
-        .build();
-  }
-
-  /**
-   * Converts a successful append response into a rejection that reports an empty log, which makes
-   * the leader resend its snapshot. A failed response is returned unchanged.
-   */
-  static AppendResponse toEmptyLogRejection(AppendResponse response) {
-    return response.succeeded()
-        ? AppendResponse.builder()
-            .withStatus(response.status())
-            .withTerm(response.term())
-            .withSucceeded(false)
-            .withLastLogIndex(0)
-            .build()
-        : response;
+  /** Returns a request that announces a leader, but cannot change the follower's log. */
+  static AppendRequest heartbeat(long term, MemberId leader) {
+    return new AppendRequest(term, leader.id(), 0, 0, List.of(), 0);
   }
 }

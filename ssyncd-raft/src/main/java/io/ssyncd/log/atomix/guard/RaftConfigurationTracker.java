@@ -4,7 +4,6 @@ import io.atomix.cluster.MemberId;
 import io.atomix.protocols.raft.cluster.RaftMember;
 import io.atomix.protocols.raft.cluster.impl.DefaultRaftMember;
 import io.atomix.protocols.raft.cluster.impl.RaftClusterContext;
-import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.protocol.AppendRequest;
 import io.atomix.protocols.raft.protocol.ConfigureRequest;
@@ -139,23 +138,5 @@ public final class RaftConfigurationTracker {
       }
     }
     persistedIndex = current.index();
-  }
-
-  /**
-   * Makes the leader resend its snapshot to a follower that has lost its data directory. Atomix
-   * does not detect that loss. This method assumes a loss if the follower's log now ends before the
-   * snapshot that the follower received earlier.
-   *
-   * @param lastIndex the last log index that the follower reports
-   */
-  void resendSnapshotIfFollowerLostIt(MemberId member, long lastIndex) {
-    RaftMemberContext state = context.getCluster().getMemberState(member);
-    if (state != null && lastIndex < state.getSnapshotIndex()) {
-      state.setSnapshotIndex(0);
-    }
-    if (state != null && lastIndex < state.getMatchIndex()) {
-      // The follower may have lost its Raft configuration too, which no snapshot contains.
-      state.setConfigTerm(0);
-    }
   }
 }

@@ -36,11 +36,14 @@ import io.atomix.protocols.raft.session.RaftSession;
 import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
+import io.ssyncd.log.atomix.catchup.FollowerCatchUp;
+import io.ssyncd.log.atomix.catchup.SnapshotReceiver;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
-import io.ssyncd.log.atomix.storage.LogSyncer;
+import io.ssyncd.log.atomix.storage.DurabilityGate;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
@@ -57,13 +60,10 @@ import org.slf4j.LoggerFactory;
  *   <li>It prevents gaps in a follower's log, through {@link FollowerLogGapDetector}.
  *   <li>It records the last contact with each member.
  *   <li>It registers the server's request handlers with {@link LocalRaftRequestHandlers}.
+ *   <li>It passes a follower's acknowledgements through the {@link DurabilityGate}. That includes
+ *       heartbeats, whose responses acknowledge all earlier entries, but not {@link
+ *       ExtraHeartbeats}.
  * </ul>
- *
- * <p>It also ensures that an entry counts towards a quorum only once it is on disk (Raft paper,
- * Figure 2). A follower syncs its log before it responds to an append. The leader syncs its log
- * before it processes that response, because the leader always counts its own copy. Heartbeats are
- * treated the same way, because their responses acknowledge all earlier entries. The only exception
- * are {@link ExtraHeartbeats}.
  */
 public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol {
   /**
@@ -78,10 +78,12 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
 
   private final LocalRaftRequestHandlers local;
   private final LastContactTracker lastContact;
-  private final LogSyncer syncer;
+  private final DurabilityGate durability;
   private final FlushMonitor flushes;
   private final SpareFollowerPacer pacer = new SpareFollowerPacer(System.nanoTime());
   private volatile @Nullable ElectionEligibility eligibility;
+  private volatile @Nullable FollowerCatchUp catchUp;
+  private volatile @Nullable SnapshotReceiver snapshotReceiver;
   private volatile BooleanSupplier preVotesPaused = () -> false;
   private volatile Function<String, CompletableFuture<Void>> rollbackCheck =
       voter -> CompletableFuture.completedFuture(null);
@@ -90,10 +92,10 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
       RaftServerProtocol delegate,
       LocalRaftRequestHandlers local,
       LastContactTracker lastContact,
-      LogSyncer syncer,
+      DurabilityGate durability,
       FlushMonitor flushes) {
     super(delegate);
-    this.syncer = syncer;
+    this.durability = durability;
     this.flushes = flushes;
     this.local = local;
     this.lastContact = lastContact;
@@ -107,6 +109,12 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     eligibility = serverEligibility;
   }
 
+  /** Call it before {@link #setElectionEligibility}. */
+  public void setCatchUp(FollowerCatchUp asLeader, SnapshotReceiver asFollower) {
+    catchUp = asLeader;
+    snapshotReceiver = asFollower;
+  }
+
   /** Makes this member request no pre-votes while the condition holds on the Raft thread. */
   public void pausePreVotesWhile(BooleanSupplier condition) {
     preVotesPaused = condition;
@@ -117,11 +125,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     rollbackCheck = check;
   }
 
-  /**
-   * Sends an append request to a follower. The follower's response is passed to Atomix only after
-   * the leader's own log is synced, because Atomix always counts the leader's copy towards the
-   * quorum. Atomix calls this on the Raft thread.
-   */
+  /** Sends an append request to a follower. Atomix calls this on the Raft thread. */
   @Override
   public CompletableFuture<AppendResponse> append(MemberId member, AppendRequest request) {
     requireElectionEligibility()
@@ -129,26 +133,16 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
         .recordSentCommitIndex(member, request.commitIndex());
     requireElectionEligibility().heartbeats().recordAppendSent(member);
     // Send first. The sync thread would otherwise compete for the CPU while the followers are idle.
-    CompletableFuture<AppendResponse> sent = super.append(member, request);
-    CompletableFuture<Void> syncCompleted = syncer.whenSynced();
-    CompletableFuture<AppendResponse> responseFuture =
-        sent.whenComplete(
-                (raftResponse, error) -> {
-                  // A response with a newer term deposes this leader, so it must not count as
-                  // contact with a follower.
-                  if (error == null
-                      && isOk(raftResponse)
-                      && raftResponse.term() == request.term()) {
-                    lastContact.recordContact(member.id());
-                  }
-                })
-            .thenCompose(
-                raftResponse -> requireElectionEligibility().onAppendResponse(member, raftResponse))
-            .thenCombine(syncCompleted, (raftResponse, synced) -> raftResponse);
+    CompletableFuture<AppendResponse> sent =
+        Objects.requireNonNull(catchUp).append(member, request);
+    CompletableFuture<Void> flushed = durability.startFlush();
     RaftContext context = requireElectionEligibility().raftContext();
     CompletableFuture<AppendResponse> paced =
-        responseFuture.thenComposeAsync(
-            response -> pacer.pace(context, member, request, response), context.getThreadContext());
+        sent.thenCompose(response -> pacer.pace(context, member, request, response));
+    if (flushes.isHung()) {
+      // Without the response, Atomix sends no heartbeats, so the followers replace this leader.
+      paced = paced.thenCombine(flushed, (response, done) -> response);
+    }
     return passToAtomix(member, paced);
   }
 
@@ -281,45 +275,20 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
   }
 
   @Override
-  public CompletableFuture<InstallResponse> install(MemberId member, InstallRequest request) {
-    return passToAtomix(
-        member,
-        super.install(member, request)
-            .whenComplete(
-                (raftResponse, error) -> {
-                  if (error == null && isOk(raftResponse)) {
-                    lastContact.recordContact(member.id());
-                  }
-                }));
-  }
-
-  @Override
   public void registerAppendHandler(
       Function<AppendRequest, CompletableFuture<AppendResponse>> handler) {
+    super.registerInstallHandler(
+        rejectRequestsUntilClusterJoined(chunk -> receiveSnapshotChunk(chunk, handler)));
     super.registerAppendHandler(
         rejectRequestsUntilClusterJoined(
             request ->
-                handleAppend(request, handler)
+                FollowerLogGapDetector.append(
+                        requireElectionEligibility().raftContext(), request, handler)
                     .thenCompose(
                         raftResponse ->
                             requireElectionEligibility()
                                 .applyAppendedRaftConfigurations(request, raftResponse))
                     .thenCompose(raftResponse -> processAppendResponse(request, raftResponse))));
-  }
-
-  private CompletableFuture<AppendResponse> handleAppend(
-      AppendRequest request, Function<AppendRequest, CompletableFuture<AppendResponse>> handler) {
-    if (requireElectionEligibility().followerLogGapDetector().lacksEntriesPreceding(request)) {
-      return handler
-          .apply(FollowerLogGapDetector.toEmptyHeartbeat(request))
-          .thenApply(FollowerLogGapDetector::toEmptyLogRejection);
-    }
-    int entriesToSkip =
-        requireElectionEligibility().compactedEntrySkipper().countEntriesBeforeLogStart(request);
-    return handler.apply(
-        entriesToSkip == 0
-            ? request
-            : CompactedLogEntryFilter.dropLeadingEntries(request, entriesToSkip));
   }
 
   private <Q, A> Function<Q, CompletableFuture<A>> rejectRequestsUntilClusterJoined(
@@ -437,7 +406,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
 
   private CompletableFuture<AppendResponse> processAppendResponse(
       AppendRequest request, AppendResponse raftResponse) {
-    CompletableFuture<Void> logSynced = syncer.whenSynced();
+    CompletableFuture<Void> logSynced = durability.acknowledge();
     if (isOk(raftResponse) && raftResponse.term() == request.term()) {
       lastContact.recordContact(request.leader().id());
       boolean nothingPending =
@@ -455,23 +424,28 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
         : logSynced.thenApply(synced -> raftResponse);
   }
 
+  /**
+   * Does nothing, because {@link #registerAppendHandler} registers a replacement for this handler.
+   */
   @Override
   public void registerInstallHandler(
-      Function<InstallRequest, CompletableFuture<InstallResponse>> handler) {
-    super.registerInstallHandler(
-        rejectRequestsUntilClusterJoined(
-            request ->
-                requireElectionEligibility()
-                    .stepDownForNewLeader(request.term())
-                    .thenCompose(
-                        termAccepted ->
-                            termAccepted ? handler.apply(request) : rejectUnsafeRequest())
-                    .whenComplete(
-                        (raftResponse, error) -> {
-                          if (error == null && isOk(raftResponse)) {
-                            lastContact.recordContact(request.leader().id());
-                          }
-                        })));
+      Function<InstallRequest, CompletableFuture<InstallResponse>> handler) {}
+
+  /** Atomix sees each chunk as a heartbeat, so that it checks the term and resets its timer. */
+  private CompletableFuture<InstallResponse> receiveSnapshotChunk(
+      InstallRequest chunk,
+      Function<AppendRequest, CompletableFuture<AppendResponse>> appendHandler) {
+    return appendHandler
+        .apply(FollowerLogGapDetector.heartbeat(chunk.term(), chunk.leader()))
+        .thenCompose(
+            response -> {
+              if (!response.succeeded()) {
+                return CompletableFuture.completedFuture(
+                    SnapshotReceiver.refusal("the sender is no longer its leader"));
+              }
+              lastContact.recordContact(chunk.leader().id());
+              return Objects.requireNonNull(snapshotReceiver).receive(chunk);
+            });
   }
 
   @Override
@@ -541,25 +515,11 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
   public void registerCommandHandler(
       Function<CommandRequest, CompletableFuture<CommandResponse>> handler) {
     Function<CommandRequest, CompletableFuture<CommandResponse>> guarded =
-        rejectDuringTransfer(
-            request -> handler.apply(request).thenCompose(this::awaitLogSyncIfSoleVoter),
-            CommandResponse::builder);
+        rejectDuringTransfer(handler, CommandResponse::builder);
     local.command = guarded;
     super.registerCommandHandler(
         rejectRequestsUntilClusterJoined(
             request -> expediteFollowerProposal(request, guarded.apply(request))));
-  }
-
-  /**
-   * Delays the response to a command until the log is synced, if this member is the only voter. A
-   * leader normally syncs its log when a follower responds to an append request. A sole voter
-   * commits without waiting for any follower, so it needs this extra sync.
-   */
-  private CompletableFuture<CommandResponse> awaitLogSyncIfSoleVoter(CommandResponse raftResponse) {
-    if (!requireElectionEligibility().isSoleVoter()) {
-      return CompletableFuture.completedFuture(raftResponse);
-    }
-    return syncer.whenSynced().thenApply(synced -> raftResponse);
   }
 
   private static boolean isOk(RaftResponse raftResponse) {

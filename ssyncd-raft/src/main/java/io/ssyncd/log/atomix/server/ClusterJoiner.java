@@ -1,7 +1,6 @@
 package io.ssyncd.log.atomix.server;
 
 import io.atomix.protocols.raft.impl.RaftContext;
-import io.atomix.protocols.raft.storage.snapshot.Snapshot;
 import io.atomix.protocols.raft.storage.system.Configuration;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.base.FlushMonitor;
@@ -19,6 +18,7 @@ import io.ssyncd.log.atomix.roster.IdentityStore;
 import io.ssyncd.log.atomix.roster.Membership;
 import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import io.ssyncd.log.atomix.storage.BackupInstaller;
+import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -206,10 +206,10 @@ public final class ClusterJoiner {
 
   private ClusterStateResponse readClusterState() {
     LastLogPosition end = eligibility.lastLogEntry();
-    Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();
-    if (end.index() == 0 && snapshot != null) {
+    long snapshotIndex = CrashSafeSnapshotStore.of(context).index();
+    if (end.index() == 0 && snapshotIndex != 0) {
       // Members with empty logs must not start over beside a snapshot that was just received.
-      end = new LastLogPosition(1, snapshot.index());
+      end = new LastLogPosition(1, snapshotIndex);
     }
     return new ClusterStateResponse(
         end.index() > 0 && hasJoined(),

@@ -111,7 +111,8 @@ public final class RaftConfigurationReconciler {
               .apply(PendingOperation.forReadBarrier(STEP_TIMEOUT))
               .thenRun(() -> runOnRaftThread(() -> readyTerm = term)),
           "apply the log entries of earlier leaders");
-    } else {
+    } else if (context.getCommitIndex() >= context.getCluster().getConfiguration().index()) {
+      // Atomix reports a step as complete before this member has flushed it.
       startNextReconfigurationStep();
     }
   }

@@ -11,6 +11,7 @@ import io.ssyncd.log.atomix.roster.ProgressMarks;
 import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,6 +36,7 @@ public final class RollbackDetector {
 
   private final LogConfig config;
   private final RaftContext context;
+  private final BooleanSupplier hasAllReportedCommits;
   private final Transport transport;
   private final Supplier<Duration> requestTimeout;
   private final Membership membership;
@@ -55,6 +57,7 @@ public final class RollbackDetector {
   public RollbackDetector(
       LogConfig config,
       RaftContext context,
+      BooleanSupplier hasAllReportedCommits,
       Transport transport,
       Supplier<Duration> requestTimeout,
       Membership membership,
@@ -62,6 +65,7 @@ public final class RollbackDetector {
       VotingRestrictionAfterLogLoss restriction) {
     this.config = config;
     this.context = context;
+    this.hasAllReportedCommits = hasAllReportedCommits;
     this.transport = transport;
     this.requestTimeout = requestTimeout;
     this.membership = membership;
@@ -109,13 +113,10 @@ public final class RollbackDetector {
     }
   }
 
-  /**
-   * Returns whether the log has all earlier terms, and all that the leader had committed at first
-   * contact.
-   */
+  /** Returns whether the log has all earlier terms, and all that the leader has committed. */
   private boolean isLevelWithLeader() {
     return context.getLeader() != null
-        && context.getCommitIndex() >= context.getFirstCommitIndex()
+        && hasAllReportedCommits.getAsBoolean()
         && eligibility.lastLogEntry().term() == context.getTerm();
   }
 

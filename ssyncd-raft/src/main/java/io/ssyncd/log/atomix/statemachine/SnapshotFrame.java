@@ -1,8 +1,8 @@
 package io.ssyncd.log.atomix.statemachine;
 
-import io.atomix.storage.buffer.BufferInput;
-import io.atomix.storage.buffer.BufferOutput;
 import io.ssyncd.log.atomix.roster.MemberList;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -23,28 +23,20 @@ import java.util.zip.CRC32C;
  */
 public final class SnapshotFrame {
   /**
-   * The maximum size of a snapshot's payload. Atomix loops forever when a buffer must grow beyond 1
-   * GiB, because the doubled capacity overflows an int. The last MiB is reserved for headers.
+   * The maximum size of a snapshot's payload. Releases up to 1.2.0 loop forever when they receive a
+   * snapshot of more than 1 GiB. The last MiB is reserved for headers.
    */
   public static final int MAX_PAYLOAD_BYTES = 1023 * 1024 * 1024;
 
   /** The maximum payload size of one checksummed chunk. */
   static final int CHUNK_BYTES = 64 * 1024;
 
-  /**
-   * The number of bytes written to a snapshot between two fsync calls. One large fsync at the end
-   * would delay the Raft log's fsyncs on the same disk.
-   */
-  private static final int SYNC_BYTES = 16 * CHUNK_BYTES;
-
   private static final int MAGIC = 0x73737964;
   private static final int VERSION = 2;
-  private static final int HEADER_BYTES = 16;
-  private static final int CHUNK_HEADER_BYTES = 8;
 
   private SnapshotFrame() {}
 
-  static void writeHeader(BufferOutput<?> to, long lastAppliedIndex) {
+  static void writeHeader(DataOutputStream to, long lastAppliedIndex) throws IOException {
     to.writeInt(MAGIC);
     to.writeInt(VERSION);
     to.writeLong(lastAppliedIndex);
@@ -59,11 +51,8 @@ public final class SnapshotFrame {
   public record Header(boolean hasMemberList, long lastAppliedIndex) {}
 
   /** Reads the header, and validates its magic number and version. */
-  public static Header readHeader(BufferInput<?> from) throws IOException {
-    if (from.remaining() < HEADER_BYTES) {
-      throw new IOException(
-          "the snapshot's header is truncated after " + from.remaining() + " bytes");
-    }
+  public static Header readHeader(DataInputStream from) throws IOException {
+
     int magic = from.readInt();
     if (magic != MAGIC) {
       throw new IOException(
@@ -85,18 +74,18 @@ public final class SnapshotFrame {
    * which the snapshot is invalid.
    */
   static final class ChunkWriter extends OutputStream {
-    private final BufferOutput<?> to;
+    private final DataOutputStream to;
     private final byte[] chunk = new byte[CHUNK_BYTES];
     private final CRC32C checksum = new CRC32C();
     private int used;
     private long total;
 
-    ChunkWriter(BufferOutput<?> to) {
+    ChunkWriter(DataOutputStream to) {
       this.to = to;
     }
 
     @Override
-    public void write(int b) {
+    public void write(int b) throws IOException {
       if (used == chunk.length) {
         flushChunk();
       }
@@ -104,7 +93,7 @@ public final class SnapshotFrame {
     }
 
     @Override
-    public void write(byte[] bytes, int offset, int length) {
+    public void write(byte[] bytes, int offset, int length) throws IOException {
       Objects.checkFromIndexSize(offset, length, bytes.length);
       int from = offset;
       int left = length;
@@ -120,7 +109,7 @@ public final class SnapshotFrame {
       }
     }
 
-    private void flushChunk() {
+    private void flushChunk() throws IOException {
       if (used == 0) {
         return;
       }
@@ -128,14 +117,10 @@ public final class SnapshotFrame {
         throw new SnapshotTooLargeException();
       }
       checksum.update(chunk, 0, used);
-      to.writeInt(used);
-      to.writeInt((int) checksum.getValue());
+      to.writeLong((long) used << Integer.SIZE | checksum.getValue());
       to.write(chunk, 0, used);
       total += used;
       used = 0;
-      if (total % SYNC_BYTES == 0) {
-        to.flush();
-      }
     }
 
     /**
@@ -143,7 +128,7 @@ public final class SnapshotFrame {
      * the snapshot complete.
      */
     @Override
-    public void close() {
+    public void close() throws IOException {
       flushChunk();
       to.writeInt(0);
       to.writeInt((int) checksum.getValue());
@@ -156,14 +141,14 @@ public final class SnapshotFrame {
    * the chunk's bytes.
    */
   public static final class ChunkReader extends InputStream {
-    private final BufferInput<?> from;
+    private final DataInputStream from;
     private final CRC32C checksum = new CRC32C();
     private byte[] chunk = new byte[0];
     private int position;
     private long total;
     private boolean ended;
 
-    public ChunkReader(BufferInput<?> from) {
+    public ChunkReader(DataInputStream from) {
       this.from = from;
     }
 
@@ -202,9 +187,9 @@ public final class SnapshotFrame {
     }
 
     private void readNextChunk() throws IOException {
-      requireRemainingBytes(CHUNK_HEADER_BYTES);
-      int length = from.readInt();
-      int expected = from.readInt();
+      long lengthAndChecksum = from.readLong();
+      int length = (int) (lengthAndChecksum >> Integer.SIZE);
+      int expected = (int) lengthAndChecksum;
       if (length < 0 || length > CHUNK_BYTES) {
         throw new IOException(
             "the snapshot chunk after byte "
@@ -213,11 +198,10 @@ public final class SnapshotFrame {
                 + length
                 + " bytes");
       }
-      chunk = new byte[length];
+      chunk = chunk.length == length ? chunk : new byte[length];
       position = 0;
       if (length > 0) {
-        requireRemainingBytes(length);
-        from.read(chunk, 0, length);
+        from.readFully(chunk, 0, length);
         checksum.update(chunk, 0, length);
       }
       if ((int) checksum.getValue() != expected) {
@@ -231,7 +215,6 @@ public final class SnapshotFrame {
 
     private void verifyStoredTotalLength() throws IOException {
       ended = true;
-      requireRemainingBytes(Long.BYTES);
       long expected = from.readLong();
       if (expected != total) {
         throw new IOException(
@@ -240,12 +223,6 @@ public final class SnapshotFrame {
                 + " bytes, but its stored length is "
                 + expected
                 + " bytes");
-      }
-    }
-
-    private void requireRemainingBytes(int bytes) throws IOException {
-      if (from.remaining() < bytes) {
-        throw new IOException("the snapshot is truncated after " + total + " bytes");
       }
     }
   }

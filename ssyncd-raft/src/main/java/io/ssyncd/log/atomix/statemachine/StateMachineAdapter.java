@@ -7,8 +7,6 @@ import io.atomix.primitive.service.BackupInput;
 import io.atomix.primitive.service.BackupOutput;
 import io.atomix.primitive.service.PrimitiveService;
 import io.atomix.primitive.service.ServiceExecutor;
-import io.atomix.storage.buffer.BufferInput;
-import io.atomix.storage.buffer.BufferOutput;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.base.AppliedIndexTracker;
@@ -20,14 +18,14 @@ import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.ByteBuffer;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Connects Atomix's service callbacks to the {@link StateMachine} and the member list. All methods
- * except {@link InMemorySnapshot#writeTo} run on the state machine's thread. Any failure halts the
- * member and is thrown as {@link FatalErrorHandler.HaltedError}.
+ * run on the state machine's thread. A failure to apply an entry halts the member and is thrown as
+ * {@link FatalErrorHandler.HaltedError}.
  */
 public final class StateMachineAdapter {
 
@@ -47,8 +45,6 @@ public final class StateMachineAdapter {
   private final AppliedIndexTracker applied;
   private final Membership membership;
   private final FatalErrorHandler halt;
-  private boolean deferWriting;
-  private @Nullable InMemorySnapshot deferredState;
 
   public StateMachineAdapter(
       StateMachine machine,
@@ -76,13 +72,11 @@ public final class StateMachineAdapter {
 
       @Override
       public void backup(BackupOutput output) {
-        handleSnapshotRequest(output);
+        // Atomix saves and restores only its own part of a snapshot.
       }
 
       @Override
-      public void restore(BackupInput input) {
-        restoreSnapshot(input);
-      }
+      public void restore(BackupInput input) {}
     };
   }
 
@@ -136,91 +130,19 @@ public final class StateMachineAdapter {
     return ByteBuffer.allocate(Long.BYTES).putLong(applied.get()).array();
   }
 
-  /**
-   * Handles Atomix's request for a snapshot. If {@link #captureStateForSnapshot} triggered the
-   * request, the state is only captured in memory, to be written later. Otherwise the state is
-   * written immediately, which happens when Atomix takes its own snapshot because the disk is
-   * almost full.
-   */
-  private void handleSnapshotRequest(BufferOutput<?> to) {
-    halt.throwIfHalted();
-    InMemorySnapshot now = new InMemorySnapshot();
-    if (deferWriting) {
-      deferredState = now;
-    } else {
-      try {
-        now.writeTo(to);
-      } catch (SnapshotTooLargeException e) {
-        // A snapshot that Atomix started cannot be abandoned safely.
-        throw now.haltBecauseSnapshotWriteFailed(e);
-      }
-    }
-  }
-
-  /**
-   * Returns a point-in-time copy of the state without writing it, so that another thread can write
-   * the snapshot file later.
-   *
-   * @param triggerAtomixSnapshot asks Atomix for a snapshot on the state machine's thread, which
-   *     makes Atomix call {@link #handleSnapshotRequest}
-   */
-  public InMemorySnapshot captureStateForSnapshot(Runnable triggerAtomixSnapshot) {
-    deferWriting = true;
-    try {
-      triggerAtomixSnapshot.run();
-      return Objects.requireNonNull(deferredState);
-    } finally {
-      deferWriting = false;
-      deferredState = null;
-    }
-  }
-
-  /** A point-in-time copy of the member list and the state machine's state. */
-  public final class InMemorySnapshot {
-    private final long index = applied.get();
-    private final byte[] memberList = membership.memberList().encode();
-    private final StateMachine.Snapshot machineSnapshot;
-
-    private InMemorySnapshot() {
-      try {
-        machineSnapshot = machine.takeSnapshot();
-      } catch (Throwable cause) {
-        throw haltBecauseSnapshotWriteFailed(cause);
-      }
-    }
-
-    /**
-     * Writes the captured state as a snapshot. May be called from any thread.
-     *
-     * @throws SnapshotTooLargeException if the state does not fit; the caller must discard the
-     *     output
-     */
-    public void writeTo(BufferOutput<?> to) {
-      halt.throwIfHalted();
-      try {
-        writeSnapshot(to, index, memberList, machineSnapshot);
-      } catch (SnapshotTooLargeException e) {
-        throw e;
-      } catch (Throwable cause) {
-        throw haltBecauseSnapshotWriteFailed(cause);
-      }
-    }
-
-    private FatalErrorHandler.HaltedError haltBecauseSnapshotWriteFailed(Throwable cause) {
-      return halt.halt(
-          "cannot write the snapshot at index "
-              + index
-              + " ("
-              + cause
-              + "); this member stops so that it does not keep an incomplete snapshot",
-          cause);
-    }
+  /** Returns a point-in-time copy of the member list and the state, which any thread may write. */
+  public StateMachine.Snapshot captureState() throws IOException {
+    long index = applied.get();
+    byte[] memberList = membership.memberList().encode();
+    StateMachine.Snapshot state = machine.takeSnapshot();
+    return to -> writeSnapshot(to, index, memberList, state);
   }
 
   /** Writes a {@link SnapshotFrame} with an encoded member list and a state machine's state. */
   public static void writeSnapshot(
-      BufferOutput<?> to, long index, byte[] memberList, StateMachine.Snapshot state)
+      OutputStream body, long index, byte[] memberList, StateMachine.Snapshot state)
       throws IOException {
+    DataOutputStream to = new DataOutputStream(body);
     SnapshotFrame.writeHeader(to, index);
     // Close this writer only on success, because closing writes the marker that declares the
     // snapshot complete.
@@ -232,28 +154,21 @@ public final class StateMachineAdapter {
     out.close();
   }
 
-  private void restoreSnapshot(BufferInput<?> from) {
-    halt.throwIfHalted();
-    try {
-      SnapshotFrame.Header header = SnapshotFrame.readHeader(from);
-      MemberList memberList = readSnapshotBody(header, from, machine);
-      if (memberList != null) {
-        membership.replaceMemberListIfNewer(memberList);
-      }
-      applied.advanceTo(header.lastAppliedIndex());
-    } catch (Throwable cause) {
-      throw halt.halt(
-          "cannot read the snapshot ("
-              + cause
-              + "), so this member stops; if the other members are in sync, move its log directory"
-              + " aside and start it again, so that it copies the leader's log",
-          cause);
+  /**
+   * Replaces the state with that of a {@link SnapshotFrame}. The caller must halt after a failure.
+   */
+  public void restoreSnapshot(DataInputStream from) throws IOException {
+    SnapshotFrame.Header header = SnapshotFrame.readHeader(from);
+    MemberList memberList = readSnapshotBody(header, from, machine);
+    if (memberList != null) {
+      membership.replaceMemberListIfNewer(memberList);
     }
+    applied.advanceTo(header.lastAppliedIndex());
   }
 
   /** Loads the state that follows a snapshot's header, and returns its member list, if any. */
   public static @Nullable MemberList readSnapshotBody(
-      SnapshotFrame.Header header, BufferInput<?> from, StateMachine target) throws IOException {
+      SnapshotFrame.Header header, DataInputStream from, StateMachine target) throws IOException {
     SnapshotFrame.ChunkReader in = new SnapshotFrame.ChunkReader(from);
     MemberList memberList = header.hasMemberList() ? readMemberList(in) : null;
     target.readSnapshot(in);

@@ -18,6 +18,7 @@ public final class AcknowledgedIndexRecorder implements LogSyncer.FsyncTarget {
   private final LogEndTracker logEnd;
   private final AcknowledgedIndexFile acks;
   private final FlushMonitor flushes;
+  private volatile long syncedIndex;
 
   /**
    * @param disk syncs the log segments, or null if fsync is disabled
@@ -45,6 +46,7 @@ public final class AcknowledgedIndexRecorder implements LogSyncer.FsyncTarget {
     } else {
       acks.raiseAcknowledgedIndex(position.term(), position.index(), disk != null);
     }
+    syncedIndex = position.index();
   }
 
   /**
@@ -58,15 +60,25 @@ public final class AcknowledgedIndexRecorder implements LogSyncer.FsyncTarget {
     }
   }
 
+  /** Returns the last index that is as durable as the configuration requires. Never blocks. */
+  public long durableIndex() {
+    return disk == null ? Long.MAX_VALUE : syncedIndex;
+  }
+
   /**
-   * Lowers the stored acknowledged index to {@code index}. Must be called before a truncation or
-   * reset removes the entries after {@code index}, or the startup check could report them as lost.
+   * Removes the entries after {@code index}. The acknowledged index is lowered first, or the
+   * startup check could report them as lost. The removal is synced, because the disk may reorder
+   * writes, and a removed entry could otherwise reappear directly after a new one.
    */
-  synchronized void lowerAcknowledgedIndexBeforeTruncation(long index) throws IOException {
+  synchronized void truncate(long index, DurabilityTrackingLogWriter.LogWriteOperation removal)
+      throws IOException {
+    syncedIndex = Math.min(syncedIndex, index);
     logEnd.truncateTo(index);
     acks.lowerAcknowledgedIndex(index);
     if (disk != null) {
       disk.beforeTruncation();
     }
+    removal.run();
+    sync();
   }
 }

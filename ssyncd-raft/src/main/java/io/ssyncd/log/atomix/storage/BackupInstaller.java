@@ -2,10 +2,6 @@ package io.ssyncd.log.atomix.storage;
 
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.storage.log.entry.InitializeEntry;
-import io.atomix.protocols.raft.storage.snapshot.Snapshot;
-import io.atomix.protocols.raft.storage.snapshot.SnapshotWriter;
-import io.atomix.storage.buffer.Buffer;
-import io.atomix.utils.time.WallClockTimestamp;
 import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
@@ -13,7 +9,6 @@ import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.roster.IdentityStore;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
-import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -38,7 +33,7 @@ public final class BackupInstaller {
   private final RaftContext context;
   private final AcknowledgedIndexRecorder ledger;
   private final @Nullable InitialState state;
-  private volatile @Nullable Snapshot prepared;
+  private volatile CrashSafeSnapshotStore.@Nullable Draft prepared;
 
   /**
    * @param state null if this member was not given a backup
@@ -96,28 +91,18 @@ public final class BackupInstaller {
     if (state == null || prepared != null) {
       return;
     }
-    Snapshot snapshot = context.getSnapshotStore().newSnapshot(index(), new WallClockTimestamp());
-    try (SnapshotWriter writer = snapshot.openWriter()) {
-      Buffer to = writer.buffer();
-      int start = to.position();
-      to.writeInt(0);
-      writeServiceHeader(to);
+    CrashSafeSnapshotStore.Draft snapshot =
+        CrashSafeSnapshotStore.of(context).create(index(), System.currentTimeMillis());
+    try {
+      snapshot.write(AtomixServiceSnapshot.withoutSessions(index(), TIMESTAMP));
       StateMachineAdapter.writeSnapshot(
-          to, index(), MemberList.fromConfig(config).encode(), state::writeSnapshot);
-      to.writeInt(start, to.position() - start - Integer.BYTES);
+          snapshot, index(), MemberList.fromConfig(config).encode(), state::writeSnapshot);
+      snapshot.finish();
+    } catch (IOException | RuntimeException e) {
+      snapshot.close();
+      throw e;
     }
     prepared = snapshot;
-  }
-
-  /** Writes Atomix's metadata for a service without sessions; see {@link AtomixServiceSnapshot}. */
-  private void writeServiceHeader(Buffer to) {
-    String name = StateMachineServiceType.NAME;
-    long serviceId = 1;
-    to.writeLong(serviceId).writeString(name).writeString(name);
-    to.writeInt(StateMachineServiceType.CONFIG.length).write(StateMachineServiceType.CONFIG);
-    to.writeLong(serviceId).writeString(name).writeString(name);
-    int sessionCount = 0;
-    to.writeLong(index()).writeLong(TIMESTAMP).writeInt(sessionCount);
   }
 
   /**
@@ -128,15 +113,15 @@ public final class BackupInstaller {
   public void install(Runnable join) {
     ChecksummedFile marker = marker(config.directory());
     marker.write(new byte[0]);
-    Objects.requireNonNull(prepared).complete();
-    prepared = null;
-    context.setTerm(TERM);
-    context.getLogWriter().reset(index());
-    // A member stands for election only if its log reaches its snapshot. Without the second entry,
-    // the first leader would send its snapshot to the other founders.
-    context.getLogWriter().append(new InitializeEntry(TERM, TIMESTAMP));
-    context.getLogWriter().append(new InitializeEntry(TERM, TIMESTAMP));
-    try {
+    try (CrashSafeSnapshotStore.Draft snapshot = Objects.requireNonNull(prepared)) {
+      snapshot.adopt();
+      prepared = null;
+      context.setTerm(TERM);
+      context.getLogWriter().reset(index());
+      // A member stands for election only if its log reaches its snapshot. Without the second
+      // entry, a first leader of release 1.2.0 would send its snapshot to the other founders.
+      context.getLogWriter().append(new InitializeEntry(TERM, TIMESTAMP));
+      context.getLogWriter().append(new InitializeEntry(TERM, TIMESTAMP));
       ledger.sync();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -151,10 +136,10 @@ public final class BackupInstaller {
 
   /** Deletes a prepared snapshot that was not installed. */
   public void discardPrepared() {
-    Snapshot unused = prepared;
+    CrashSafeSnapshotStore.Draft unused = prepared;
     prepared = null;
     if (unused != null) {
-      unused.delete();
+      unused.close();
     }
   }
 }

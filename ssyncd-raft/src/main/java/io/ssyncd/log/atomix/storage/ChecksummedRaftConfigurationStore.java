@@ -6,7 +6,13 @@ import io.atomix.protocols.raft.storage.system.Configuration;
 import io.atomix.protocols.raft.storage.system.MetaStore;
 import io.atomix.utils.serializer.Serializer;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
+import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
+import io.ssyncd.log.atomix.disk.TermFile;
+import java.io.File;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.io.UncheckedIOException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,22 +30,53 @@ public final class ChecksummedRaftConfigurationStore extends MetaStore {
   private final ChecksummedFile backupCopy;
   private final Serializer serializer = Serializer.using(RaftKryoRegistrations.STORAGE);
 
-  public ChecksummedRaftConfigurationStore(RaftStorage storage) {
+  private final RandomAccessFile termFile;
+  private final FatalErrorHandler halt;
+  private byte @Nullable [] stored;
+
+  public ChecksummedRaftConfigurationStore(RaftStorage storage, FatalErrorHandler halt)
+      throws IOException {
     super(storage, Serializer.using(RaftKryoRegistrations.STORAGE));
     this.backupCopy = RaftConfigurationFile.backupFile(storage.directory().toPath());
+    this.termFile =
+        new RandomAccessFile(new File(storage.directory(), storage.prefix() + ".meta"), "rw");
+    this.halt = halt;
+    Configuration verified = super.loadConfiguration();
+    this.stored = verified == null ? null : serializer.encode(verified);
   }
 
-  /** Only erases a vote that an earlier release stored, which Atomix would load at each start. */
   @Override
-  public synchronized void storeVote(@Nullable MemberId vote) {
-    if (loadVote() != null) {
-      super.storeVote(null);
+  public synchronized void storeVote(@Nullable MemberId vote) {}
+
+  @Override
+  public synchronized void storeTerm(long term) {
+    try {
+      TermFile.write(termFile, term);
+    } catch (IOException e) {
+      throw halt.halt("cannot write the Raft term to disk: " + e, e);
+    }
+  }
+
+  /** Atomix calls this at every change of leader, and would read its file without a checksum. */
+  @Override
+  public synchronized @Nullable Configuration loadConfiguration() {
+    return stored == null ? null : serializer.decode(stored);
+  }
+
+  @Override
+  public synchronized void close() {
+    try (termFile) {
+      super.close();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 
   @Override
   public synchronized void storeConfiguration(Configuration configuration) {
-    backupCopy.write(serializer.encode(configuration));
+    byte[] encoded = serializer.encode(configuration);
+    backupCopy.write(encoded);
+    stored = encoded;
     super.storeConfiguration(configuration);
   }
 }

@@ -1,9 +1,7 @@
 package io.ssyncd.log.atomix.storage;
 
 import io.atomix.protocols.raft.impl.RaftContext;
-import io.atomix.protocols.raft.impl.RaftServiceManager;
 import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
-import io.atomix.protocols.raft.storage.snapshot.Snapshot;
 import io.atomix.storage.journal.Indexed;
 import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogConfig;
@@ -13,7 +11,6 @@ import io.ssyncd.log.atomix.disk.CommitIndexFile;
 import io.ssyncd.log.atomix.disk.CommitIndexFile.Content;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.lang.reflect.Method;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.UUID;
@@ -85,8 +82,7 @@ public final class CommittedStateRecovery implements DurabilityTrackingLogWriter
         context.getCluster().getConfiguration() == null
             ? 0
             : content.committedPrefixOf(lastLogTerm(), lastIndex);
-    Snapshot snapshot = context.getSnapshotStore().getCurrentSnapshot();
-    long snapshotIndex = snapshot == null ? 0 : snapshot.index();
+    long snapshotIndex = CrashSafeSnapshotStore.of(context).index();
     recoveredIndex = Math.max(committed, snapshotIndex);
     formerIndex = Math.max(content.index(), lastIndex > content.logEnd() ? lastIndex : 0);
     if (committed > snapshotIndex) {
@@ -94,22 +90,9 @@ public final class CommittedStateRecovery implements DurabilityTrackingLogWriter
       // The entry's own result, such as an expired Atomix session, is not a failure of the member.
       var unused =
           context.getServiceManager().apply(committed).handle((ok, e) -> recovered.complete(null));
-    } else if (snapshot != null) {
-      context.getServiceManager().executor().execute(() -> load(snapshot));
     } else {
-      recovered.complete(null);
-    }
-  }
-
-  /** Atomix loads a snapshot only when it applies the next entry, and will then load it again. */
-  private void load(Snapshot snapshot) {
-    try {
-      Method install = RaftServiceManager.class.getDeclaredMethod("install", Snapshot.class);
-      install.setAccessible(true);
-      install.invoke(context.getServiceManager(), snapshot);
-      recovered.complete(null);
-    } catch (ReflectiveOperationException e) {
-      throw halt.halt("cannot load the snapshot at index " + snapshot.index() + ": " + e, e);
+      EntryApplier.of(context).advance();
+      context.getServiceManager().executor().execute(() -> recovered.complete(null));
     }
   }
 

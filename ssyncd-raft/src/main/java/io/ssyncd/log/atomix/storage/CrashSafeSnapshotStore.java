@@ -1,108 +1,240 @@
 package io.ssyncd.log.atomix.storage;
 
+import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.storage.RaftStorage;
 import io.atomix.protocols.raft.storage.snapshot.Snapshot;
-import io.atomix.protocols.raft.storage.snapshot.SnapshotDescriptor;
 import io.atomix.protocols.raft.storage.snapshot.SnapshotStore;
-import io.atomix.utils.time.WallClockTimestamp;
-import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.atomix.base.RaftLogEventCounters;
+import io.ssyncd.log.atomix.disk.SegmentFiles;
+import io.ssyncd.log.space.DiskReserve;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Stores this member's snapshots, whether taken locally or received from the leader. A snapshot
- * becomes current only when it is complete and durable, and the previous one is deleted only then.
+ * Stores this member's snapshot, whether taken locally or received from the leader. A snapshot is
+ * written under a temporary name. It becomes current only when it is durable and verified, and the
+ * previous one is deleted only then. Thread-safe.
  *
- * <p>This class replaces the store of Atomix 3.1.12, which has two defects:
- *
- * <ul>
- *   <li>It writes directly to the final file name, so a local and a received snapshot with the same
- *       index share one file. They corrupt each other, and the file is then deleted as a duplicate.
- *   <li>It keeps a reference to every past snapshot.
- * </ul>
- *
- * <p>Thread-safe.
+ * <p>Atomix is told that no snapshot exists, so it never sends or loads one.
  */
 public final class CrashSafeSnapshotStore extends SnapshotStore {
-  private final RaftStorage storage;
+  private static final Logger log = LoggerFactory.getLogger(CrashSafeSnapshotStore.class);
+
+  /** One large fsync at the end would delay the Raft log's fsyncs on the same disk. */
+  private static final int SYNC_BYTES = 1024 * 1024;
+
+  /** Atomix extends a shorter file when it reads the header, and erases its content. */
+  private static final int MIN_FILE_BYTES = 128;
+
+  private final Path directory;
   private final LogSyncer.FsyncTarget directorySync;
-  private final FatalErrorHandler halt;
+  private final RaftLogEventCounters counters;
   private final AtomicLong tempFileCounter = new AtomicLong();
 
-  /**
-   * The newest complete snapshot, or null. This field must have no initialiser, because that would
-   * overwrite the value set during Atomix's superclass constructor.
-   */
-  private volatile @Nullable Snapshot current;
+  /** Serialises the adoptions. The store's own lock is never held during a flush. */
+  private final Object adoptionLock = new Object();
+
+  // The following fields are written under the store's lock.
+  private volatile long index;
+  private volatile long bytes;
+  private volatile boolean damaged;
+  private volatile boolean closed;
 
   /**
-   * Loads the existing snapshots.
+   * Opens a directory that {@link SnapshotFileVerifier} has accepted.
    *
    * @param directorySync syncs the directory, so that renames survive a power failure
    */
   public CrashSafeSnapshotStore(
-      RaftStorage storage, LogSyncer.FsyncTarget directorySync, FatalErrorHandler halt) {
+      RaftStorage storage, LogSyncer.FsyncTarget directorySync, RaftLogEventCounters counters) {
     super(storage);
-    this.storage = storage;
+    this.directory = storage.directory().toPath();
     this.directorySync = directorySync;
-    this.halt = halt;
+    this.counters = counters;
+    Snapshot newest = super.getCurrentSnapshot();
+    this.index = newest == null ? 0 : newest.index();
+    this.bytes = pathOf(index).toFile().length();
   }
 
-  @Override
-  public Snapshot newSnapshot(long index, WallClockTimestamp timestamp) {
-    SnapshotDescriptor descriptor =
-        SnapshotDescriptor.builder()
-            .withIndex(index)
-            .withTimestamp(timestamp.unixTimestamp())
-            .build();
-    return new CrashSafeSnapshot(
-        descriptor,
-        this,
-        SnapshotFiles.snapshotPath(storage.directory().toPath(), index),
-        tempFileCounter.incrementAndGet(),
-        directorySync,
-        halt);
+  public static CrashSafeSnapshotStore of(RaftContext context) {
+    return (CrashSafeSnapshotStore) context.getSnapshotStore();
   }
 
   @Override
   public @Nullable Snapshot getCurrentSnapshot() {
-    return current;
+    return null;
   }
 
+  /** Returns the last log index that the snapshot covers, or 0 without a snapshot. */
+  public long index() {
+    return index;
+  }
+
+  public long bytes() {
+    return bytes;
+  }
+
+  Path pathOf(long snapshotIndex) {
+    return SnapshotFiles.snapshotPath(directory, snapshotIndex);
+  }
+
+  /** Opens the current snapshot, which must exist. */
+  public synchronized SnapshotFile open() throws IOException {
+    return new SnapshotFile(pathOf(index), index);
+  }
+
+  /** Like {@link #open}, but verifies the snapshot and reports any damage. */
+  public SnapshotFile openVerified() throws IOException {
+    long opened = index;
+    SnapshotFile snapshot = null;
+    try {
+      snapshot = open();
+      opened = snapshot.index();
+      int unused = snapshot.verify();
+      return snapshot;
+    } catch (IOException e) {
+      reportDamage(opened, e);
+      if (snapshot != null) {
+        snapshot.close();
+      }
+      throw new IOException("cannot read the snapshot " + pathOf(opened) + ": " + e, e);
+    }
+  }
+
+  /** Returns whether the snapshot is damaged. {@link SnapshotTaker} then replaces it. */
+  public boolean isDamaged() {
+    return damaged;
+  }
+
+  /** Records that a snapshot could not be read, unless it has been replaced meanwhile. */
+  public synchronized void reportDamage(long snapshotIndex, IOException cause) {
+    if (!SegmentFiles.indicatesDamage(cause)) {
+      log.debug("Cannot read the snapshot at index {} now.", snapshotIndex, cause);
+    } else if (snapshotIndex == index && !damaged && !closed) {
+      damaged = true;
+      counters.damagedFiles.increment();
+      log.error(
+          "The snapshot {} is damaged: {}. No data is lost, because this member replaces it with a"
+              + " new snapshot of its state. Check the disk.",
+          pathOf(index),
+          cause.toString());
+    }
+  }
+
+  public Draft create(long snapshotIndex, long timestamp) throws IOException {
+    return new Draft(snapshotIndex, timestamp);
+  }
+
+  /** Ensures that no snapshot is adopted later, when another member may use the directory. */
   @Override
-  public @Nullable Snapshot getSnapshot(long index) {
-    Snapshot now = current;
-    return now != null && now.index() == index ? now : null;
+  public void close() {
+    synchronized (adoptionLock) {
+      closed = true;
+    }
   }
 
   /**
-   * Makes the given snapshot the current one and deletes the previous one. If the current snapshot
-   * is at least as new, deletes the given snapshot instead. The superclass constructor also calls
-   * this for each snapshot on disk.
+   * Takes the body of a new {@link SnapshotFile}. Closing it deletes the file, unless it was
+   * adopted. One thread at a time may use it.
    */
-  @Override
-  protected synchronized void completeSnapshot(Snapshot snapshot) {
-    Snapshot before = current;
-    if (before != null && before.index() >= snapshot.index()) {
-      snapshot.close();
-      snapshot.delete();
-      return;
-    }
-    if (snapshot instanceof CrashSafeSnapshot fresh) {
-      fresh.renameToFinalName();
-    }
-    current = snapshot;
-    if (before != null) {
-      before.close();
-      before.delete();
-    }
-  }
+  public final class Draft extends OutputStream {
+    private final long draftIndex;
+    private final long timestamp;
+    private final Path tempFile;
+    private final FileChannel channel;
+    private final DiskReserve reserve = new DiskReserve(directory);
+    private final CRC32C checksum = new CRC32C();
+    private int bodyBytes;
 
-  /**
-   * Makes a fully written snapshot the current one. This wrapper exists so that {@link
-   * CrashSafeSnapshot#complete} can call the protected {@link #completeSnapshot}.
-   */
-  void markAsCurrentSnapshot(CrashSafeSnapshot snapshot) {
-    completeSnapshot(snapshot);
+    private Draft(long draftIndex, long timestamp) throws IOException {
+      this.draftIndex = draftIndex;
+      this.timestamp = timestamp;
+      Path file = SnapshotFiles.tempPath(pathOf(draftIndex), tempFileCounter.incrementAndGet());
+      this.tempFile = file;
+      this.channel = reserve.write(() -> OwnFiles.create(file));
+    }
+
+    public int bodyBytes() {
+      return bodyBytes;
+    }
+
+    public int checksum() {
+      return (int) checksum.getValue();
+    }
+
+    @Override
+    public void write(int value) throws IOException {
+      write(new byte[] {(byte) value});
+    }
+
+    @Override
+    public void write(byte[] data, int offset, int length) throws IOException {
+      writeAt(ByteBuffer.wrap(data, offset, length).slice(), SnapshotFile.BODY_OFFSET + bodyBytes);
+      checksum.update(data, offset, length);
+      bodyBytes = Math.addExact(bodyBytes, length);
+      if (bodyBytes % SYNC_BYTES < length) {
+        channel.force(false);
+      }
+    }
+
+    private void writeAt(ByteBuffer data, int offset) throws IOException {
+      while (data.hasRemaining()) {
+        reserve.write(() -> channel.write(data, (long) offset + data.position()));
+      }
+    }
+
+    /** Completes, syncs and verifies the file. */
+    public void finish() throws IOException {
+      int end = SnapshotFile.BODY_OFFSET + bodyBytes;
+      writeAt(ByteBuffer.allocate(Math.max(0, MIN_FILE_BYTES - end)), end);
+      writeAt(SnapshotFile.header(draftIndex, timestamp, bodyBytes, checksum()), 0);
+      channel.force(true);
+      try (SnapshotFile written = new SnapshotFile(tempFile, draftIndex)) {
+        int unused = written.verify();
+      } catch (IOException e) {
+        throw new IOException(tempFile + " is damaged: " + e, e);
+      }
+    }
+
+    /** Makes the finished file the current snapshot, unless a newer one exists. */
+    public void adopt() throws IOException {
+      synchronized (adoptionLock) {
+        long previous = index;
+        if (closed || draftIndex < previous) {
+          return;
+        }
+        reserve.write(
+            () -> Files.move(tempFile, pathOf(draftIndex), StandardCopyOption.ATOMIC_MOVE));
+        directorySync.sync();
+        synchronized (CrashSafeSnapshotStore.this) {
+          index = draftIndex;
+          bytes = SnapshotFile.BODY_OFFSET + (long) bodyBytes;
+          damaged = false;
+        }
+        if (previous != draftIndex) {
+          Files.deleteIfExists(pathOf(previous));
+        }
+      }
+    }
+
+    @Override
+    public void close() {
+      try (channel) {
+        Files.deleteIfExists(tempFile);
+      } catch (IOException e) {
+        log.warn("Cannot delete the snapshot file {}. The next start deletes it.", tempFile, e);
+      }
+    }
   }
 }

@@ -7,7 +7,7 @@ import io.ssyncd.log.LogFigures;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.OwnFiles;
 import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
-import io.ssyncd.log.atomix.disk.CompactedSegmentDeleter;
+import io.ssyncd.log.atomix.disk.CorruptLogRecoveryAdvice;
 import io.ssyncd.log.atomix.disk.RaftLogVerifier;
 import io.ssyncd.log.atomix.disk.SegmentFiles;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
@@ -15,20 +15,20 @@ import io.ssyncd.log.io.DiskErrors;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessMode;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.Arrays;
 
 /**
  * Manages the Raft log directory: validates it at startup, configures Atomix's storage, and reports
  * disk usage.
  */
 public final class LogFiles {
-  /**
-   * The largest entry that Atomix's storage accepts. Each log reader allocates a buffer of twice
-   * this size.
-   */
+  /** The largest log entry that every release accepts. */
   public static final int MAX_ENTRY_BYTES = 160 * 1024;
 
   /** An upper bound on the overhead that Atomix adds to each entry's payload. */
@@ -40,12 +40,12 @@ public final class LogFiles {
    */
   public static final String PREFIX = "ssyncd";
 
-  private static final double MINIMAL_FREE_RATIO = 1e-9;
-
   private final Path directory;
+  private final String member;
 
   public LogFiles(LogConfig config) {
     this.directory = config.directory();
+    this.member = config.member();
   }
 
   /** Creates the log directory if it is missing, and checks that it is writable. */
@@ -63,13 +63,33 @@ public final class LogFiles {
   }
 
   /**
-   * Checks that Atomix's lock file is readable. Atomix reads the file too, but discards the cause
-   * of a failure, which would hide a disk error.
+   * Checks that Atomix's lock file names this member. Atomix checks that too, but reports neither
+   * the file nor the cause.
    */
-  private void requireLockFileIsReadable() throws LogRefusedException {
+  private void requireOwnLockFile() throws LogRefusedException {
     Path lock = directory.resolve("." + PREFIX + ".lock");
     try (InputStream in = Files.newInputStream(lock)) {
-      int unused = in.read();
+      byte[] name = member.getBytes(StandardCharsets.UTF_8);
+      byte[] expected =
+          ByteBuffer.allocate(3 + name.length)
+              .put((byte) 1)
+              .putShort((short) name.length)
+              .put(name)
+              .array();
+      byte[] found = in.readNBytes(expected.length);
+      if (Arrays.equals(found, new byte[found.length])) {
+        // A crash during the first start leaves the file blank.
+        Files.delete(lock);
+      } else if (!Arrays.equals(found, expected)) {
+        throw new LogRefusedException(
+            "The lock file "
+                + lock
+                + " does not name "
+                + member
+                + ". Either the directory belongs to another member, or the file is damaged. Check"
+                + " this member's name and directory first. "
+                + CorruptLogRecoveryAdvice.formatRecoverySteps(directory));
+      }
     } catch (NoSuchFileException firstStart) {
       // The lock file does not exist before the first start, and Atomix will create it.
     } catch (IOException e) {
@@ -99,12 +119,8 @@ public final class LogFiles {
    * @throws LogRefusedException if a required file is corrupt, or an acknowledged entry is missing
    */
   public long verifyAndRecoverLog(VoteAndAckFiles voteAndAckFiles) throws LogRefusedException {
-    try {
-      compactedSegments().deleteCompactedSegmentFiles();
-    } catch (IOException e) {
-      throw new LogRefusedException("Cannot delete leftover files in " + directory + ": " + e, e);
-    }
-    requireLockFileIsReadable();
+
+    requireOwnLockFile();
     SnapshotFileVerifier snapshots = new SnapshotFileVerifier(directory);
     snapshots.verifyAll();
     RaftLogVerifier log = new RaftLogVerifier(directory, PREFIX, MAX_ENTRY_BYTES);
@@ -122,7 +138,7 @@ public final class LogFiles {
               e);
     }
     snapshots.quarantineDamagedSnapshots();
-    if (last > 0) {
+    if (last > 0 || Files.exists(RaftConfigurationFile.backupFile(directory).path())) {
       RaftConfigurationFile.verifyAndRepair(directory);
     }
     return last;
@@ -131,32 +147,13 @@ public final class LogFiles {
   public RaftStorage buildStorage(int segmentBytes) {
     return RaftStorage.builder()
         .withPrefix(PREFIX)
-        .withDirectory(new ReserveBackedFiles.LogDirectory(directory))
-        .withStorageLevel(StorageLevel.MAPPED)
+        .withDirectory(directory.toFile())
+        .withStorageLevel(StorageLevel.DISK)
         .withMaxSegmentSize(segmentBytes)
         .withMaxEntrySize(MAX_ENTRY_BYTES)
-        // Suppress Atomix's automatic snapshots, because ssyncd takes its own. With "dynamic
-        // compaction", Atomix skips snapshots under high load, and ssyncd's ServerContext always
-        // pretends that the load is high. Atomix still takes a snapshot if the disk is almost full.
-        .withDynamicCompaction(true)
-        .withFreeDiskBuffer(MINIMAL_FREE_RATIO)
-        .withFreeMemoryBuffer(MINIMAL_FREE_RATIO)
         .withFlushOnCommit(false)
         .withNamespace(RaftKryoRegistrations.STORAGE)
         .build();
-  }
-
-  CompactedSegmentDeleter compactedSegments() {
-    return new CompactedSegmentDeleter(directory, PREFIX);
-  }
-
-  /**
-   * Deletes the compacted log segments and corrupt snapshots that the latest snapshot has
-   * superseded.
-   */
-  void deleteCompactedSegmentsAndCorruptSnapshots() throws IOException {
-    compactedSegments().deleteCompactedSegmentFiles();
-    SnapshotFiles.deleteQuarantinedSnapshots(directory);
   }
 
   /**
@@ -185,20 +182,5 @@ public final class LogFiles {
       }
     }
     return new LogFigures(segments, bytes, index, snapshotBytes, atMs);
-  }
-
-  /**
-   * Returns the total size of the log segments. Each segment has its full size from its creation.
-   */
-  long totalSegmentBytes() {
-    File[] files =
-        directory
-            .toFile()
-            .listFiles((in, name) -> name.startsWith(PREFIX) && name.endsWith(".log"));
-    long bytes = 0;
-    for (File file : files == null ? new File[0] : files) {
-      bytes += file.length();
-    }
-    return bytes;
   }
 }

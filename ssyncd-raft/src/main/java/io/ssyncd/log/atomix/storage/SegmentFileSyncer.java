@@ -17,8 +17,7 @@ import java.util.concurrent.TimeUnit;
  * segment that was the newest at the previous sync, and continues to the end of the log. After a
  * log truncation, all segments are synced.
  *
- * <p>Atomix writes segments through a memory mapping, and fsync covers such writes on Linux. Not
- * thread-safe.
+ * <p>Not thread-safe.
  */
 public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
   private final Path directory;
@@ -47,6 +46,14 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
     this.directory = directory;
     this.prefix = prefix;
     this.fileSync = fileSync;
+  }
+
+  /** Syncs all segments, which another thread may be deleting. */
+  static void syncAll(Path directory) throws IOException {
+    FsyncOperations operations = new FileChannelFsyncOperations();
+    for (Path file : SegmentFiles.list(directory, LogFiles.PREFIX).values()) {
+      operations.syncFile(file);
+    }
   }
 
   @Override

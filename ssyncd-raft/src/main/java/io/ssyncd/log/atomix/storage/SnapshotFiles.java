@@ -36,6 +36,8 @@ final class SnapshotFiles {
   /** Deletes the unfinished snapshots that an earlier process left behind. */
   static void deleteTempFiles(Path directory) throws IOException {
     deleteFilesWithSuffix(directory, TEMP_SUFFIX + "-*");
+    // Releases up to 1.2.0 rename a compacted log segment before they delete it.
+    deleteFilesWithSuffix(directory, ".replaced");
   }
 
   /** Deletes the quarantined corrupt snapshots, once a newer snapshot has superseded them. */

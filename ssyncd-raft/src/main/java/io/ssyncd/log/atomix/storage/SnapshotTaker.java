@@ -1,30 +1,34 @@
 package io.ssyncd.log.atomix.storage;
 
-import io.atomix.protocols.raft.RaftServer;
-import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.service.RaftServiceContext;
-import io.atomix.protocols.raft.storage.snapshot.Snapshot;
-import io.atomix.protocols.raft.storage.snapshot.SnapshotWriter;
-import io.atomix.utils.time.WallClockTimestamp;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.disk.FreeSpace;
+import io.ssyncd.log.atomix.disk.SegmentFiles;
+import io.ssyncd.log.atomix.disk.SegmentStore;
 import io.ssyncd.log.atomix.statemachine.SnapshotTooLargeException;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
+import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.space.DiskReserve;
 import java.io.IOException;
-import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,131 +41,131 @@ import org.slf4j.LoggerFactory;
  * snapshot was larger than that. Such a snapshot does not compact the log, because the history of a
  * session is read from the log. Automatic snapshots at most double the bytes written to disk.
  *
- * <p>A snapshot has three steps:
+ * <p>A new snapshot also replaces a damaged snapshot or log segment. Both are read periodically, so
+ * that damage is found while the state is still in memory.
  *
- * <ul>
- *   <li>The state machine's thread captures the state in {@link #captureStateForSnapshot}.
- *   <li>A writer thread saves the state to a file, while entries continue to be applied.
- *   <li>A rename finalises the snapshot, see {@link CrashSafeSnapshotStore}.
- * </ul>
- *
- * <p>The rename waits until the next entry is applied, because Atomix would otherwise reload the
- * snapshot. It also waits until the reachable followers have passed the snapshot's index, because
- * Atomix would otherwise send them the snapshot instead of a few entries.
- *
- * <p>All other work runs on the Raft thread. Any thread may call {@link #requestSnapshot} and
- * {@link #stop}.
+ * <p>The state machine's thread captures the state, and a writer thread does the slow file
+ * operations. All decisions are made on the Raft thread. Any thread may call {@link
+ * #requestSnapshot} and {@link #stop}.
  */
 public final class SnapshotTaker {
   private static final Logger log = LoggerFactory.getLogger(SnapshotTaker.class);
 
-  /**
-   * The longest delay before a fully written snapshot becomes the current snapshot. The delay has
-   * two purposes:
-   *
-   * <ul>
-   *   <li>One more log entry should be applied first, or Atomix would reload the state from the
-   *       snapshot.
-   *   <li>Followers should catch up first, or Atomix would send them the whole snapshot.
-   * </ul>
-   */
-  private static final long MAX_FINALIZE_DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
+  /** How long a requested compaction, such as that after a purge, waits for slow followers. */
+  private static final long MAX_REQUEST_DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+  private static final long SCRUB_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(15);
 
   /** The maximum time for which shutdown waits for a snapshot that is being written. */
   private static final long STOP_TIMEOUT_SECONDS = 10;
 
   private static final int SNAPSHOTS_PER_COMPACTION = 4;
 
+  /** The log is compacted early if fewer segments than this would still fit on the disk. */
+  private static final int MIN_FREE_SEGMENTS = 5;
+
+  /** The most log that is kept only for followers, which limits the time of a restart. */
+  private static final long MAX_RETAINED_BYTES = 4L << 30;
+
   private final RaftContext context;
+  private final SegmentStore segments;
+  private final CrashSafeSnapshotStore store;
   private final StateMachineAdapter replica;
-  private final LogFiles files;
+  private final FreeSpace space;
   private final long thresholdBytes;
   private final long segmentBytes;
-  private final long maxReplayBytes;
-  private final Runnable appendNoOp;
+  private final LongSupplier firstIndexNeededByFollowers;
+  private final Supplier<CompletableFuture<?>> appendNoOp;
   private final FatalErrorHandler halt;
-  private final ThreadPoolExecutor writer;
+  private final ExecutorService writer;
+
+  /** The requests that the latest snapshot serves. They complete when the log is compacted. */
   private final List<CompletableFuture<Void>> currentWaiters = new ArrayList<>();
+
   private final List<CompletableFuture<Void>> nextWaiters = new ArrayList<>();
   private final Set<CompletableFuture<Void>> pendingRequests = ConcurrentHashMap.newKeySet();
   private volatile boolean stopped;
 
-  private boolean writing;
-  private @Nullable WrittenSnapshot awaitingFinalization;
-  private boolean stateIsSmall;
-  private long compactionDueAboveBytes;
-  private volatile long ownIndex;
+  /** Whether a step runs on another thread. */
+  private boolean busy;
 
-  private record WrittenSnapshot(Snapshot snapshot, long sizeBytes, long writtenAtNanos) {}
+  /** The segments before this entry are deleted as soon as no follower needs them. */
+  private long compactionIndex;
+
+  /** The applied index at which the state was too large for a snapshot, or 0. */
+  private long tooLargeIndex;
+
+  private boolean compactAfterSnapshot;
+  private long requestNanos;
+
+  /** The commit index at the latest request. */
+  private long requestedIndex;
+
+  /** The segments before this entry are kept for no follower, because a request must erase them. */
+  private long forcedIndex;
+
+  private long nextScrubNanos = System.nanoTime() + SCRUB_INTERVAL_NANOS;
+  private CompletableFuture<?> noOp = CompletableFuture.completedFuture(null);
+
+  /** Work for another thread. It returns what the Raft thread must do afterwards. */
+  private interface Step {
+    Runnable run() throws IOException;
+  }
 
   /**
-   * @param files the directory with the log segments and snapshots
    * @param thresholdBytes the log size above which the log is compacted
-   * @param appendNoOp appends a no-op log entry. A written snapshot waits for one more entry to be
-   *     applied before it is finalised, and an idle cluster would produce none.
+   * @param appendNoOp appends a log entry, so that an idle log moves on from a damaged segment
    */
   public SnapshotTaker(
       RaftContext context,
       StateMachineAdapter replica,
-      LogFiles files,
+      FreeSpace space,
       long thresholdBytes,
-      Runnable appendNoOp,
+      LongSupplier firstIndexNeededByFollowers,
+      Supplier<CompletableFuture<?>> appendNoOp,
       FatalErrorHandler halt) {
     this.context = context;
+    this.segments = SegmentedRaftLog.of(context).segments();
+    this.store = CrashSafeSnapshotStore.of(context);
     this.replica = replica;
-    this.files = files;
+    this.space = space;
     this.thresholdBytes = thresholdBytes;
-    this.compactionDueAboveBytes = thresholdBytes;
     this.segmentBytes = context.getStorage().maxLogSegmentSize();
-    this.maxReplayBytes = Math.max(segmentBytes, thresholdBytes / SNAPSHOTS_PER_COMPACTION);
-    this.stateIsSmall = files.diskUsage().snapshotBytes() <= maxReplayBytes;
-    this.halt = halt;
+    this.firstIndexNeededByFollowers = firstIndexNeededByFollowers;
     this.appendNoOp = appendNoOp;
+    this.halt = halt;
     this.writer =
         new ThreadPoolExecutor(
-            1,
+            0,
             1,
             1,
             TimeUnit.SECONDS,
             new LinkedBlockingQueue<>(),
             Threads.daemonFactory("ssyncd-snapshot-" + context.getName()));
-    writer.allowCoreThreadTimeOut(true);
-  }
-
-  public void finalizeOrStartSnapshotIfDue() {
-    WrittenSnapshot pending = awaitingFinalization;
-    if (pending != null) {
-      if (isReadyToFinalize(pending)) {
-        awaitingFinalization = null;
-        finalizeSnapshot(pending);
-      }
-    } else if (!writing && (!currentWaiters.isEmpty() || isSnapshotDue())) {
-      startSnapshot();
-    }
   }
 
   /**
    * Requests a snapshot regardless of the log's size.
    *
-   * @return completes when a snapshot started after this call is finalised and the log is
-   *     compacted; fails with {@link LogUnavailableException} if the log closes first or the state
-   *     is too large
+   * @return completes when a snapshot started after this call is saved and the log is compacted;
+   *     fails with {@link LogUnavailableException} if the log closes first or the state is too
+   *     large
    */
   public CompletableFuture<Void> requestSnapshot() {
     CompletableFuture<Void> done = new CompletableFuture<>();
     pendingRequests.add(done);
     var unused = done.whenComplete((ok, error) -> pendingRequests.remove(done));
-    executeUnlessStopped(() -> addWaiterForNextSnapshot(done), context.getThreadContext());
+    executeUnlessStopped(
+        () -> {
+          requestNanos = nextWaiters.isEmpty() ? System.nanoTime() : requestNanos;
+          requestedIndex = context.getCommitIndex();
+          nextWaiters.add(done);
+        },
+        context.getThreadContext());
     if (stopped) {
       stop();
     }
     return done;
-  }
-
-  private void addWaiterForNextSnapshot(CompletableFuture<Void> done) {
-    // A snapshot that is already in progress may lack recent entries. In that case, make the caller
-    // wait for the next snapshot instead of the current one.
-    (writing || awaitingFinalization != null ? nextWaiters : currentWaiters).add(done);
   }
 
   /** Fails all pending snapshot requests, and waits for the writer thread to stop. */
@@ -181,86 +185,234 @@ public final class SnapshotTaker {
     }
   }
 
-  /**
-   * Returns the index of the latest snapshot that this process took itself, or 0 if it took none.
-   */
-  public long lastLocallyTakenSnapshotIndex() {
-    return ownIndex;
+  /** Starts the next step that is due, unless one is running. */
+  public void tick(long nowNanos) {
+    if (busy || !context.getLog().isOpen()) {
+      return;
+    }
+    if (segments.bytesBetween(0, compactionIndex) > 0 && compactLog()) {
+      return;
+    }
+    removeCurrentWaiters().forEach(done -> done.complete(null));
+    if (!nextWaiters.isEmpty()
+        && nowNanos - requestNanos < MAX_REQUEST_DELAY_NANOS
+        && segments.bytesBetween(firstIndexNeededByFollowers.getAsLong(), requestedIndex) > 0) {
+      // Wait before the snapshot, because a restart repeats a purge only while none contains it.
+      return;
+    }
+    if (!nextWaiters.isEmpty() || isSnapshotDue()) {
+      compactAfterSnapshot = !nextWaiters.isEmpty() || isCompactionDue(context.getLastApplied());
+      currentWaiters.addAll(nextWaiters);
+      nextWaiters.clear();
+      runStep(
+          context.getServiceManager().executor(), "cannot write the snapshot", this::captureState);
+    } else if (isDamageAfterCompactionIndex() && tooLargeIndex == 0 && noOp.isDone()) {
+      noOp = appendNoOp.get();
+    } else if (segments.hasNewestFileShrunk() || nowNanos - nextScrubNanos >= 0) {
+      nextScrubNanos = nowNanos + SCRUB_INTERVAL_NANOS;
+      List<SegmentStore.SegmentRange> ranges =
+          segments.rangesUpTo(Math.min(context.getCommitIndex(), context.getLastApplied()));
+      runStep(writer, "cannot check the Raft log's files", () -> scrub(ranges));
+    }
   }
 
   private boolean isSnapshotDue() {
-    return context.getLog().isCompactable(context.getLastApplied())
-        && (isCompactionDue() || (stateIsSmall && estimateReplayBytes() >= maxReplayBytes));
-  }
-
-  private boolean isCompactionDue() {
-    return files.totalSegmentBytes() > compactionDueAboveBytes;
-  }
-
-  /**
-   * Estimates the size of the applied entries after the current snapshot, from the segment
-   * boundaries between them. The error is less than one segment.
-   */
-  private long estimateReplayBytes() {
-    Snapshot current = context.getSnapshotStore().getCurrentSnapshot();
-    long firstReplayed = current == null ? 1 : current.index() + 1;
-    long bytes = 0;
-    // Atomix's "compactable index" is the first index of the segment that holds the given entry.
-    for (long segmentStart = context.getLog().getCompactableIndex(context.getLastApplied());
-        segmentStart > firstReplayed;
-        segmentStart = context.getLog().getCompactableIndex(segmentStart - 1)) {
-      bytes += segmentBytes;
+    long applied = context.getLastApplied();
+    if (applied < store.index()
+        || (tooLargeIndex != 0 && segments.bytesBetween(tooLargeIndex, applied) < thresholdBytes)) {
+      return false;
     }
-    return bytes;
+    long maxReplayBytes = Math.max(segmentBytes, thresholdBytes / SNAPSHOTS_PER_COMPACTION);
+    return store.isDamaged()
+        || store.index() < segments.damagedIndex()
+        || isCompactionDue(applied)
+        || (store.bytes() <= maxReplayBytes
+            && segments.bytesBetween(store.index() + 1, applied) >= maxReplayBytes);
   }
 
-  private void startSnapshot() {
-    writing = true;
-    context.getServiceManager().executor().execute(this::captureStateForSnapshot);
+  /** Returns whether the segments before the given entry should be deleted. */
+  private boolean isCompactionDue(long index) {
+    if (segments.bytesBetween(compactionIndex, index) == 0) {
+      return false;
+    }
+    long logBytes = segments.bytesBetween(compactionIndex, segments.lastIndex()) + segmentBytes;
+    // With the default minimum of free space, the member halts before the disk is that full.
+    long spareBytes = MIN_FREE_SEGMENTS * segmentBytes;
+    return logBytes > Math.max(thresholdBytes, store.bytes())
+        || (isDamageAfterCompactionIndex()
+            && segments.bytesBetween(segments.damagedIndex(), index) > 0)
+        || (space.minFreeBytes() < spareBytes && freeBytes() < spareBytes);
   }
 
-  /**
-   * Captures the state for a snapshot. Runs on the state machine's thread, so no entry is applied
-   * meanwhile.
-   */
-  private void captureStateForSnapshot() {
-    halt.throwIfHalted();
+  private boolean isDamageAfterCompactionIndex() {
+    return segments.damagedIndex() != 0
+        && segments.bytesBetween(segments.damagedIndex(), compactionIndex) == 0;
+  }
+
+  private long freeBytes() {
+    return space.directory().toFile().getUsableSpace() + new DiskReserve(space.directory()).bytes();
+  }
+
+  /** Runs on the state machine's thread, so no entry is applied meanwhile. */
+  private Runnable captureState() throws IOException {
     long index = context.getLastApplied();
-    Snapshot current = context.getSnapshotStore().getCurrentSnapshot();
-    if (current != null && index <= current.index()) {
-      // Skip the snapshot, because the current one already covers the last applied index. Taking
-      // another could even save outdated state: if the current snapshot came from the leader,
-      // Atomix does not load it into the state machine until the next entry is applied.
-      executeUnlessStopped(
-          () -> completeRequestsWithExistingSnapshot(index), context.getThreadContext());
-      return;
+    if (index < store.index() || (index == store.index() && !store.isDamaged())) {
+      return () -> onSnapshotSaved(index);
     }
-    String failure = "cannot write the snapshot at index " + index;
+    RaftServiceContext service = context.getServices().getService(StateMachineServiceType.NAME);
+    byte[] atomixPart =
+        service == null ? new byte[0] : AtomixServiceSnapshot.capture(context, service, index);
+    StateMachine.Snapshot state = service == null ? to -> {} : replica.captureState();
+    return () ->
+        runStep(
+            writer,
+            "cannot write the snapshot at index " + index,
+            () -> write(index, atomixPart, state));
+  }
+
+  private Runnable write(long index, byte[] atomixPart, StateMachine.Snapshot state)
+      throws IOException {
+    try (CrashSafeSnapshotStore.Draft draft = store.create(index, System.currentTimeMillis())) {
+      draft.write(atomixPart);
+      state.writeTo(draft);
+      draft.finish();
+      // A member whose log ends before its snapshot cannot stand for election. Without this sync, a
+      // power failure could leave all members so with durability = os.
+      SegmentFileSyncer.syncAll(space.directory());
+      halt.throwIfHalted();
+      draft.adopt();
+    } catch (SnapshotTooLargeException e) {
+      return () -> onSnapshotTooLarge(index, e);
+    }
+    SnapshotFiles.deleteQuarantinedSnapshots(space.directory());
+    log.info("Saved a snapshot of {} bytes at index {}.", store.bytes(), index);
+    return () -> onSnapshotSaved(index);
+  }
+
+  private void onSnapshotSaved(long index) {
+    tooLargeIndex = 0;
+
+    // A request for the next snapshot counts too. This snapshot may already contain its purge, and
+    // a member that stopped now would then never compact for that purge.
+    if (compactAfterSnapshot || isCompactionDue(index) || !nextWaiters.isEmpty()) {
+      compactionIndex = index;
+      forcedIndex = requestedIndex;
+    }
+  }
+
+  /**
+   * Keeps the member running without a new snapshot. All members hold the same state, so halting
+   * would stop the whole cluster, and the records could then never be deleted.
+   */
+  private void onSnapshotTooLarge(long index, SnapshotTooLargeException cause) {
+    tooLargeIndex = index;
+    log.error(
+        "Cannot take a snapshot, because {}. The Raft log cannot be compacted. Reduce the number"
+            + " of records. The next attempt starts when the log has grown by {} bytes.",
+        cause.getMessage(),
+        thresholdBytes);
+    LogUnavailableException failure =
+        new LogUnavailableException("no snapshot was taken, because " + cause.getMessage());
+    removeCurrentWaiters().forEach(done -> done.completeExceptionally(failure));
+  }
+
+  private List<CompletableFuture<Void>> removeCurrentWaiters() {
+    List<CompletableFuture<Void>> removed = List.copyOf(currentWaiters);
+    currentWaiters.clear();
+    return removed;
+  }
+
+  /**
+   * Starts to delete the obsolete segments that no follower needs, and returns whether there are
+   * any.
+   */
+  private boolean compactLog() {
+    long needed =
+        Math.min(compactionIndex, Math.max(forcedIndex, firstIndexNeededByFollowers.getAsLong()));
+    long index =
+        mayRetain(
+                segments.bytesBetween(needed, compactionIndex),
+                // The reserve is for this member's own log, and not for its followers.
+                space.directory().toFile().getUsableSpace(),
+                space.minFreeBytes(),
+                store.bytes())
+            ? needed
+            : compactionIndex;
+    if (segments.bytesBetween(0, index) == 0) {
+      return false;
+    }
+    String failure = "cannot delete the log segments before index " + index;
     try {
-      Snapshot snapshot = context.getSnapshotStore().newSnapshot(index, new WallClockTimestamp());
-      List<AtomixServiceSnapshot> parts = new ArrayList<>();
-      for (RaftServiceContext service : context.getServices()) {
-        parts.add(new AtomixServiceSnapshot(service, replica, snapshot));
-      }
-      runOnWriterThread(() -> writeSnapshotFile(snapshot, parts), failure);
-    } catch (RuntimeException e) {
+      List<Path> files = segments.compact(index);
+      runStep(
+          writer,
+          failure,
+          () -> {
+            for (Path file : files) {
+              Files.deleteIfExists(file);
+            }
+            SegmentFiles.syncDirectory(space.directory());
+            return () -> {};
+          });
+      return true;
+    } catch (IOException e) {
       throw halt.halt(failure + ": " + e, e);
     }
   }
 
-  /** Runs a slow task on the snapshot writer thread, and halts the member if the task fails. */
-  private void runOnWriterThread(Runnable task, String failureMessage) {
+  /**
+   * Returns whether obsolete segments may stay for a follower. They may take half of the space that
+   * is needed neither for the next snapshot nor to avoid the warning about low disk space.
+   */
+  static boolean mayRetain(
+      long retainedBytes, long freeBytes, long minFreeBytes, long snapshotBytes) {
+    return retainedBytes
+        <= Math.min(MAX_RETAINED_BYTES, freeBytes - 2 * minFreeBytes - snapshotBytes);
+  }
+
+  private Runnable scrub(List<SegmentStore.SegmentRange> ranges) {
+    long index = store.index();
+    if (index != 0) {
+      try (SnapshotFile snapshot = store.open()) {
+        int unused = snapshot.verify();
+      } catch (IOException e) {
+        store.reportDamage(index, e);
+      }
+    }
+    for (SegmentStore.SegmentRange range : ranges) {
+      String problem = segments.findDamage(range);
+      if (problem != null) {
+        return () -> {
+          // A snapshot from the leader may have replaced the log meanwhile.
+          if (range.lastIndex() >= segments.firstIndex()) {
+            SegmentedRaftLog.of(context).onDamage(range.lastIndex(), problem);
+          }
+        };
+      }
+    }
+    return () -> {};
+  }
+
+  /** Runs a step on another thread, and halts the member if it fails. */
+  private void runStep(Executor thread, String failure, Step step) {
+    busy = true;
     executeUnlessStopped(
         () -> {
           try {
-            task.run();
-          } catch (FatalErrorHandler.HaltedError e) {
-            log.debug("Abandoning the snapshot because the Raft log has halted.", e);
-          } catch (RuntimeException | Error e) {
-            FatalErrorHandler.HaltedError unused = halt.halt(failureMessage + ": " + e, e);
+            halt.throwIfHalted();
+            Runnable next = step.run();
+            executeUnlessStopped(
+                () -> {
+                  busy = false;
+                  next.run();
+                  tick(System.nanoTime());
+                },
+                context.getThreadContext());
+          } catch (IOException | RuntimeException | Error e) {
+            FatalErrorHandler.HaltedError unused = halt.halt(failure + ": " + e, e);
           }
         },
-        writer);
+        thread);
   }
 
   private static void executeUnlessStopped(Runnable task, Executor executor) {
@@ -269,147 +421,5 @@ public final class SnapshotTaker {
     } catch (RejectedExecutionException e) {
       log.debug("Abandoning the snapshot because the Raft log is closed.", e);
     }
-  }
-
-  private void writeSnapshotFile(Snapshot snapshot, List<AtomixServiceSnapshot> serviceSnapshots) {
-    long bytes;
-    try (SnapshotWriter to = snapshot.openWriter()) {
-      serviceSnapshots.forEach(part -> part.writeTo(to.buffer()));
-      bytes = to.buffer().position();
-    } catch (SnapshotTooLargeException e) {
-      snapshot.delete();
-      executeUnlessStopped(() -> onSnapshotTooLarge(e), context.getThreadContext());
-      return;
-    }
-    if (stopped) {
-      snapshot.delete();
-    } else {
-      executeUnlessStopped(() -> onSnapshotWritten(snapshot, bytes), context.getThreadContext());
-    }
-  }
-
-  /**
-   * Completes the pending requests without a new snapshot, because the current one already covers
-   * the last applied index. That snapshot may have left the log in place.
-   */
-  private void completeRequestsWithExistingSnapshot(long appliedIndex) {
-    compactLog(appliedIndex, this::completeSnapshotRequests);
-  }
-
-  /**
-   * Keeps the member running without a new snapshot. All members hold the same state, so halting
-   * would stop the whole cluster, and the records could then never be deleted.
-   */
-  private void onSnapshotTooLarge(SnapshotTooLargeException cause) {
-    writing = false;
-    stateIsSmall = false;
-    long logBytes = files.totalSegmentBytes();
-    compactionDueAboveBytes = logBytes + thresholdBytes;
-    log.error(
-        "Cannot take a snapshot, because {}. The Raft log cannot be compacted. Reduce the number"
-            + " of records. The next attempt starts when the log has grown from {} to {} bytes.",
-        cause.getMessage(),
-        logBytes,
-        compactionDueAboveBytes);
-    LogUnavailableException failure =
-        new LogUnavailableException("no snapshot was taken, because " + cause.getMessage());
-    removeCurrentWaiters().forEach(future -> future.completeExceptionally(failure));
-  }
-
-  private void onSnapshotWritten(Snapshot snapshot, long bytes) {
-    writing = false;
-    awaitingFinalization = new WrittenSnapshot(snapshot, bytes, System.nanoTime());
-    if (context.getLastApplied() <= snapshot.index()) {
-      appendNoOp.run();
-    }
-  }
-
-  private boolean isReadyToFinalize(WrittenSnapshot writtenSnapshot) {
-    if (System.nanoTime() - writtenSnapshot.writtenAtNanos > MAX_FINALIZE_DELAY_NANOS) {
-      return true;
-    }
-    if (context.getLastApplied() <= writtenSnapshot.snapshot.index()) {
-      return false;
-    }
-    if (context.getRole() != RaftServer.Role.LEADER) {
-      return true;
-    }
-    for (RaftMemberContext member : context.getCluster().getActiveMemberStates()) {
-      if (member.getFailureCount() == 0
-          && member.getMatchIndex() <= writtenSnapshot.snapshot.index()) {
-        return false;
-      }
-    }
-    return true;
-  }
-
-  private void finalizeSnapshot(WrittenSnapshot writtenSnapshot) {
-    writing = true;
-    runOnWriterThread(
-        () -> {
-          // This call returns only when the snapshot is durable, so the log can safely be compacted
-          // afterwards.
-          writtenSnapshot.snapshot.complete();
-          ownIndex = writtenSnapshot.snapshot.index();
-          executeUnlessStopped(
-              () -> onSnapshotFinalized(writtenSnapshot), context.getThreadContext());
-        },
-        "cannot save the snapshot at index " + writtenSnapshot.snapshot.index());
-  }
-
-  private void onSnapshotFinalized(WrittenSnapshot writtenSnapshot) {
-    stateIsSmall = writtenSnapshot.sizeBytes <= maxReplayBytes;
-    // A request for the next snapshot counts too. This snapshot may already contain its purge, and
-    // a member that stopped now would then never compact for that purge.
-    if (isCompactionDue() || !currentWaiters.isEmpty() || !nextWaiters.isEmpty()) {
-      compactLog(writtenSnapshot.snapshot.index(), () -> onSnapshotFinished(writtenSnapshot));
-    } else {
-      onSnapshotFinished(writtenSnapshot);
-    }
-  }
-
-  /**
-   * Deletes the segments before an index that a durable snapshot covers. The callback runs on the
-   * Raft thread.
-   */
-  private void compactLog(long index, Runnable onCompacted) {
-    try {
-      RaftLogCompactor.compact(context, files.compactedSegments(), index);
-    } catch (IOException e) {
-      throw halt.halt("cannot compact the Raft log before index " + index + ": " + e, e);
-    }
-    runOnWriterThread(
-        () -> {
-          try {
-            files.deleteCompactedSegmentsAndCorruptSnapshots();
-          } catch (IOException e) {
-            throw new UncheckedIOException(e);
-          }
-          executeUnlessStopped(onCompacted, context.getThreadContext());
-        },
-        "cannot delete the log segments before index " + index);
-  }
-
-  private void onSnapshotFinished(WrittenSnapshot writtenSnapshot) {
-    compactionDueAboveBytes = Math.max(thresholdBytes, writtenSnapshot.sizeBytes);
-    log.info(
-        "Saved a snapshot of {} bytes at index {}. The Raft log now uses {} bytes.",
-        writtenSnapshot.sizeBytes,
-        writtenSnapshot.snapshot.index(),
-        files.totalSegmentBytes());
-    completeSnapshotRequests();
-  }
-
-  private void completeSnapshotRequests() {
-    writing = false;
-    removeCurrentWaiters().forEach(future -> future.complete(null));
-  }
-
-  private List<CompletableFuture<Void>> removeCurrentWaiters() {
-    List<CompletableFuture<Void>> done = new ArrayList<>(currentWaiters);
-    currentWaiters.clear();
-    currentWaiters.addAll(nextWaiters);
-    nextWaiters.clear();
-    return done;
   }
 }

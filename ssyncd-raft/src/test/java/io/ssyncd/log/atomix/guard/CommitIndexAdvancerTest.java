@@ -85,8 +85,8 @@ class CommitIndexAdvancerTest {
     // needed.
     assertThat(server.context.getCommitIndex()).isZero();
     runCommitCheck(server);
-    assertThat(server.context.getCommitIndex()).isEqualTo(last);
     await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getLastApplied() == last);
+    assertThat(server.context.getCommitIndex()).isEqualTo(last);
   }
 
   @Test

@@ -3,7 +3,10 @@ package io.ssyncd.log.atomix.statemachine;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
-import io.atomix.storage.buffer.HeapBuffer;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
 import java.io.IOException;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -15,20 +18,18 @@ class SnapshotFrameTest {
     return bytes;
   }
 
-  private static byte[] frame(byte[] content) {
-    HeapBuffer buffer = HeapBuffer.allocate(64, Integer.MAX_VALUE);
+  private static byte[] frame(byte[] content) throws IOException {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    DataOutputStream buffer = new DataOutputStream(bytes);
     SnapshotFrame.writeHeader(buffer, 42);
     try (SnapshotFrame.ChunkWriter out = new SnapshotFrame.ChunkWriter(buffer)) {
       out.write(content, 0, content.length);
     }
-    byte[] bytes = new byte[buffer.position()];
-    buffer.flip().read(bytes);
-    return bytes;
+    return bytes.toByteArray();
   }
 
   private static byte[] read(byte[] frame) throws IOException {
-    HeapBuffer buffer = HeapBuffer.wrap(frame);
-    buffer.limit(frame.length);
+    DataInputStream buffer = new DataInputStream(new ByteArrayInputStream(frame));
     assertThat(SnapshotFrame.readHeader(buffer)).isEqualTo(new SnapshotFrame.Header(true, 42));
     SnapshotFrame.ChunkReader in = new SnapshotFrame.ChunkReader(buffer);
     return in.readAllBytes();
@@ -42,7 +43,7 @@ class SnapshotFrameTest {
   }
 
   @Test
-  void detectsTruncationAtAnyOffset() {
+  void detectsTruncationAtAnyOffset() throws IOException {
     byte[] intactFrame = frame(random(150_000));
     for (int length = 0; length < intactFrame.length; length += 997) {
       byte[] cut = java.util.Arrays.copyOf(intactFrame, length);
@@ -51,7 +52,7 @@ class SnapshotFrameTest {
   }
 
   @Test
-  void detectsFlippedBitAtAnyOffset() {
+  void detectsFlippedBitAtAnyOffset() throws IOException {
     byte[] intactFrame = frame(random(70_000));
     for (int at = 16; at < intactFrame.length; at += 311) {
       byte[] flipped = intactFrame.clone();
@@ -64,8 +65,7 @@ class SnapshotFrameTest {
   void detectsCorruptionInUnreadRemainderOfSnapshot() throws Exception {
     byte[] intactFrame = frame(random(100_000));
     intactFrame[intactFrame.length - 20] ^= 1;
-    HeapBuffer buffer = HeapBuffer.wrap(intactFrame);
-    buffer.limit(intactFrame.length);
+    DataInputStream buffer = new DataInputStream(new ByteArrayInputStream(intactFrame));
     var unused = SnapshotFrame.readHeader(buffer);
     SnapshotFrame.ChunkReader in = new SnapshotFrame.ChunkReader(buffer);
     assertThat(in.readNBytes(100)).hasSize(100);

@@ -1,180 +1,269 @@
 package io.ssyncd.log.atomix.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatIOException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.atomix.cluster.MemberId;
+import io.atomix.protocols.raft.protocol.InstallRequest;
 import io.atomix.protocols.raft.protocol.RaftResponse;
 import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
-import io.atomix.protocols.raft.storage.snapshot.Snapshot;
-import io.atomix.protocols.raft.storage.snapshot.SnapshotReader;
-import io.atomix.protocols.raft.storage.snapshot.SnapshotWriter;
-import io.atomix.utils.time.WallClockTimestamp;
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.atomix.StandaloneRaftServer;
-import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/**
- * Regression tests for snapshot bugs found by random fault injection. The test plays the leader and
- * sends entries and snapshots to one server.
- */
+/** Tests how one server stores, receives and repairs snapshots. The test plays the leader. */
 @Execution(ExecutionMode.CONCURRENT)
 class CrashSafeSnapshotStoreTest {
   private static final Duration NEVER = Duration.ofMinutes(10);
 
   @TempDir Path directory;
 
-  private StandaloneRaftServer open(String name) throws Exception {
-    return new StandaloneRaftServer(Files.createDirectories(directory.resolve(name)), NEVER);
-  }
+  /** The content and checksum of a snapshot of the first ten entries. */
+  private byte[] content;
 
-  private static Snapshot write(StandaloneRaftServer server, long index, byte[] content) {
-    Snapshot snapshot =
-        server.context.getSnapshotStore().newSnapshot(index, new WallClockTimestamp());
-    try (SnapshotWriter writer = snapshot.openWriter()) {
-      writer.write(content);
-    }
-    return snapshot;
-  }
+  private int checksum;
+  private List<RaftLogEntry> entries;
 
-  private static byte[] read(Snapshot snapshot) {
-    try (SnapshotReader reader = snapshot.openReader()) {
-      byte[] content = new byte[reader.remaining()];
-      reader.read(content);
-      return content;
-    }
-  }
-
-  private static byte[] bytes(int length, int value) {
-    byte[] bytes = new byte[length];
-    java.util.Arrays.fill(bytes, (byte) value);
-    return bytes;
-  }
-
-  private List<String> files(String name) throws IOException {
-    try (Stream<Path> files = Files.list(directory.resolve(name))) {
-      return files
-          .map(file -> file.getFileName().toString())
-          .filter(file -> file.contains("snapshot"))
-          .sorted()
-          .toList();
-    }
-  }
-
-  private static List<String> expectedEntriesUpTo(int last) {
-    return IntStream.rangeClosed(2, last).mapToObj(String::valueOf).toList();
-  }
-
-  /**
-   * Applies the entries up to index 10 on a separate server, and returns the bytes of its snapshot.
-   */
-  private byte[] createSnapshotAtIndex10(List<RaftLogEntry> entries) throws Exception {
+  @BeforeEach
+  void takeSnapshotOnAnotherServer() throws Exception {
     try (StandaloneRaftServer other = open("other")) {
-      other.append("A", 2, 0, 0, entries.subList(0, 10), 10);
-      await().atMost(LogCluster.TIMEOUT).until(() -> other.machine.size() == 9);
-      CompletableFuture<Void> taken = other.takeSnapshot();
-      other.tick();
-      await()
-          .atMost(LogCluster.TIMEOUT)
-          .until(() -> other.machine.snapshotCount() == 1 && !files("other").isEmpty());
-      other.append("A", 2, 10, 2, entries.subList(10, 11), 11);
-      await()
-          .atMost(LogCluster.TIMEOUT)
-          .until(
-              () -> {
-                other.tick();
-                return taken.isDone();
-              });
-      Snapshot snapshot = other.context.getSnapshotStore().getCurrentSnapshot();
-      assertThat(snapshot.index()).isEqualTo(10);
-      return read(snapshot);
+      entries = other.proposals(2, 12);
+      commit(other, 10);
+      tickUntil(other, other.takeSnapshot()::isDone);
+      try (SnapshotFile snapshot = store(other).open()) {
+        checksum = snapshot.verify();
+        content = snapshot.content().readAllBytes();
+      }
     }
   }
 
-  /**
-   * Regression test: a follower received a snapshot while finishing its own at the same index.
-   * Atomix wrote both to one file and zeroed part of each.
-   */
+  private StandaloneRaftServer open(String name) throws Exception {
+    return StandaloneRaftServer.openGuarded(
+        Files.createDirectories(directory.resolve(name)), NEVER);
+  }
+
+  private static CrashSafeSnapshotStore store(StandaloneRaftServer server) {
+    return CrashSafeSnapshotStore.of(server.context);
+  }
+
+  private void commit(StandaloneRaftServer server, int last) throws Exception {
+    server.append("A", 2, 0, 0, entries.subList(0, last), last);
+    assertApplied(server, last);
+  }
+
+  private static void assertApplied(StandaloneRaftServer server, int last) {
+    await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getLastApplied() == last);
+    assertThat(server.machine.entries())
+        .isEqualTo(IntStream.rangeClosed(2, last).mapToObj(String::valueOf).toList());
+  }
+
+  private boolean accepts(
+      StandaloneRaftServer server, long term, int number, byte[] data, boolean last)
+      throws Exception {
+    return server
+            .install(
+                new InstallRequest(term, MemberId.from("A"), 10, 1, checksum, number, data, last))
+            .status()
+        == RaftResponse.Status.OK;
+  }
+
+  private List<String> files(String name) {
+    return Stream.of(directory.resolve(name).toFile().list())
+        .filter(file -> file.contains("snapshot"))
+        .sorted()
+        .toList();
+  }
+
+  private static byte[] flipped(byte[] bytes, int at) {
+    byte[] copy = bytes.clone();
+    copy[at] ^= (byte) (1 << (at % 8));
+    return copy;
+  }
+
+  private static void verify(Path file) throws IOException {
+    try (SnapshotFile snapshot = new SnapshotFile(file, 10)) {
+      int unused = snapshot.verify();
+    }
+  }
+
   @Test
-  void unfinishedLocalSnapshotDoesNotCorruptSnapshotFromLeader() throws Exception {
-    byte[] sent = bytes(3_000, 2);
-    try (StandaloneRaftServer server = open("c")) {
-      Snapshot own = write(server, 7, bytes(1_000, 1));
-      assertThat(server.install("A", 2, 7, sent).status()).isEqualTo(RaftResponse.Status.OK);
-      assertThat(read(server.context.getSnapshotStore().getCurrentSnapshot())).isEqualTo(sent);
-      // The local snapshot is now a duplicate. Plain Atomix would delete the file that both
-      // snapshots shared.
-      own.complete();
-      assertThat(read(server.context.getSnapshotStore().getCurrentSnapshot())).isEqualTo(sent);
-      assertThat(files("c")).containsExactly("ssyncd-7.snapshot");
+  void detectsDamageToEveryByteThatHasAnEffect() throws Exception {
+    Path file = directory.resolve("other/ssyncd-10.snapshot");
+    byte[] intact = Files.readAllBytes(file);
+    for (int at = 0; at < intact.length; at++) {
+      boolean isTimeOrPadding = (at >= 8 && at < 16) || (at > 20 && at < 56);
+      if (!isTimeOrPadding) {
+        Files.write(file, flipped(intact, at));
+        assertThatIOException().as("flipped at %d", at).isThrownBy(() -> verify(file));
+      }
+      Files.write(file, Arrays.copyOf(intact, at));
+      assertThatIOException().as("cut at %d", at).isThrownBy(() -> verify(file));
     }
   }
 
-  /**
-   * Regression test: a follower took a snapshot before loading a newer one from the leader. It
-   * overwrote the received file with stale state under the new index, and silently lost the entries
-   * in between.
-   */
   @Test
-  void followerLoadsReceivedSnapshotBeforeTakingLocalSnapshot() throws Exception {
-    try (StandaloneRaftServer server = open("c")) {
-      List<RaftLogEntry> entries = server.proposals(2, 12);
-      byte[] snapshotAtIndex10 = createSnapshotAtIndex10(entries);
-      server.append("A", 2, 0, 0, entries.subList(0, 10), 5);
-      await().atMost(LogCluster.TIMEOUT).until(() -> server.machine.size() == 4);
-      server.install("A", 2, 10, snapshotAtIndex10);
-      // Entries 6 to 10 are now committed, but are skipped because the installed snapshot covers
-      // them.
-      server.append("A", 2, 10, 2, List.of(), 10);
-      await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getLastApplied() == 10);
-      assertThat(server.machine.size()).isEqualTo(4);
-      CompletableFuture<Void> taken = server.takeSnapshot();
-      tickUntil(server, () -> taken.isDone() || server.machine.snapshotCount() > 0);
-      server.append("A", 2, 10, 2, entries.subList(10, 12), 12);
-      tickUntil(server, () -> taken.isDone() && server.context.getLastApplied() == 12);
-      assertThat(server.machine.entries()).isEqualTo(expectedEntriesUpTo(12));
-      assertThat(read(server.context.getSnapshotStore().getCurrentSnapshot()))
-          .isEqualTo(snapshotAtIndex10);
+  void addsTheChecksumToASnapshotOfAnEarlierRelease() throws Exception {
+    Path file = directory.resolve("other/ssyncd-10.snapshot");
+    byte[] padded = Arrays.copyOf(Files.readAllBytes(file), 4096);
+    byte[] old = padded.clone();
+    Arrays.fill(old, 56, 64, (byte) 0);
+    Files.write(file, old);
+    try (StandaloneRaftServer server = open("other")) {
+      assertThat(store(server).index()).isEqualTo(10);
+      assertThat(file).hasBinaryContent(padded);
     }
   }
 
-  /**
-   * After a restart, the state stays empty until the first entry after the snapshot is applied. No
-   * snapshot may be taken before then.
-   */
+  @Test
+  void refusesADamagedTransferAndKeepsRunning() throws Exception {
+    try (StandaloneRaftServer server = open("c")) {
+      commit(server, 5);
+      for (int at = 0; at < content.length; at++) {
+        assertThat(accepts(server, 2, 0, flipped(content, at), true))
+            .as("flipped at %d", at)
+            .isFalse();
+      }
+      // An earlier release sends no checksum, but the state has its own.
+      assertThat(server.install("A", 2, 10, flipped(content, content.length - 20)).status())
+          .isEqualTo(RaftResponse.Status.ERROR);
+      assertThat(files("c")).isEmpty();
+      assertApplied(server, 5);
+
+      assertThat(accepts(server, 2, 0, content, true)).isTrue();
+      assertApplied(server, 10);
+    }
+  }
+
+  @Test
+  void ignoresRepeatedChunksButNeverMixesTwoLeaders() throws Exception {
+    byte[] first = Arrays.copyOf(content, 50);
+    byte[] second = Arrays.copyOfRange(content, 50, 100);
+    byte[] third = Arrays.copyOfRange(content, 100, content.length);
+    try (StandaloneRaftServer server = open("c")) {
+      assertThat(accepts(server, 2, 0, first, false)).isTrue();
+      assertThat(accepts(server, 3, 1, second, false)).isFalse();
+      assertThat(accepts(server, 2, 0, first, false)).as("an outdated term").isFalse();
+
+      assertThat(accepts(server, 3, 0, first, false)).isTrue();
+      assertThatThrownBy(() -> accepts(server, 3, 2, third, true))
+          .hasMessageContaining("chunk 1 has not arrived");
+      assertThat(accepts(server, 3, 1, second, false)).isTrue();
+      assertThat(accepts(server, 3, 1, second, false)).isTrue();
+      assertThat(accepts(server, 3, 2, third, true)).isTrue();
+      assertThat(accepts(server, 3, 2, third, true)).isTrue();
+      assertApplied(server, 10);
+    }
+  }
+
+  @Test
+  void olderLocalSnapshotDoesNotReplaceTheOneFromTheLeader() throws Exception {
+    try (StandaloneRaftServer server = open("c")) {
+      commit(server, 5);
+      try (CrashSafeSnapshotStore.Draft own = store(server).create(5, 1)) {
+        own.finish();
+        server.install("A", 2, 10, content);
+        own.adopt();
+      }
+      tickUntil(server, server.takeSnapshot()::isDone);
+      assertThat(files("c")).containsExactly("ssyncd-10.snapshot");
+      commit(server, 12);
+    }
+  }
+
   @Test
   void restartedMemberTakesNoSnapshotUntilItsStateIsLoaded() throws Exception {
-    List<RaftLogEntry> entries;
+    try (StandaloneRaftServer server = open("other")) {
+      tickUntil(server, server.takeSnapshot()::isDone);
+      assertThat(server.machine.snapshotCount()).isZero();
+      commit(server, 11);
+    }
+  }
+
+  /** A leader could otherwise send the replaced entries to its own followers later. */
+  @Test
+  void heartbeatDoesNotCommitEntriesThatTheSnapshotHasReplaced() throws Exception {
     try (StandaloneRaftServer server = open("c")) {
-      entries = server.proposals(2, 11);
-      byte[] snapshotAtIndex10 = createSnapshotAtIndex10(entries);
-      server.append("A", 2, 0, 0, entries.subList(0, 10), 5);
-      server.install("A", 2, 10, snapshotAtIndex10);
-      server.syncer.whenSynced().get(5, TimeUnit.SECONDS);
+      server.append("B", 1, 0, 0, server.proposals(1, 12));
+      server.install("A", 2, 10, content);
+      assertThat(server.append("A", 2, 9, 0, List.of(), 12).succeeded()).isTrue();
+      server.append("A", 2, 9, 0, entries.subList(9, 12), 12);
+
+      assertApplied(server, 12);
+      assertThat(server.context.getLogReader().getFirstIndex()).isEqualTo(10);
+    }
+  }
+
+  @Test
+  void periodicCheckReplacesADamagedSnapshotAndSegment() throws Exception {
+    Path snapshot = directory.resolve("other/ssyncd-10.snapshot");
+    Path segment = directory.resolve("other/ssyncd-1.log");
+    try (StandaloneRaftServer server = open("other")) {
+      commit(server, 10);
+      for (Path file : List.of(snapshot, segment)) {
+        Files.write(file, flipped(Files.readAllBytes(file), 150));
+      }
+      server.clockOffset = Duration.ofMinutes(16);
+      tickUntil(
+          server, () -> server.counters.damagedFiles.sum() == 2 && !store(server).isDamaged());
+      verify(snapshot);
+
+      server.append("A", 2, 10, 2, entries.subList(10, 11), 11);
+      tickUntil(server, () -> Files.notExists(segment));
+    }
+    try (StandaloneRaftServer server = open("other")) {
+      commit(server, 12);
+    }
+  }
+
+  @Test
+  void repairsATruncatedNewestSegmentWithoutWaitingForThePeriodicCheck() throws Exception {
+    Path segment = directory.resolve("c/ssyncd-1.log");
+    try (StandaloneRaftServer server = open("c")) {
+      commit(server, 10);
+      Files.write(segment, Arrays.copyOf(Files.readAllBytes(segment), 150));
+      tickUntil(server, () -> store(server).index() == 10);
+      server.append("A", 2, 10, 2, entries.subList(10, 11), 11);
+      tickUntil(server, () -> Files.notExists(segment));
     }
     try (StandaloneRaftServer server = open("c")) {
-      server.append("A", 2, 10, 2, List.of(), 10);
-      await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getLastApplied() == 10);
-      CompletableFuture<Void> taken = server.takeSnapshot();
-      tickUntil(server, () -> taken.isDone() || server.machine.snapshotCount() > 0);
-      server.append("A", 2, 10, 2, entries.subList(10, 11), 11);
-      tickUntil(server, () -> taken.isDone() && server.context.getLastApplied() == 11);
-      assertThat(server.machine.entries()).isEqualTo(expectedEntriesUpTo(11));
+      commit(server, 12);
+    }
+  }
+
+  @Test
+  void haltsIfAnAcknowledgedEntryIsDamagedBeforeItIsApplied() throws Exception {
+    Path segment = directory.resolve("c/ssyncd-1.log");
+    try (StandaloneRaftServer server = open("c")) {
+      server.append("A", 2, 0, 0, entries);
+      Files.write(segment, new byte[10]);
+      server
+          .context
+          .getThreadContext()
+          .execute(
+              () -> {
+                server.context.setCommitIndex(12);
+                server.context.getServiceManager().applyAll(12);
+              });
+
+      await().atMost(LogCluster.TIMEOUT).until(() -> server.halt.haltReason() != null);
+      assertThat(server.halt.haltReason()).contains(segment + " is damaged", "mv ");
+      assertThat(server.machine.entries()).isEmpty();
     }
   }
 
@@ -182,75 +271,39 @@ class CrashSafeSnapshotStoreTest {
   @Test
   void deletesOldSnapshotOnlyAfterNewOneIsDurable() throws Exception {
     List<List<String>> seen = new ArrayList<>();
-    List<byte[]> contents = new ArrayList<>();
     try (StandaloneRaftServer server = open("c")) {
       CrashSafeSnapshotStore store =
-          new CrashSafeSnapshotStore(
-              server.storage,
-              () -> {
-                seen.add(files("c"));
-                contents.add(Files.readAllBytes(directory.resolve("c/" + seen.get(0).get(0))));
-              },
-              new FatalErrorHandler(why -> {}));
+          new CrashSafeSnapshotStore(server.storage, () -> seen.add(files("c")), server.counters);
       for (long index : new long[] {3, 8}) {
-        Snapshot snapshot = store.newSnapshot(index, new WallClockTimestamp());
-        try (SnapshotWriter writer = snapshot.openWriter()) {
-          writer.write(bytes(500, (int) index));
+        try (CrashSafeSnapshotStore.Draft draft = store.create(index, 1)) {
+          draft.finish();
+          assertThat(files("c")).doesNotContain("ssyncd-" + index + ".snapshot");
+          draft.adopt();
         }
-        assertThat(files("c")).doesNotContain("ssyncd-" + index + ".snapshot");
-        snapshot.complete();
       }
       assertThat(seen)
           .containsExactly(
               List.of("ssyncd-3.snapshot"), List.of("ssyncd-3.snapshot", "ssyncd-8.snapshot"));
-      assertThat(contents.get(0)).hasSizeGreaterThan(500).contains(bytes(500, 3));
       assertThat(files("c")).containsExactly("ssyncd-8.snapshot");
-      // The store also drops the deleted snapshot from memory.
-      assertThat(store.getSnapshot(3)).isNull();
-      assertThat(store.getSnapshot(8)).isSameAs(store.getCurrentSnapshot());
-    }
-  }
-
-  /**
-   * Regression test: after a failure to finish a received snapshot, Atomix kept the partial file
-   * and appended the last chunk twice.
-   */
-  @Test
-  void failureToFinishSnapshotHaltsMember() throws Exception {
-    try (StandaloneRaftServer server = open("c")) {
-      FatalErrorHandler halt = new FatalErrorHandler(why -> {});
-      CrashSafeSnapshotStore store = new CrashSafeSnapshotStore(server.storage, () -> {}, halt);
-      SnapshotWriter writer = store.newSnapshot(3, new WallClockTimestamp()).openWriter();
-      writer.write(bytes(500, 3));
-      writer.buffer().close(); // Syncing the snapshot fails because its buffer is already closed.
-      assertThatExceptionOfType(FatalErrorHandler.HaltedError.class).isThrownBy(writer::close);
-      assertThat(halt.haltReason()).contains("save", "index 3");
     }
   }
 
   @Test
   void failureToCreateSnapshotFileHaltsMember() throws Exception {
     try (StandaloneRaftServer server = open("c")) {
-      FatalErrorHandler halt = new FatalErrorHandler(why -> {});
-      CrashSafeSnapshotStore store = new CrashSafeSnapshotStore(server.storage, () -> {}, halt);
-      Snapshot snapshot = store.newSnapshot(3, new WallClockTimestamp());
+      commit(server, 3);
       Files.createDirectory(directory.resolve("c/ssyncd-3.snapshot.new-1"));
-      assertThatExceptionOfType(FatalErrorHandler.HaltedError.class)
-          .isThrownBy(snapshot::openWriter);
-      assertThat(halt.haltReason()).contains("save", "index 3");
+      var unused = server.takeSnapshot();
+      tickUntil(server, () -> server.halt.haltReason() != null);
+      assertThat(server.halt.haltReason()).contains("snapshot", "index 3");
     }
   }
 
   @Test
   void deletesUnfinishedSnapshotOnStart() throws Exception {
-    try (StandaloneRaftServer server = open("c")) {
-      Snapshot unused = write(server, 7, bytes(100, 1));
-      assertThat(files("c")).hasSize(1);
-    }
-    try (StandaloneRaftServer server = open("c")) {
-      assertThat(files("c")).isEmpty();
-      assertThat(server.context.getSnapshotStore().getCurrentSnapshot()).isNull();
-    }
+    Files.write(directory.resolve("other/ssyncd-11.snapshot.new-1"), content);
+    open("other").close();
+    assertThat(files("other")).containsExactly("ssyncd-10.snapshot");
   }
 
   private static void tickUntil(StandaloneRaftServer server, BooleanSupplier until) {

@@ -160,8 +160,36 @@ public class DurabilityTest {
       CompletableFuture<?> held = alone.proposeAsync("two");
       assertThatThrownBy(() -> held.get(300, TimeUnit.MILLISECONDS))
           .isInstanceOf(java.util.concurrent.TimeoutException.class);
+      assertThat(alone.machine().entries()).containsExactly("one");
       disks.get("m1").release();
       held.get(10, TimeUnit.SECONDS);
+    }
+  }
+
+  @Test
+  @Tag("raft")
+  void leaderThatBecomesTheSoleVoterAppliesNothingBeforeItsSync() throws Exception {
+    try (LogCluster cluster = cluster(2).startAll()) {
+      Node leader = cluster.leader();
+      HeldDisk disk = disks.get(leader.name());
+      CompletableFuture<Void> removal =
+          leader.log().removeMember(cluster.followers().get(0).name(), true);
+      // Each round stops the change at a later point, and the last ones follow its end.
+      for (int roundsAfter = 0; roundsAfter < 3; roundsAfter += removal.isDone() ? 1 : 0) {
+        int applied = leader.machine().size();
+        disk.hold();
+        CompletableFuture<?> held = leader.proposeAsync("entry " + applied);
+        try {
+          await()
+              .during(Duration.ofMillis(100))
+              .until(() -> !held.isDone() && leader.machine().size() == applied);
+        } finally {
+          disk.release();
+        }
+        held.get(10, TimeUnit.SECONDS);
+      }
+      removal.get();
+      assertThat(leader.log().members()).hasSize(1);
     }
   }
 

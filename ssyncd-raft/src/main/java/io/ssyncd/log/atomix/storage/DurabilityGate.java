@@ -1,0 +1,77 @@
+package io.ssyncd.log.atomix.storage;
+
+import io.atomix.protocols.raft.RaftServer;
+import io.atomix.protocols.raft.impl.RaftContext;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongConsumer;
+
+/**
+ * Decides when an entry is durable (Raft paper, Figure 2). A member's copy of an entry counts
+ * towards a quorum only through this class, and only once it is flushed:
+ *
+ * <ul>
+ *   <li>A follower's copy counts when the follower {@link #acknowledge acknowledges} it.
+ *   <li>Atomix always counts the leader's copy, so a leader's commit index must pass {@link
+ *       #admitCommit}.
+ * </ul>
+ *
+ * <p>Neither rule depends on the number of voters. {@link EntryApplier} applies nothing beyond the
+ * commit index, and a write is acknowledged only when it is applied. With {@code durability = os},
+ * every written entry counts as flushed.
+ */
+public final class DurabilityGate {
+  private final LogSyncer syncer;
+  private final AcknowledgedIndexRecorder recorder;
+
+  // The latest commit that waits for the leader's flush. Confined to the Raft thread.
+  private long deferredTerm;
+  private long deferredIndex;
+
+  public DurabilityGate(LogSyncer syncer, AcknowledgedIndexRecorder recorder) {
+    this.syncer = syncer;
+    this.recorder = recorder;
+  }
+
+  /** Completes when a follower may acknowledge all entries that it has appended. Thread-safe. */
+  public CompletableFuture<Void> acknowledge() {
+    return syncer.whenSynced();
+  }
+
+  /** Starts the leader's flush, so that it runs while the followers flush. Thread-safe. */
+  public CompletableFuture<Void> startFlush() {
+    return syncer.whenSynced();
+  }
+
+  /**
+   * Returns whether the commit index may advance now. Otherwise it is set again after the flush, if
+   * this member still leads the same term. No part of the range is committed earlier, because it
+   * could end with an entry of an earlier term (section 5.4.2). Call it on the Raft thread.
+   */
+  public boolean admitCommit(RaftContext context, long index, LongConsumer commitLater) {
+    if (context.getRole() != RaftServer.Role.LEADER || index <= recorder.durableIndex()) {
+      return true;
+    }
+    long term = context.getTerm();
+    if (term != deferredTerm || index > deferredIndex) {
+      deferredTerm = term;
+      deferredIndex = index;
+      // A failed flush needs no handling here, because it halts the member.
+      var unused =
+          syncer
+              .whenSynced()
+              .thenRun(
+                  () ->
+                      context
+                          .getThreadContext()
+                          .execute(
+                              () -> {
+                                if (context.getLog().isOpen()
+                                    && context.isLeader()
+                                    && context.getTerm() == term) {
+                                  commitLater.accept(index);
+                                }
+                              }));
+    }
+    return false;
+  }
+}
