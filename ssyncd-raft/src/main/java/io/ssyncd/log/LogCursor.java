@@ -15,7 +15,7 @@ public interface LogCursor extends AutoCloseable {
    */
   CompletableFuture<LogSlice> next();
 
-  /** Releases the log segments that this cursor has open. */
+  /** Releases any resources that this cursor holds. */
   @Override
   void close();
 }

@@ -63,7 +63,7 @@ public final class LogReserveKeeper implements Runnable {
     try {
       long held = reserve.bytes();
       fileSystem = fileSystem.isEmpty() ? Files.getFileStore(directory).type() : fileSystem;
-      // With copy-on-write, a write to the mapped log needs new blocks and cannot be retried.
+      // With copy-on-write, a flush of the log can need new blocks, and cannot be retried.
       // A reserve would count as free space, and so prevent the halt that precedes that failure.
       boolean copiesOnWrite = fileSystem.endsWith("zfs") || fileSystem.equals("btrfs");
       boolean shares = sharedDirectories.stream().anyMatch(each -> shareSpace(each, directory));

@@ -75,10 +75,8 @@ class FollowerStallTest {
   }
 
   /**
-   * Regression test: a new leader truncated the first entry of a segment, and Atomix recreated that
-   * segment although the next entry would have fitted into the previous one. The preallocator
-   * miscounted the free space and later zeroed entries in the new segment. The follower then
-   * rejected all further appends.
+   * A new leader truncates the first entry of a segment, and the next entry would fit into the
+   * previous segment.
    */
   @Test
   void followerKeepsAppendingAfterTruncationAtSegmentBoundary() throws Exception {

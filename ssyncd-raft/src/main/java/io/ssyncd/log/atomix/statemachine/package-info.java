@@ -1,6 +1,6 @@
 /**
  * Applies committed log entries to the caller's state machine, and connects that state machine to
- * Atomix's snapshots (Raft paper, sections 5.3 and 7). Start with {@link StateMachineAdapter}.
+ * the log's snapshots (Raft paper, sections 5.3 and 7). Start with {@link StateMachineAdapter}.
  */
 @NullMarked
 package io.ssyncd.log.atomix.statemachine;
