@@ -2,6 +2,7 @@ package io.ssyncd.node.members;
 
 import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.log.file.AtomicFile.FsyncMode;
+import io.ssyncd.log.file.OutvotedMarker;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,7 +26,7 @@ public final class OutvotedFlag {
 
   /** Loads the flag. The listener receives the loaded value and each change. */
   public OutvotedFlag(Path logDirectory, Executor diskThread, Consumer<Boolean> listener) {
-    this.file = logDirectory.resolve("outvoted");
+    this.file = OutvotedMarker.in(logDirectory);
     this.diskThread = diskThread;
     this.listener = listener;
     this.outvoted = Files.exists(file);

@@ -11,8 +11,11 @@ import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
 import io.ssyncd.log.atomix.storage.SnapshotFile;
 import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.file.OutvotedMarker;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -38,6 +41,7 @@ final class SnapshotSender {
 
   private final CrashSafeSnapshotStore store;
   private final Duration refusalDelay;
+  private final Path outvotedMarker;
   private final long term;
   private final long firstLogIndex;
   private final MemberId leader;
@@ -64,6 +68,7 @@ final class SnapshotSender {
       Duration refusalDelay) {
     this.refusalDelay = refusalDelay;
     this.store = CrashSafeSnapshotStore.of(context);
+    this.outvotedMarker = OutvotedMarker.in(context.getStorage().directory().toPath());
     this.index = store.index();
     this.term = context.getTerm();
     this.firstLogIndex = context.getLogReader().getFirstIndex();
@@ -143,6 +148,10 @@ final class SnapshotSender {
     Deque<SentChunk> inFlight = new ArrayDeque<>();
     long progressNanos = System.nanoTime();
     while (cancelled.getCount() > 0) {
+      if (Files.exists(outvotedMarker)) {
+        delayAfterFailure = refusalDelay;
+        return "a majority contradicts this member's digest, so its state may be wrong";
+      }
       while ((inFlight.size() + 1) * CHUNK_BYTES <= window.bytes()
           && (chunksRead < chunks || !unsent.isEmpty())) {
         if (unsent.isEmpty()) {
