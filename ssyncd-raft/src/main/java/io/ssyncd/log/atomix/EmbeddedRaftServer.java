@@ -198,12 +198,7 @@ final class EmbeddedRaftServer {
     commitNotifier = new CommitIndexNotifier(context, protocol::sendAppendWithoutLogSync);
     eligibility =
         new ElectionEligibility(
-            context,
-            configurations,
-            lostLog,
-            () -> !membership.includesLocalMember(),
-            commitNotifier,
-            dependencies.lastContact());
+            context, configurations, lostLog, commitNotifier, dependencies.lastContact());
     FreeSpace space = new FreeSpace(config.directory(), tuning.minFreeBytes(), config.audience());
     Supplier<CompletableFuture<?>> appendNoOp =
         () ->

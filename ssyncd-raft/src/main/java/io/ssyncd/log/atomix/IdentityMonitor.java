@@ -38,7 +38,8 @@ import org.slf4j.LoggerFactory;
  *   <li>It reports the members that belong to another cluster.
  *   <li>On the leader of a cluster without an identity, it commits one once all members can read
  *       it. Until then, any member can be downgraded.
- *   <li>It finds the member lists that are newer than the local one.
+ *   <li>It finds the member lists that are newer than the local one, and tells {@link
+ *       PeerAdmission} who may lead.
  *   <li>It finds the catch-up target after a rollback, and lowers one that no member can supply any
  *       more.
  * </ul>
@@ -111,6 +112,9 @@ final class IdentityMonitor implements Runnable {
 
   @Override
   public void run() {
+    String leader = raftServer.roleLeaderAndTerm().leader();
+    admission.setPossibleLeaders(
+        leader != null && hasQuorum.getAsBoolean() ? List.of(leader) : raftServer.voters());
     Set<String> members = new HashSet<>(admission.admitted().keySet());
     boolean lacksIdentity =
         membership.identities().identity() == null

@@ -236,6 +236,7 @@ final class LocalRaftMember {
                     .add("check the disk's speed", slowDisk::logChange)
                     .add("check the free disk space", diskSpaceMonitor)
                     .add("check for this member's removal", removal::update)
+                    .add("hand over after this member's removal", this::transferLeadershipIfRemoved)
                     .add("compare the cluster identities", identityMonitor)
                 ::run,
             CHECK_INTERVAL.toMillis(),
@@ -404,6 +405,13 @@ final class LocalRaftMember {
 
   private void transferLeadership() {
     new LeadershipTransfer(config, this).transferToBestSuccessor(TRANSFER_TIMEOUT);
+  }
+
+  /** A half-removed voter can win an election, but only another leader can complete its removal. */
+  private void transferLeadershipIfRemoved() {
+    if (!membership.includesLocalMember()) {
+      transferLeadership();
+    }
   }
 
   private void onHalt(String reason) {

@@ -182,7 +182,6 @@ class AckLedgerTest {
               server.context,
               new RaftConfigurationTracker(server.config, server.context),
               new VotingRestrictionAfterLogLoss(server.config),
-              () -> false,
               new CommitIndexNotifier(server.context, server.context.getProtocol()::append),
               new LastContactTracker());
       assertThat(

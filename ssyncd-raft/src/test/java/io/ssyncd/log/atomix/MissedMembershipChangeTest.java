@@ -190,6 +190,36 @@ class MissedMembershipChangeTest {
     onLeader(leader -> leader.proposeAsync("elected"));
   }
 
+  /** The others need the vote of m4, which it must refuse. Only m4 itself can be elected. */
+  @Test
+  void completesInterruptedRemovalOfTheMemberWithTheLongestLog() throws Exception {
+    form(4);
+    commitOnAll("missed");
+    onLeader(leader -> leader.log().transfer("m4"));
+    commitOnAll("later");
+    Node leaving = cluster.node("m4");
+    long index = leaving.log().status().commitIndex();
+    cluster.names().forEach(name -> network.isolate(name, cluster.names()));
+    var unused = leaving.proposeAsync("only on m4");
+    until(() -> !leaving.isLeader());
+    current.remove("m4");
+    for (String name : cluster.names()) {
+      cluster.kill(name);
+      new ChecksummedFile(directory.resolve(name), "members", MemberList.MAX_BYTES)
+          .write(new MemberList(index, current).encode());
+    }
+    network.heal();
+    for (String name : List.of("m2", "m3", "m4")) {
+      cluster.start(name);
+    }
+    until(() -> cluster.node("m2").isLeader() || cluster.node("m3").isLeader());
+    // The leader refuses every other change until the removal is complete.
+    onLeader(leader -> leader.log().addMember("m2", current.get("m2")));
+    assertThat(cluster.node("m4").log().replicaState()).isEqualTo(ReplicaState.REMOVED);
+    cluster.kill("m4");
+    assertAllCatchUp();
+  }
+
   @Test
   void memberRemovedWhileCutOffNeitherRejoinsNorDisturbs() throws Exception {
     form(3);

@@ -209,7 +209,6 @@ public final class StandaloneRaftServer implements AutoCloseable {
             context,
             new RaftConfigurationTracker(config, context),
             new VotingRestrictionAfterLogLoss(config),
-            () -> false,
             new CommitIndexNotifier(context, guards::sendAppendWithoutLogSync),
             lastContact));
     taker =

@@ -16,7 +16,6 @@ import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -29,7 +28,6 @@ public final class ElectionEligibility {
   private final RaftContext context;
   private final RaftConfigurationTracker configurations;
   private final VotingRestrictionAfterLogLoss lostLog;
-  private final BooleanSupplier isRemoved;
   private final StaleResponseFilter staleResponses;
   private final SuccessorCatchUpWaiter transferCatchUp;
   private final AtomixLeaderInternals leaderInternals;
@@ -38,20 +36,17 @@ public final class ElectionEligibility {
   private final LeaderStickiness stickiness;
 
   /**
-   * @param isRemoved whether this member has been removed from the member list
    * @param commitNotifier sends new commit indexes to the followers
    */
   public ElectionEligibility(
       RaftContext context,
       RaftConfigurationTracker configurations,
       VotingRestrictionAfterLogLoss lostLog,
-      BooleanSupplier isRemoved,
       CommitIndexNotifier commitNotifier,
       LastContactTracker lastContact) {
     this.context = context;
     this.configurations = configurations;
     this.lostLog = lostLog;
-    this.isRemoved = isRemoved;
 
     this.staleResponses = new StaleResponseFilter(context);
     this.transferCatchUp = new SuccessorCatchUpWaiter(context, System::nanoTime);
@@ -106,15 +101,13 @@ public final class ElectionEligibility {
   }
 
   /**
-   * Returns whether this member may become a candidate. It must be in the member list, and its log
-   * must not end before the last index that its snapshot covers. A member that lost its data
-   * directory must also have caught up again. Must be called on the Raft thread.
+   * Returns whether this member may become a candidate. Its log must not end before the last index
+   * that its snapshot covers. A member that lost its data directory must also have caught up again.
+   * Must be called on the Raft thread.
    */
   public boolean mayStandForElection() {
     LastLogPosition ownLastEntry = lastLogEntry();
-    return !isRemoved.getAsBoolean()
-        && ownLastEntry.index() >= snapshotIndex()
-        && lostLog.mayStandForElection(ownLastEntry);
+    return ownLastEntry.index() >= snapshotIndex() && lostLog.mayStandForElection(ownLastEntry);
   }
 
   /**

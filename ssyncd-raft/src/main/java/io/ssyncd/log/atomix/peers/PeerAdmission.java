@@ -7,9 +7,11 @@ import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
 import io.ssyncd.log.atomix.roster.ClusterIdentity;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.Membership;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -24,6 +26,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Requests may also be sent to the configured members, to ask for their lists, and to the member
  * that was removed last. Its vote counts until the leader has changed the Raft configuration too.
+ * Until then it may also have the only log that can win an election, see {@link
+ * #setPossibleLeaders}.
  */
 public final class PeerAdmission {
   private static final Logger log = LoggerFactory.getLogger(PeerAdmission.class);
@@ -38,6 +42,7 @@ public final class PeerAdmission {
   private @Nullable ClusterIdentity reportedIn;
 
   private Map<String, MemberAddress> beforeLastRemoval = Map.of();
+  private Set<String> possibleLeaders = Set.of();
   private volatile Map<String, MemberAddress> admitted = Map.of();
 
   public PeerAdmission(
@@ -50,7 +55,7 @@ public final class PeerAdmission {
     update();
   }
 
-  /** Returns the members whose requests are accepted, sorted by name. */
+  /** Returns the listed members whose requests are accepted, sorted by name. */
   public Map<String, MemberAddress> admitted() {
     return admitted;
   }
@@ -85,16 +90,34 @@ public final class PeerAdmission {
     update();
   }
 
+  /**
+   * Accepts requests from these members even if no list contains them any more.
+   *
+   * @param names the working leader, or without one, the voters of the local Raft configuration
+   */
+  public synchronized void setPossibleLeaders(Collection<String> names) {
+    Set<String> next = Set.copyOf(names);
+    if (!next.equals(possibleLeaders)) {
+      possibleLeaders = next;
+      update();
+    }
+  }
+
   private synchronized void update() {
     Map<String, MemberAddress> members = new TreeMap<>(membership.memberList().members());
     members.putAll(newestList().members());
     if (!members.keySet().containsAll(admitted.keySet())) {
       beforeLastRemoval = admitted;
+      // An uninterrupted removal must cut off even a recent leader at once.
+      possibleLeaders = Set.of();
     }
     admitted = members;
     Map<String, MemberEndpoint> contacts = toEndpoints(config.members());
     contacts.putAll(toEndpoints(beforeLastRemoval));
-    transport.setMembers(toEndpoints(members), contacts);
+    Map<String, MemberEndpoint> accepted = new TreeMap<>(contacts);
+    accepted.keySet().retainAll(possibleLeaders);
+    accepted.putAll(toEndpoints(members));
+    transport.setMembers(accepted, contacts);
     prober.setMembers(members.keySet());
   }
 
