@@ -1,9 +1,10 @@
-package io.ssyncd.log.atomix;
+package io.ssyncd.log.atomix.guard;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.atomix.protocols.raft.RaftServer.Role;
 import io.atomix.protocols.raft.storage.system.Configuration;
+import io.ssyncd.log.atomix.StandaloneRaftServer;
 import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import java.nio.file.Path;
 import java.time.Duration;
