@@ -22,6 +22,7 @@
   <logger name="io.atomix" level="${ssyncd.log.atomix:-ERROR}"/>
   <!-- Atomix logs role changes under the name of this subclass. The daemon logs them itself. -->
   <logger name="io.ssyncd.log.atomix.ServerContext" level="${ssyncd.log.atomix:-ERROR}"/>
+  <logger name="io.ssyncd.log.atomix.storage.EntryApplier" level="${ssyncd.log.atomix:-ERROR}"/>
   <logger name="io.netty" level="ERROR"/>
   <root level="WARN">
     <appender-ref ref="FILE"/>

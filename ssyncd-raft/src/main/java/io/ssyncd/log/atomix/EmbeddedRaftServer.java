@@ -207,12 +207,7 @@ final class EmbeddedRaftServer {
                 .apply(PendingOperation.forReadBarrier(tuning.proposalTimeout()));
     catchUp =
         new FollowerCatchUp(
-            context,
-            network,
-            dependencies.lastContact(),
-            guards.counters(),
-            space,
-            appendNoOp::get);
+            context, network, dependencies.lastContact(), guards.counters(), space, appendNoOp);
     snapshotReceiver = new SnapshotReceiver(context, space);
     protocol.setCatchUp(catchUp, snapshotReceiver);
     protocol.setElectionEligibility(eligibility);

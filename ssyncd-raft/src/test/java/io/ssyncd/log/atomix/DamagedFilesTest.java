@@ -27,6 +27,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Damages each file of a stopped member in turn. The member must either start with all its entries,
@@ -292,10 +294,11 @@ class DamagedFilesTest {
   }
 
   /** A power loss just after a log segment is created leaves a file that contains only zeros. */
-  @Test
-  void deletesZeroFilledLogSegmentOnStart() throws Exception {
+  @ParameterizedTest
+  @ValueSource(ints = {0, 10, AtomixTuning.MIN_SEGMENT_BYTES})
+  void deletesZeroFilledLogSegmentOnStart(int bytes) throws Exception {
     Path dataDirectory = copy(0);
-    Files.write(dataDirectory.resolve("ssyncd-9.log"), new byte[AtomixTuning.MIN_SEGMENT_BYTES]);
+    Files.write(dataDirectory.resolve("ssyncd-9.log"), new byte[bytes]);
     assertThat(isStartRefused(dataDirectory, "")).isFalse();
     assertThat(dataDirectory.resolve("ssyncd-9.log")).doesNotExist();
   }

@@ -202,7 +202,8 @@ public final class StandaloneRaftServer implements AutoCloseable {
     guards.pausePreVotesWhile(context::isAwaitingSlowVotes);
     FreeSpace space = new FreeSpace(directory, AtomixTuning.DEFAULT_MIN_FREE_BYTES);
     guards.setCatchUp(
-        new FollowerCatchUp(context, protocol(), lastContact, counters, space, () -> {}),
+        new FollowerCatchUp(
+            context, protocol(), lastContact, counters, space, CompletableFuture::new),
         new SnapshotReceiver(context, space));
     guards.setElectionEligibility(
         new ElectionEligibility(

@@ -130,7 +130,7 @@ final class CodingRules {
               access ->
                   access.getTargetOwner().isEquivalentTo(StandardCopyOption.class)
                       && access.getName().equals("ATOMIC_MOVE"))) {
-        renaming.add(type.getSimpleName());
+        renaming.add(type.getEnclosingClass().orElse(type).getSimpleName());
       }
     }
     assertThat(renaming)

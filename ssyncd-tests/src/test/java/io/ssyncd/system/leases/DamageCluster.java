@@ -1,6 +1,7 @@
 package io.ssyncd.system.leases;
 
 import static java.util.Objects.requireNonNull;
+import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.system.leases.DamageWorkload.Notice;
 import io.ssyncd.system.leases.LeaseHistory.Event;
@@ -44,7 +45,6 @@ final class DamageCluster implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(DamageCluster.class);
   private static final Duration TIMEOUT = Duration.ofSeconds(Long.getLong("ssyncd.timeout", 90));
   private static final Pattern FULL_DISK = Pattern.compile("MiB free|No space left|disk is full");
-  private static final Pattern BUS_ERROR = Pattern.compile("SIGBUS|unsafe memory access");
   private static final Pattern SAVED_SNAPSHOT =
       Pattern.compile("Saved a snapshot .*? index (\\d+)");
 
@@ -240,10 +240,7 @@ final class DamageCluster implements AutoCloseable {
         }
       } else if (damage.isNamedIn(reason)) {
         tally.accept(startedDamaged ? "damage named after a start" : "damage named while running");
-      } else if (damage.isTruncatedSegment()
-          && !startedDamaged
-          && BUS_ERROR.matcher(readLog()).find()) {
-        tally.accept("deaths from a truncated mapping");
+
       } else {
         throw new AssertionError(
             "%s did not name its damaged file (%s), but %s".formatted(member, damage, event));

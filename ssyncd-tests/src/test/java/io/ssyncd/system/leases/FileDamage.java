@@ -89,11 +89,6 @@ record FileDamage(Path file, int offset, int mask, int used) {
     return next - offset > 64 ? next : offset;
   }
 
-  /** A JVM gets SIGBUS when it touches the lost part of a mapped file. */
-  boolean isTruncatedSegment() {
-    return mask == 0 && kind(file).equals(".log");
-  }
-
   /** A name such as {@code votes} is also a word, so it counts only as part of a path. */
   boolean isNamedIn(String message) {
     String name = String.valueOf(file.getFileName());

@@ -48,8 +48,8 @@ import org.slf4j.LoggerFactory;
  * <ul>
  *   <li>Every {@link LeaseHistory.Invariant} holds for the cluster's whole history.
  *   <li>An undamaged member never halts, unless its disk is full or it was removed.
- *   <li>A damaged member continues, or halts with a message that names the file. Its JVM may also
- *       die if a mapped segment is truncated. The same holds in a cluster of one, which then ends.
+ *   <li>A damaged member continues, or halts with a message that names the file. The same holds in
+ *       a cluster of one, which then ends.
  *   <li>All members serve again once the halted ones have started with an empty directory.
  * </ul>
  *

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,7 +47,7 @@ public final class FollowerCatchUp {
   private final LastContactTracker lastContact;
   private final RaftLogEventCounters counters;
   private final FreeSpace space;
-  private final Runnable appendNoOp;
+  private final Supplier<CompletableFuture<?>> appendNoOp;
 
   /** Atomix replaces a follower's reader whenever it resets that follower's progress. */
   private final Map<RaftLogReader, Follower> followers = new IdentityHashMap<>();
@@ -75,7 +76,7 @@ public final class FollowerCatchUp {
       LastContactTracker lastContact,
       RaftLogEventCounters counters,
       FreeSpace space,
-      Runnable appendNoOp) {
+      Supplier<CompletableFuture<?>> appendNoOp) {
     this.context = context;
     this.network = network;
     this.lastContact = lastContact;
@@ -199,7 +200,7 @@ public final class FollowerCatchUp {
                     follower.reader.startAt(sender.index());
                     if (context.getLogWriter().getLastIndex() <= sender.index()) {
                       // Releases up to 1.2.0 load a snapshot only together with the next entry.
-                      appendNoOp.run();
+                      var unused = appendNoOp.get();
                     }
                   }
                 },

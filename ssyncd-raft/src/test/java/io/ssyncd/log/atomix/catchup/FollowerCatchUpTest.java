@@ -15,11 +15,13 @@ import io.ssyncd.log.atomix.net.NetworkFaultInjector;
 import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
 import io.ssyncd.log.atomix.storage.SegmentedRaftLog;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
@@ -153,6 +155,46 @@ class FollowerCatchUpTest {
       assertThat(log.messagesAt(Level.ERROR))
           .anyMatch(message -> message.contains(file.toString()));
     }
+  }
+
+  @Test
+  void onlyEligibleSuccessorLeadsDespiteItsDamagedSnapshot() throws Exception {
+    writeSegments(2);
+    cluster.awaitConvergence();
+    String former = leader.name();
+    leader = cluster.followers().get(0);
+    writeAndCompact(0);
+    damage(leadersSnapshot());
+    cluster.kill(former);
+    cluster.start(absent);
+    cluster.awaitConvergence();
+    cluster.leader().propose("last");
+  }
+
+  @Test
+  void followerThatLoadsSlowlyNeedsNoSecondSnapshot() throws Exception {
+    writeAndCompact(2);
+    Path sent = leadersSnapshot();
+    Semaphore load = new Semaphore(0);
+    cluster.start(
+        absent,
+        new RecordingMachine() {
+          @Override
+          @SuppressWarnings(
+              "UnsynchronizedOverridesSynchronized") // The wait must not hold the lock.
+          public void readSnapshot(InputStream from) throws IOException {
+            load.acquireUninterruptibly();
+            super.readSnapshot(from);
+          }
+        });
+    try {
+      await().atMost(LogCluster.TIMEOUT).until(load::hasQueuedThreads);
+      writeSegments(6);
+      await().until(() -> !Files.exists(sent));
+    } finally {
+      load.release();
+    }
+    assertCatchesUp(1, 0, 0);
   }
 
   @ParameterizedTest
