@@ -230,7 +230,7 @@ class ReleasedMapsTest {
   }
 
   /** Returns the release's distribution. The upgrade drill reuses the cached build. */
-  private static Path buildRelease(String release) {
+  static Path buildRelease(String release) {
     ExternalCommand.ExitCodeAndOutput build =
         ExternalCommand.run(
             Path.of("."), List.of("../scripts/build-release", release), Duration.ofMinutes(10));
@@ -244,18 +244,19 @@ class ReleasedMapsTest {
 
   private DaemonProcess startOldMember(Path release, Class<?> program, String logName)
       throws Exception {
+    return startProgram(release, program, List.of(dir.toString()), dir.resolve(logName));
+  }
+
+  /** Starts a test program on the jars of a distribution. */
+  static DaemonProcess startProgram(
+      Path release, Class<?> program, List<String> arguments, Path log) throws Exception {
     StringJoiner classPath = new StringJoiner(":").add(release + "/lib/*");
     for (Class<?> type : List.of(program, EmbeddedMapCluster.class)) {
       classPath.add(
           Path.of(type.getProtectionDomain().getCodeSource().getLocation().toURI()).toString());
     }
     return DaemonProcess.startProgram(
-        List.of(),
-        classPath.toString(),
-        program,
-        List.of(dir.toString()),
-        Map.of(),
-        dir.resolve(logName));
+        List.of(), classPath.toString(), program, arguments, Map.of(), log);
   }
 
   /** A member that has halted cannot write. */
