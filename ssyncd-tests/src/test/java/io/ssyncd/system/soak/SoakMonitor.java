@@ -6,14 +6,17 @@ import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.StringJoiner;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,11 +25,16 @@ import org.slf4j.LoggerFactory;
  * Polls each member's status several times a second, and records the longest periods without a
  * commit and without an ingesting leader. There is one thread for each member, so a suspended
  * member does not delay the other polls. Thread-safe.
+ *
+ * <p>No gap is excused. Instead, each long gap is logged with the {@link SoakTimeline} and the ends
+ * of the daemons' logs, which include their GC pauses.
  */
 final class SoakMonitor implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(SoakMonitor.class);
-  private static final Duration MIN_LOGGED_GAP = Duration.ofSeconds(2);
-  private static final Duration POLL_INTERVAL = Duration.ofMillis(200);
+  private static final Duration MIN_LOGGED_GAP = Duration.ofMillis(750);
+  private static final Duration LOGGED_BEFORE_GAP = Duration.ofSeconds(1);
+  private static final int LOGGED_DAEMON_LINES = 25;
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
   private static final Duration TIMEOUT = Duration.ofSeconds(1);
 
   /** A period without a commit or without an ingesting leader, and the fault that preceded it. */
@@ -47,7 +55,11 @@ final class SoakMonitor implements AutoCloseable {
   private final List<ScheduledFuture<?>> polls;
   private final Map<String, JsonNode> statuses = new HashMap<>();
   private final Map<String, Long> events = new HashMap<>();
+  private final List<TestClusterMember> members;
+  private final SoakTimeline timeline;
+  private final List<Gap> loggedStalls = new ArrayList<>();
   private final String farm;
+  private CommitGaps gaps = new CommitGaps();
   private String phase = "the start";
   private long commitIndex;
   private long committedAt;
@@ -62,11 +74,12 @@ final class SoakMonitor implements AutoCloseable {
   private Gap outage = Gap.NONE;
   private Duration outages = Duration.ZERO;
 
-  private SoakMonitor(DaemonCluster cluster, String farm) {
+  private SoakMonitor(DaemonCluster cluster, String farm, SoakTimeline timeline) {
     this.farm = farm;
+    this.timeline = timeline;
     this.committedAt = System.nanoTime();
     this.ingestingAtNanos = committedAt;
-    List<TestClusterMember> members = cluster.members();
+    this.members = cluster.members();
     this.threads = Executors.newScheduledThreadPool(members.size());
     this.polls =
         members.stream()
@@ -78,44 +91,94 @@ final class SoakMonitor implements AutoCloseable {
   }
 
   /** Starts monitoring the cluster. Session events are counted only for the given farm. */
-  static SoakMonitor start(DaemonCluster cluster, String farm) {
-    return new SoakMonitor(cluster, farm);
+  static SoakMonitor start(DaemonCluster cluster, String farm, SoakTimeline timeline) {
+    return new SoakMonitor(cluster, farm, timeline);
   }
 
   private void poll(TestClusterMember member) {
+    long began = System.nanoTime();
     try {
-      JsonNode request =
+      JsonNode status =
           ControlSocketClient.send(
                   member.controlSocket(), ControlSocketClient.newRequest("status"), TIMEOUT)
               .result();
-      observe(member.name(), request, System.nanoTime());
+      timeline.add(
+          "%s: responded in %d ms, %s"
+              .formatted(member.name(), SoakTimeline.millisSince(began), summarize(status)));
+      observe(member.name(), status);
     } catch (IOException unreachable) {
-      observe(member.name(), null, System.nanoTime());
+      timeline.add(
+          member.name() + ": no response after " + SoakTimeline.millisSince(began) + " ms");
+      observe(member.name(), null);
     }
   }
 
-  private synchronized void observe(String member, @Nullable JsonNode status, long now) {
+  /**
+   * Shows whether a quorum runs, whether Pound's events arrive, and whether changes are pending.
+   */
+  private static String summarize(JsonNode status) {
+    StringJoiner text = new StringJoiner(" ").add(status.path("state").asText());
+    for (String field : List.of("term", "quorum", "commitIndex", "appliedIndex")) {
+      text.add(field + "=" + status.path(field));
+    }
+    for (int i = 0; i < status.path("sources").size(); i++) {
+      JsonNode source = status.path("sources").path(i);
+      text.add(
+          "%s(events=%s %s)"
+              .formatted(
+                  source.path("scope").asText(),
+                  source.path("events"),
+                  status.path("sinks").path(i).path("state").asText()));
+    }
+    for (JsonNode queue : status.path("queues")) {
+      if (queue.path("name").asText().matches("(intake|forward) .*")
+          && queue.path("depth").asLong() > 0) {
+        text.add(queue.path("name") + "=" + queue.path("depth"));
+      }
+    }
+    status.path("warnings").forEach(warning -> text.add(warning.path("code").asText()));
+    return text.toString();
+  }
+
+  private void recordStall(Gap gap) {
+    stall = stall.longer(gap);
+    if (gap.length.compareTo(MIN_LOGGED_GAP) >= 0) {
+      loggedStalls.add(gap);
+      log.info(
+          "No commit under one leader for {}.\n{}{}",
+          gap,
+          timeline.since(committedAt - LOGGED_BEFORE_GAP.toNanos()),
+          members.stream()
+              .map(member -> member.daemonProcess().readLogTail(LOGGED_DAEMON_LINES))
+              .collect(Collectors.joining()));
+    }
+  }
+
+  private synchronized void observe(String member, @Nullable JsonNode status) {
+    long now = System.nanoTime();
     if (status == null || !status.has("term")) {
       statuses.remove(member);
     } else {
       statuses.put(member, status);
       countEvents(member, status);
+      Duration ended =
+          gaps.observe(
+              status.path("term").asLong(),
+              status.path("commitIndex").asLong(),
+              status.path("state").asText().equals("INGESTING"),
+              now);
+      recordStall(new Gap(ended, phase));
       if (status.path("term").asLong() > term) {
         term = status.path("term").asLong();
         changedSinceCommit = true;
         changes++;
+        log.info("Term {} began after {}.", term, phase);
       }
     }
     observeLeader(now);
     if (status != null && status.path("commitIndex").asLong() > commitIndex) {
-      Gap gap = new Gap(Duration.ofNanos(now - committedAt), phase);
-      if (gap.length.compareTo(MIN_LOGGED_GAP) >= 0) {
-        log.info("No commit for {}; leader changed: {}.", gap, changedSinceCommit);
-      }
       if (changedSinceCommit) {
-        stallOfChange = stallOfChange.longer(gap);
-      } else {
-        stall = stall.longer(gap);
+        stallOfChange = stallOfChange.longer(new Gap(Duration.ofNanos(now - committedAt), phase));
       }
       commitIndex = status.path("commitIndex").asLong();
       committedAt = now;
@@ -155,6 +218,8 @@ final class SoakMonitor implements AutoCloseable {
   /** Clears the statistics, so that the cluster's startup does not count as an outage. */
   synchronized void reset() {
     committedAt = System.nanoTime();
+    gaps = new CommitGaps();
+    loggedStalls.clear();
     stall = Gap.NONE;
     stallOfChange = Gap.NONE;
     outage = Gap.NONE;
@@ -166,6 +231,7 @@ final class SoakMonitor implements AutoCloseable {
   /** Sets the description of the latest fault, which labels the stalls and outages that follow. */
   synchronized void setPhase(String what) {
     phase = what;
+    timeline.add("fault: " + what);
   }
 
   /** Returns the name of the ingesting leader in the highest term that any member has reported. */
@@ -180,9 +246,9 @@ final class SoakMonitor implements AutoCloseable {
   /**
    * Returns whether there is an ingesting leader, and every member responds and names that leader.
    */
-  synchronized boolean allMembersFollowLeader(int members) {
+  synchronized boolean allMembersFollowLeader() {
     String leader = leader().orElse("");
-    return statuses.size() == members
+    return statuses.size() == members.size()
         && statuses.values().stream().allMatch(s -> s.path("leader").asText().equals(leader));
   }
 
@@ -196,8 +262,7 @@ final class SoakMonitor implements AutoCloseable {
    * is still in progress.
    */
   synchronized Gap longestCommitStall() {
-    Gap open = new Gap(Duration.ofNanos(System.nanoTime() - committedAt), phase);
-    return changedSinceCommit ? stall : stall.longer(open);
+    return stall.longer(new Gap(gaps.current(), phase));
   }
 
   /** Returns the commit and outage statistics as text for the test's log. */
@@ -205,12 +270,20 @@ final class SoakMonitor implements AutoCloseable {
     return """
     commits %d, terms begun %d, events collected %d
     longest without a commit under one leader    %s
+    all logged gaps under one leader             %s
     longest without a commit, change of leader   %s
     longest without anybody who collects         %s
     all the time without anybody who collects    %d ms
     """
         .formatted(
-            commitIndex, changes, ingestedEvents, stall, stallOfChange, outage, outages.toMillis());
+            commitIndex,
+            changes,
+            ingestedEvents,
+            stall,
+            loggedStalls,
+            stallOfChange,
+            outage,
+            outages.toMillis());
   }
 
   @Override

@@ -48,7 +48,7 @@ class SoakTest {
    */
   private static final Duration RECOVERY = Duration.ofMinutes(1);
 
-  private static final Duration LONGEST_STALL = Duration.ofSeconds(5);
+  private static final Duration LONGEST_STALL = Duration.ofSeconds(1);
 
   /**
    * The time allowed for all sessions to expire. It covers the session TTL, a grace period of 180 s
@@ -63,7 +63,7 @@ class SoakTest {
   private DaemonCluster cluster;
   private SoakMonitor monitor;
   private SoakFaultInjector faults;
-  private final SoakTraffic traffic = new SoakTraffic();
+  private SoakTraffic traffic;
   private final SoakResourceUsage resourceUsage = new SoakResourceUsage();
   private CompletableFuture<Void> sampling = CompletableFuture.completedFuture(null);
   private long start;
@@ -80,26 +80,32 @@ class SoakTest {
             .useProductionElectionTimeout()
             .addFarm(SoakTraffic.FARM, SoakTraffic.FARM_SPEC)
             .addFarm(SoakTraffic.MARKER_FARM, "2x86400")
-            .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "")
+            .addFarm(SoakTraffic.PULSE_FARM, "2x75")
+            .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "-Xlog:gc:stdout:time")
             .build();
     try (DaemonCluster closed = cluster) {
       closed.startPounds().start().awaitLeader();
-      monitor = SoakMonitor.start(cluster, SoakTraffic.FARM);
-      try (SoakMonitor ended = monitor) {
-        faults = new SoakFaultInjector(cluster, ended, SEED);
+      SoakMonitor.Gap stall;
+      try (SoakTimeline timeline = new SoakTimeline(dir);
+          SoakMonitor started = SoakMonitor.start(cluster, SoakTraffic.FARM, timeline)) {
+        monitor = started;
+        traffic = new SoakTraffic(timeline);
+        faults = new SoakFaultInjector(cluster, monitor, SEED);
         soak();
-        sampling.join();
-        report();
-        assertThat(monitor.longestCommitStall().length())
-            .as("stall " + monitor.longestCommitStall())
-            .isLessThan(LONGEST_STALL);
+        stall = monitor.longestCommitStall();
       }
+      traffic.stop();
+      sampling.join();
+      report();
       assertNothingIsLost();
       assertAllSessionsExpire();
       assertThat(
               resourceUsage.findGrowingResources(
                   faults.longLivedMember().name(), LENGTH.toSeconds()))
           .isEmpty();
+      assertThat(stall.length())
+          .as("the commit gap of %s; the output has its timeline", stall)
+          .isLessThanOrEqualTo(LONGEST_STALL);
     }
   }
 
@@ -116,7 +122,6 @@ class SoakTest {
         .pollInterval(TICK)
         .atMost(LENGTH.plus(RECOVERY.multipliedBy(2)))
         .until(() -> tick() && System.nanoTime() - end >= 0);
-    traffic.stop();
   }
 
   /**
@@ -126,8 +131,10 @@ class SoakTest {
   private boolean tick() {
     faults.tick();
     Optional<TestClusterMember> leader = leader();
-    leader.filter(member -> !faults.isSuspended(member)).ifPresent(traffic::tick);
-    boolean recovered = faults.isIdle() && monitor.allMembersFollowLeader(cluster.members().size());
+    leader
+        .filter(member -> !faults.isSuspended(member))
+        .ifPresent(member -> traffic.tick(member, !faults.isIdle()));
+    boolean recovered = faults.isIdle() && monitor.allMembersFollowLeader();
     long late = System.nanoTime() - nextFault;
     if (late >= 0 && recovered && leader.isPresent()) {
       injectFaultAfterMarkersCommit(leader.get());

@@ -16,6 +16,11 @@ import org.slf4j.LoggerFactory;
  * replicated. Those sessions then expire. This class also creates marker sessions, which outlive
  * the test and must never be lost once committed.
  *
+ * <p>That traffic can leave the leader with nothing to commit for seconds. Pound blocks requests
+ * during an expiry sweep, and the refreshes of the delayed sessions then come too early to be
+ * replicated. A separate Pound therefore creates new sessions at all times, so that every commit
+ * gap delays a session.
+ *
  * <p>Not thread-safe.
  */
 final class SoakTraffic {
@@ -33,9 +38,14 @@ final class SoakTraffic {
   /** The name of the farm that holds the marker sessions, which must survive every fault. */
   static final String MARKER_FARM = "kept";
 
+  /** The name of the farm whose new sessions always give the leader something to commit. */
+  static final String PULSE_FARM = "pulse";
+
   /** The request rate, in requests per second. */
   static final int RATE = 5_000;
 
+  private static final int PULSE_RATE = 20;
+  private static final int PULSE_SECONDS = 3600;
   private static final int ROUND_SECONDS = 10;
   private static final int MARKERS_PER_BATCH = 20;
 
@@ -45,43 +55,65 @@ final class SoakTraffic {
    */
   private static final Duration SWEEP = Duration.ofSeconds(5);
 
+  private final SoakTimeline timeline;
   private @Nullable TestClusterMember target;
   private long roundEnds;
   private long nextSweep = System.nanoTime();
+  private long longestSweepMillis;
   private int rounds;
   private int markings;
   private int acknowledged;
 
+  SoakTraffic(SoakTimeline timeline) {
+    this.timeline = timeline;
+  }
+
   /**
    * Starts the next round of requests if the current round is over or the leader has changed. Also
    * triggers Pound's session expiry when it is due or the leader has changed.
+   *
+   * @param faultInProgress postpones a due expiry, which would keep the caller from following the
+   *     next leader
    */
-  void tick(TestClusterMember leader) {
+  void tick(TestClusterMember leader, boolean faultInProgress) {
     long now = System.nanoTime();
+    boolean changed = leader != target;
+    if (changed || now - roundEnds >= 0) {
+      run(leader, PULSE_FARM, "rate %d %d pulse-%d-".formatted(PULSE_RATE, PULSE_SECONDS, rounds));
+    }
+    if (changed) {
+      stop();
+      target = leader;
+    }
     // After a leader change, Pound then deletes sessions that it has never reported to ssyncd.
-    if (now - nextSweep >= 0 || leader != target) {
+    if (changed || (now - nextSweep >= 0 && !faultInProgress)) {
       nextSweep = now + SWEEP.toNanos();
-      leader.pound(FARM).runSimulatorCommand("expire");
-      if (leader != target) {
-        log.info(
-            "The first expiry on {} took {} ms.",
-            leader.name(),
-            (System.nanoTime() - now) / 1_000_000);
-      }
+      sweep(leader);
     }
-    if (leader == target && roundEnds - now > 0) {
-      return;
+    if (changed || now - roundEnds >= 0) {
+      roundEnds = now + Duration.ofSeconds(ROUND_SECONDS).toNanos();
+      run(
+          leader,
+          FARM,
+          "rate %d %d round-%d- %d"
+              .formatted(RATE, ROUND_SECONDS, rounds++, RATE * ROUND_SECONDS / 2));
     }
-    if (target != null && leader != target) {
-      stop(target);
+  }
+
+  /** Pound blocks requests until ssyncd has read a sweep's events, which no commit gap shows. */
+  private void sweep(TestClusterMember leader) {
+    long began = System.nanoTime();
+    String expired = run(leader, FARM, "expire");
+    long millis = SoakTimeline.millisSince(began);
+    longestSweepMillis = Math.max(longestSweepMillis, millis);
+    if (millis > SWEEP.toMillis()) {
+      log.info(
+          "The expiry of {} sessions on {} took {} ms.\n{}",
+          expired,
+          leader.name(),
+          millis,
+          timeline.since(began));
     }
-    target = leader;
-    roundEnds = now + Duration.ofSeconds(ROUND_SECONDS).toNanos();
-    leader
-        .pound(FARM)
-        .runSimulatorCommand(
-            "rate %d %d round-%d- %d"
-                .formatted(RATE, ROUND_SECONDS, rounds++, RATE * ROUND_SECONDS / 2));
   }
 
   /** Stops the traffic to the most recent leader. */
@@ -95,8 +127,16 @@ final class SoakTraffic {
    * Stops the member's traffic by replacing the running rate command with the smallest possible
    * one, a single request.
    */
-  private static void stop(TestClusterMember member) {
-    member.pound(FARM).runSimulatorCommand("rate 1 1 last- 1");
+  private void stop(TestClusterMember member) {
+    run(member, FARM, "rate 1 1 last- 1");
+    run(member, PULSE_FARM, "rate 1 1 last- 1");
+  }
+
+  private String run(TestClusterMember member, String farm, String command) {
+    timeline.add("traffic: %s starts '%s'".formatted(member.name(), command));
+    String response = member.pound(farm).runSimulatorCommand(command);
+    timeline.add("traffic: %s returned '%s'".formatted(member.name(), response));
+    return response;
   }
 
   /**
@@ -155,6 +195,13 @@ final class SoakTraffic {
 
   /** Returns a one-line summary of the traffic rounds and marker sessions. */
   String report() {
-    return rounds + " rounds of traffic, " + acknowledged + " marks in " + markings + " goes\n";
+    return rounds
+        + " rounds of traffic, "
+        + acknowledged
+        + " marks in "
+        + markings
+        + " goes, longest expiry "
+        + longestSweepMillis
+        + " ms\n";
   }
 }
