@@ -1,11 +1,13 @@
 package io.ssyncd.bench;
 
 import io.ssyncd.embed.ClusterMember;
+import io.ssyncd.embed.ClusterUnavailableException;
 import io.ssyncd.embed.Codec;
 import io.ssyncd.embed.Lease;
 import io.ssyncd.embed.ReplicatedMap;
 import io.ssyncd.embed.Subscription;
 import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.concurrent.Threads;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -23,6 +25,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.IntFunction;
 
 /**
@@ -35,11 +38,13 @@ public final class MapBenchmarkMember {
 
   private static final int ACQUISITIONS_IN_FLIGHT = 256;
   private static final int RELEASE_THREADS = 64;
+  private static final String LARGE_VALUE = "v".repeat(CatchUpBenchmark.VALUE_BYTES);
 
   private final ClusterMember member;
   private final ReplicatedMap<String, String> map;
   private final Queue<Lease> held = new ConcurrentLinkedQueue<>();
   private final List<Subscription> jobs = new ArrayList<>();
+  private final AtomicLong overwritten = new AtomicLong();
 
   /** The running job's token and start time. On Linux, all JVMs share {@code nanoTime}'s clock. */
   private volatile String runningJob = NO_JOB;
@@ -49,7 +54,7 @@ public final class MapBenchmarkMember {
     this.map = member.map("bench", Codec.UTF8, Codec.UTF8);
   }
 
-  /** Takes the member's name, its directory and the member list. */
+  /** Takes the member's name, its directory, its listen address and the member list. */
   public static void main(String[] args)
       throws IOException, InterruptedException, LogRefusedException {
     PrintStream responses = System.out;
@@ -59,7 +64,8 @@ public final class MapBenchmarkMember {
     try (ClusterMember member =
         ClusterMember.builder("bench", args[0])
             .directory(Path.of(args[1]))
-            .members(Arrays.copyOfRange(args, 2, args.length))
+            .listen(args[2])
+            .members(Arrays.copyOfRange(args, 3, args.length))
             .plainText()
             .start()) {
       MapBenchmarkMember bench = new MapBenchmarkMember(member);
@@ -76,6 +82,8 @@ public final class MapBenchmarkMember {
         awaitLeader();
         yield map.size();
       }
+      case "catch-up" -> catchUp(Duration.ofSeconds(Long.parseLong(words[1])));
+      case "overwritten" -> overwritten.get();
       case "job" -> runningJob;
       case "withdraw" -> withdrawJobs();
       case "release" -> releaseLeases();
@@ -94,13 +102,18 @@ public final class MapBenchmarkMember {
 
   /**
    * Runs {@code COMMAND PREFIX COUNT PARAMETER}. The parameter is the number in flight for writes,
-   * and the time to live in milliseconds for leases.
+   * the rate for {@code overwrite}, and the time to live in milliseconds for leases.
    */
   private Object runSeries(String command, SessionKeyGenerator keys, int count, int parameter)
       throws IOException, InterruptedException {
     Duration ttl = Duration.ofMillis(parameter);
     return switch (command) {
       case "put" -> measure(count, parameter, i -> map.put(keys.key(i), EtcdRequest.VALUE));
+      case "fill" -> measure(count, parameter, i -> map.put(keys.key(i), LARGE_VALUE));
+      case "overwrite" -> {
+        Threads.startDaemon("writer", () -> overwriteSteadily(keys, count, parameter));
+        yield "started";
+      }
       case "transact" ->
           measure(count, parameter, i -> createBoth(keys.key(2 * i), keys.key(2 * i + 1)));
       case "cycle" ->
@@ -122,6 +135,30 @@ public final class MapBenchmarkMember {
       }
       default -> throw new IllegalArgumentException("There is no command " + command + ".");
     };
+  }
+
+  private boolean catchUp(Duration timeout) throws InterruptedException {
+    try {
+      member.awaitLeader(timeout);
+      return true;
+    } catch (ClusterUnavailableException e) {
+      System.err.println("bench: " + e.getMessage());
+      return false;
+    }
+  }
+
+  /** Runs until the JVM exits. Only committed writes count, so failures show as a lower rate. */
+  private void overwriteSteadily(SessionKeyGenerator keys, int count, int perSecond) {
+    Schedule schedule = Schedule.perSecond(perSecond);
+    try {
+      for (int i = 0; ; i++) {
+        schedule.awaitDue(i);
+        var unused =
+            map.put(keys.key(i % count), LARGE_VALUE).thenRun(overwritten::incrementAndGet);
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
   }
 
   private CompletableFuture<Void> createBoth(String first, String second) {

@@ -1,11 +1,16 @@
 package io.ssyncd.bench;
 
+import io.ssyncd.testkit.DelayingProxy;
 import io.ssyncd.testkit.Host;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.StringJoiner;
 import java.util.concurrent.TimeUnit;
 
@@ -13,12 +18,38 @@ import java.util.concurrent.TimeUnit;
 final class MapCluster implements AutoCloseable {
   static final int SIZE = 3;
 
+  private static final int PROXIED_PORT = Host.PORT + 1;
+
   private final Path directory;
   private final List<Host> hosts = Host.createLoopbackHosts(SIZE);
   private final List<Process> members = new ArrayList<>();
+  private final List<DelayingProxy> proxies = new ArrayList<>();
+  private final String classPath;
 
   MapCluster(Path directory) throws IOException {
+    this(directory, Optional.empty(), /* proxied= */ false);
+  }
+
+  /** Starts members that support {@link #setRoundTrip}, optionally on an earlier release's jars. */
+  static MapCluster behindProxies(Path directory, Optional<UnpackedDistribution> release)
+      throws IOException {
+    return new MapCluster(directory, release, /* proxied= */ true);
+  }
+
+  private MapCluster(Path directory, Optional<UnpackedDistribution> release, boolean proxied)
+      throws IOException {
     this.directory = directory;
+    this.classPath =
+        release.map(earlier -> earlier.home() + "/lib/*:").orElse("")
+            + System.getProperty("java.class.path");
+    if (proxied) {
+      for (Host host : hosts) {
+        proxies.add(
+            new DelayingProxy(
+                new InetSocketAddress(host.address(), Host.PORT),
+                new InetSocketAddress(host.address(), PROXIED_PORT)));
+      }
+    }
     for (int member = 0; member < SIZE; member++) {
       members.add(start(member));
     }
@@ -27,9 +58,9 @@ final class MapCluster implements AutoCloseable {
   private Process start(int member) throws IOException {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(
-        List.of("-cp", System.getProperty("java.class.path"), MapBenchmarkMember.class.getName()));
+    command.addAll(List.of("-cp", classPath, MapBenchmarkMember.class.getName()));
     command.addAll(List.of(Integer.toString(member), directory.resolve("m" + member).toString()));
+    command.add(hosts.get(member).address() + ":" + (proxies.isEmpty() ? Host.PORT : PROXIED_PORT));
     for (int i = 0; i < SIZE; i++) {
       command.add(i + "=" + hosts.get(i).address() + ":" + Host.PORT);
     }
@@ -81,6 +112,15 @@ final class MapCluster implements AutoCloseable {
     members.get(member).toHandle().destroyForcibly();
   }
 
+  void killAndErase(int member) throws IOException {
+    members.get(member).destroyForcibly().onExit().join();
+    SystemBench.deleteRecursively(directory.resolve("m" + member));
+  }
+
+  void setRoundTrip(Duration roundTrip) {
+    proxies.forEach(proxy -> proxy.setRoundTrip(roundTrip));
+  }
+
   /** Makes the member call {@code close()} and exit, without waiting for either. */
   void beginShutdown(int member) throws IOException {
     members.get(member).getOutputStream().close();
@@ -95,7 +135,10 @@ final class MapCluster implements AutoCloseable {
   }
 
   @Override
-  public void close() {
+  public void close() throws IOException {
     members.forEach(process -> process.destroyForcibly().onExit().join());
+    for (DelayingProxy proxy : proxies) {
+      proxy.close();
+    }
   }
 }

@@ -118,7 +118,11 @@ final class StickTableBenchmark {
     }
   }
 
-  /** Measures from the first request until the leader has applied all new entries. */
+  /**
+   * Measures from the first request until the leader has applied all new entries. The standbys'
+   * times end when their replicas have the entries, when their HAProxys have them, and when all
+   * members are healthy.
+   */
   private void measureIngest(HaproxyCluster cluster, int addedBefore) {
     int first = FIRST_NEW_COOKIE + addedBefore;
     List<String> cookies = HaproxyProcess.cookies(first, first + ENTRIES_PER_INGEST_ROUND);
@@ -127,15 +131,23 @@ final class StickTableBenchmark {
     long began = System.nanoTime();
     sendRequests(cluster.haproxy(leader), cookies);
     long served = System.nanoTime();
+    awaitApplied(cluster, leader, total);
+    results.add("ingestPerSecond", cookies.size() / secondsSince(began));
+    results.add("commitSecondsAfterLastResponse", secondsSince(served));
+    cluster.daemons().members().forEach(member -> awaitApplied(cluster, member, total));
+    results.add("standbyReplicaSecondsAfterLastResponse", secondsSince(served));
+    cluster.proxies().forEach(each -> cluster.awaitEntries(each, "shop", total));
+    results.add("standbyHaproxySecondsAfterLastResponse", secondsSince(served));
+    cluster.awaitHealthy();
+    results.add("standbySecondsAfterLastResponse", secondsSince(served));
+  }
+
+  private static void awaitApplied(HaproxyCluster cluster, TestClusterMember member, int count) {
     cluster
         .daemons()
         .awaitThat(
-            total + " committed entries",
-            () -> leader.status().orElseThrow().at("/sessions/haproxy/shop").asInt() == total);
-    results.add("ingestPerSecond", cookies.size() / secondsSince(began));
-    results.add("commitSecondsAfterLastResponse", secondsSince(served));
-    settle(cluster, total);
-    results.add("standbySecondsAfterLastResponse", secondsSince(served));
+            count + " entries on " + member.name(),
+            () -> member.status().orElseThrow().at("/sessions/haproxy/shop").asInt() == count);
   }
 
   private static void settle(HaproxyCluster cluster, int count) {

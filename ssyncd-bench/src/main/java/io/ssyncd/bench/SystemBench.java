@@ -136,6 +136,12 @@ public final class SystemBench {
                     .run(configuredRoundCount(30), addResultSection("haproxyReload"));
         case "embed" ->
             MapBenchmark.run(directory, configuredRoundCount(5), addResultSection("embed"));
+        case "catch-up" ->
+            passed &=
+                CatchUpBenchmark.run(
+                    directory.resolve("catch-up"),
+                    configuredRoundCount(3),
+                    addResultSection("catchUp"));
         case "leases" ->
             passed &=
                 new LeaseBenchmark(directory, configuredRoundCount(5))
