@@ -42,6 +42,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
@@ -145,6 +146,7 @@ public final class AtomixLog implements ReplicatedLog {
     if (!startCalled.compareAndSet(false, true)) {
       throw new IllegalStateException("the Raft log was already started");
     }
+    refuseSecondClusterAfterRecovery();
     LocalRaftMember member = openMember(machine, listener);
     member.peers.setLocalStatusMessage(statusMessage);
     member.setSuccessorRanking(successorRanking);
@@ -159,6 +161,35 @@ public final class AtomixLog implements ReplicatedLog {
       member.stopAbruptly("startup failed");
       throw new LogRefusedException(
           "The Raft log in " + config.directory() + " failed to start: " + e, e);
+    }
+  }
+
+  /** The founder of a cluster that has grown may still be configured as its only member. */
+  private void refuseSecondClusterAfterRecovery() throws LogRefusedException {
+    Path formerLog = Path.of(config.directory() + ".damaged");
+    if (config.members().size() > 1
+        || config.pairing().isPresent()
+        || backup != null
+        || !Files.isDirectory(formerLog)
+        || !isEmpty()) {
+      return;
+    }
+    String formerMembers;
+    try {
+      formerMembers = String.join(", ", knownMembers(formerLog).keySet());
+    } catch (UncheckedIOException unreadable) {
+      formerMembers = "unknown members";
+    }
+    if (!formerMembers.isEmpty() && !formerMembers.equals(config.member())) {
+      throw new LogRefusedException(
+          String.format(
+              "This member would form a second cluster, because %s names only %s, but its former"
+                  + " log belongs to a cluster of %s. List all members, and start it again. To form"
+                  + " a new, empty cluster instead, rename %s.",
+              config.audience().choose("cluster.members", "members(...)"),
+              config.member(),
+              formerMembers,
+              formerLog));
     }
   }
 

@@ -351,9 +351,9 @@ final class LocalRaftMember {
     }
     return refused
         + (hasJoined() && rejectingPeer == null
-            ? "; if that member missed a membership change, restart it with the current members in "
+            ? ". That member may have missed a membership change. If so, update "
                 + config.audience().choose("cluster.members", "members(...)")
-                + "; otherwise,"
+                + " there and restart it. Otherwise,"
             : ";")
         + " this host was removed or has not been added yet; to add it, "
         + describeHowToAdd()

@@ -336,7 +336,7 @@ public final class NodeStatusAssembler {
     }
     return "No changes can be committed, because "
         + String.join(" and ", outside)
-        + " cannot vote before joining the cluster. A member that has lost its data directory"
+        + " cannot vote yet. A member whose data directory was lost or rolled back"
         + " waits for the other members. "
         + (unreachable.isEmpty()
             ? "Run ssyncdctl status on " + outside.get(0) + "."

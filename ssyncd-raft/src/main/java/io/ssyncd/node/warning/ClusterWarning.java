@@ -36,10 +36,11 @@ public enum ClusterWarning implements WarningType {
   NOT_A_MEMBER(
       Severity.CRITICAL,
       WarningPrivacy.PRIVATE,
-      "This daemon is not a member of the cluster",
-      "Follow the message. A new or removed host needs ssyncdctl member add.",
+      "This daemon is not a full member of the cluster",
+      "Follow the message. Only a new or removed host needs ssyncdctl member add.",
       "The other members do not recognise this daemon. Either this daemon has not been added yet,"
-          + " or it was removed, or it has no Raft log and waits for other members.",
+          + " or it was removed, or a peer missed its addition, or its Raft log was lost or rolled"
+          + " back and it waits for other members.",
       "Follow the message. If it asks for the same backup, see [After a"
           + " disaster](../operations/backup.md#after-a-disaster). If the removal was intended,"
           + " stop this daemon."),

@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Durability;
@@ -14,6 +15,7 @@ import io.ssyncd.log.RecordingMachine;
 import io.ssyncd.log.Role;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -112,6 +114,21 @@ class SingleMemberClusterTest {
     await()
         .atMost(Duration.ofSeconds(30))
         .until(() -> log.members().stream().filter(LogMember::voter).count() == count);
+  }
+
+  @Test
+  void founderWithADamagedLogFormsNoSecondCluster() throws Exception {
+    LogConfig founder =
+        new LogConfig(
+            "a", dir.resolve("a"), "grown", new TreeMap<>(java.util.Map.of("a", address(1))));
+    AtomixLog log = start(founder);
+    await().atMost(Duration.ofSeconds(30)).until(() -> log.status().quorum());
+    log.addMember("b", address(2)).join();
+    log.close();
+    Files.move(dir.resolve("a"), dir.resolve("a.damaged"));
+
+    assertThatThrownBy(() -> start(founder))
+        .hasMessageContainingAll("second cluster", "a, b", "a.damaged");
   }
 
   @Test

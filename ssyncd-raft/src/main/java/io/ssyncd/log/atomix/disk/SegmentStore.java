@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
@@ -409,6 +410,8 @@ public final class SegmentStore implements Closeable {
       return found.firstIndex() == range.firstIndex && found.lastIndex() == range.lastIndex
           ? null
           : Objects.requireNonNullElse(found.problem(), "it ends at index " + found.lastIndex());
+    } catch (NoSuchFileException e) {
+      return "the file was deleted";
     } catch (IOException e) {
       return SegmentFiles.indicatesDamage(e) ? e.toString() : null;
     }

@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -117,6 +118,13 @@ public final class CrashSafeSnapshotStore extends SnapshotStore {
     return damaged;
   }
 
+  /** Detects a deleted or truncated snapshot without reading it. */
+  synchronized void checkFileSize() {
+    if (pathOf(index).toFile().length() < bytes) {
+      reportDamage(index, new IOException("the file was truncated or deleted"));
+    }
+  }
+
   /** Records that a snapshot could not be read, unless it has been replaced meanwhile. */
   public synchronized void reportDamage(long snapshotIndex, IOException cause) {
     if (!SegmentFiles.indicatesDamage(cause)) {
@@ -125,10 +133,10 @@ public final class CrashSafeSnapshotStore extends SnapshotStore {
       damaged = true;
       counters.damagedFiles.increment();
       log.error(
-          "The snapshot {} is damaged: {}. No data is lost, because this member replaces it with a"
-              + " new snapshot of its state. Check the disk.",
+          "The snapshot {} is damaged: {}. This member is replacing it with a snapshot of its"
+              + " state. Check the disk.",
           pathOf(index),
-          cause.toString());
+          cause instanceof FileSystemException ? cause.toString() : cause.getMessage());
     }
   }
 

@@ -4,6 +4,7 @@ import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.disk.SegmentFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -86,12 +87,18 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
 
   private void syncChangedSegments(FlushMonitor flushes) throws IOException {
     SortedMap<Long, Path> files = SegmentFiles.list(directory, prefix);
-    if (files.isEmpty()) {
-      throw new IOException(directory + " contains no log segment");
+    if (files.isEmpty() || files.lastKey() < newestSynced) {
+      // Appends to a deleted file still succeed, so this is the last chance to refuse them.
+      throw new FileSystemException(
+          (newestSynced == 0
+                  ? directory
+                  : SegmentFiles.segmentPath(directory, prefix, newestSynced))
+              .toString(),
+          null,
+          "the newest log segment has been deleted");
     }
-    boolean wasReset = files.lastKey() < newestSynced;
     for (Map.Entry<Long, Path> file : files.entrySet()) {
-      if (wasReset || file.getKey() >= newestSynced) {
+      if (file.getKey() >= newestSynced) {
         flushes.measure(1, () -> fileSync.syncFile(file.getValue()));
       }
     }

@@ -121,8 +121,8 @@ public final class SegmentedRaftLog extends RaftLog {
     if (segments.damagedIndex() == 0 || !file.equals(segments.pathOf(segments.damagedIndex()))) {
       components.counters().damagedFiles.increment();
       log.error(
-          "The log segment {} is damaged: {}. No data is lost, because this member replaces the"
-              + " segment with a snapshot of its state. Check the disk.",
+          "The log segment {} is damaged: {}. This member is replacing it with a snapshot of its"
+              + " state. Check the disk.",
           file,
           problem);
     }

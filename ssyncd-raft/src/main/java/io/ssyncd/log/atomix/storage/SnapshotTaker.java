@@ -190,6 +190,7 @@ public final class SnapshotTaker {
     if (busy || !context.getLog().isOpen()) {
       return;
     }
+    store.checkFileSize();
     if (segments.bytesBetween(0, compactionIndex) > 0 && compactLog()) {
       return;
     }

@@ -247,6 +247,17 @@ class CrashSafeSnapshotStoreTest {
   }
 
   @Test
+  void replacesADeletedSnapshotAtOnce() throws Exception {
+    Path snapshot = directory.resolve("other/ssyncd-10.snapshot");
+    try (StandaloneRaftServer server = open("other")) {
+      commit(server, 10);
+      Files.delete(snapshot);
+      tickUntil(server, () -> Files.exists(snapshot));
+      verify(snapshot);
+    }
+  }
+
+  @Test
   void haltsIfAnAcknowledgedEntryIsDamagedBeforeItIsApplied() throws Exception {
     Path segment = directory.resolve("c/ssyncd-1.log");
     try (StandaloneRaftServer server = open("c")) {

@@ -87,10 +87,12 @@ public class DurabilityTest {
       Node leader = cluster.leader();
       leader.propose("one");
       HeldDisk disk = disks.get(leader.name());
+      Node follower = cluster.followers().get(0);
+      // If both followers could sync, they could rightly commit the entry under a new leader.
+      cluster.awaitConvergence();
+      cluster.stop(cluster.followers().get(1).name());
       disk.hold();
       CompletableFuture<?> held = leader.proposeAsync("two");
-      // All members have the entry, but the leader has not synced it to disk.
-      Node follower = cluster.followers().get(0);
       assertThatThrownBy(() -> held.get(500, TimeUnit.MILLISECONDS))
           .isInstanceOf(java.util.concurrent.TimeoutException.class);
       assertThat(follower.machine().entries()).containsExactly("one");
@@ -384,7 +386,8 @@ public class DurabilityTest {
     done.clear();
     Files.delete(directory.resolve("ssyncd-10.log"));
     Files.delete(directory.resolve("ssyncd-11.log"));
-    // The newest segments are gone, as after a log reset that restarts with lower segment numbers.
+    assertThatIOException().isThrownBy(disk::sync).withMessageContaining("ssyncd-11.log");
+    disk.beforeTruncation();
     disk.sync();
     assertThat(done).containsExactly("ssyncd-1.log", "names");
     new SegmentFileSyncer(directory, "ssyncd").sync();
