@@ -1,10 +1,14 @@
 package io.ssyncd.bench;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 
 /**
  * Compares a replicated map with etcd. Both run as three processes with fsync and default settings,
@@ -33,6 +37,11 @@ final class MapBenchmark {
 
   static void run(Path directory, int rounds, ObjectNode out)
       throws IOException, InterruptedException {
+    Optional<UnpackedDistribution> baseline = SystemBench.configuredBaseline();
+    if (baseline.isPresent()) {
+      compareReleases(directory, baseline.get(), rounds, out);
+      return;
+    }
     BenchmarkResults warmUp = new BenchmarkResults();
     BenchmarkResults results = new BenchmarkResults();
     try (MapCluster members = new MapCluster(directory.resolve("map"));
@@ -48,9 +57,41 @@ final class MapBenchmark {
       members.requireEntries(bench.written);
     }
     warmUp.writeMeans(out.putObject("beforeWarmUp"));
+    writeResults(results, "etcd", out);
+  }
+
+  /** Measures an earlier release in place of etcd. */
+  private static void compareReleases(
+      Path directory, UnpackedDistribution release, int rounds, ObjectNode out) throws IOException {
+    BenchmarkResults results = new BenchmarkResults();
+    try (MapCluster current = new MapCluster(directory.resolve("map"));
+        MapCluster earlier = new MapCluster(directory.resolve("baseline"), release)) {
+      Map<String, MapBenchmark> builds =
+          Map.of("map", new MapBenchmark(current), "baseline", new MapBenchmark(earlier));
+      for (int round = 0; round <= rounds; round++) {
+        BenchmarkResults target = round == 0 ? new BenchmarkResults() : results;
+        int singlePuts = round == 0 ? WARM_UP_SINGLE_PUTS / 2 : SINGLE_PUTS;
+        for (String name :
+            round % 2 == 0 ? List.of("map", "baseline") : List.of("baseline", "map")) {
+          MapBenchmark bench = Objects.requireNonNull(builds.get(name));
+          for (int inFlight : IN_FLIGHT) {
+            target.add(
+                name + "PerSecondWith" + inFlight,
+                bench.write(bench.members.leader(), PUTS, inFlight));
+          }
+          target.add(name + "LeaderMs", bench.write(bench.members.leader(), singlePuts, 1));
+          target.add(name + "FollowerMs", bench.write(bench.members.follower(), singlePuts, 1));
+          bench.members.requireEntries(bench.written);
+        }
+      }
+    }
+    writeResults(results, "baseline", out);
+  }
+
+  private static void writeResults(BenchmarkResults results, String other, ObjectNode out) {
     results.writeToJson(out);
     for (String name : List.of("PerSecondWith64", "PerSecondWith1024", "LeaderMs", "FollowerMs")) {
-      results.writeRatio(out, "ratioOf" + name, "map" + name, "etcd" + name);
+      results.writeRatio(out, "ratioOf" + name, "map" + name, other + name);
     }
   }
 

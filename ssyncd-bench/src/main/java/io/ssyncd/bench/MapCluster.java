@@ -30,6 +30,10 @@ final class MapCluster implements AutoCloseable {
     this(directory, Optional.empty(), /* proxied= */ false);
   }
 
+  MapCluster(Path directory, UnpackedDistribution release) throws IOException {
+    this(directory, Optional.of(release), /* proxied= */ false);
+  }
+
   /** Starts members that support {@link #setRoundTrip}, optionally on an earlier release's jars. */
   static MapCluster behindProxies(Path directory, Optional<UnpackedDistribution> release)
       throws IOException {

@@ -1,9 +1,11 @@
 package io.ssyncd.bench;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Optional;
 
 /**
  * Measures how many new sessions per second three members replicate, and compares the rate with
@@ -49,12 +51,18 @@ final class ThroughputBenchmark {
       System.err.println("bench: rates, round " + i + " of " + roundCount);
       Path round = Files.createDirectory(directory.resolve("rates" + i));
       measureFdatasyncAndLoopbackLatency(round, rounds);
-      measureSsyncd(round.resolve("ssyncd"));
-      if (haproxyInstalled) {
-        measureAndClose("haproxy", new HaproxyPeers(round.resolve("haproxy")), SESSIONS);
-      }
-      if (etcdInstalled) {
-        measureAndClose("etcd", new EtcdCluster(round.resolve("etcd")), PUTS);
+      Optional<UnpackedDistribution> baseline = SystemBench.configuredBaseline();
+      if (baseline.isPresent()) {
+        measureRelease("ssyncd", UnpackedDistribution.currentBuild(), round);
+        measureRelease("baseline", baseline.get(), round);
+      } else {
+        measureSsyncd(round.resolve("ssyncd"));
+        if (haproxyInstalled) {
+          measureAndClose("haproxy", new HaproxyPeers(round.resolve("haproxy")), SESSIONS);
+        }
+        if (etcdInstalled) {
+          measureAndClose("etcd", new EtcdCluster(round.resolve("etcd")), PUTS);
+        }
       }
       SystemBench.deleteRecursively(round);
     }
@@ -65,6 +73,7 @@ final class ThroughputBenchmark {
     rounds.writeRatio(
         ratios, "intoPoundsToHaproxy", "ssyncd.intoPoundsPerSecond", "haproxy.perSecond");
     rounds.writeRatio(ratios, "toEtcd", "ssyncd.perSecond", "etcd.perSecond");
+    rounds.writeRatio(ratios, "toBaseline", "ssyncd.perSecond", "baseline.perSecond");
     rounds.writeToJson(out);
   }
 
@@ -87,6 +96,17 @@ final class ThroughputBenchmark {
       cluster.awaitStandbyPounds();
       rounds.add("ssyncd.intoPoundsPerSecond", SESSIONS / LatencyBenchmark.secondsSince(start));
       cluster.verify();
+    }
+  }
+
+  /**
+   * Does not wait for the standbys' Pounds, because the host's speed drifts during those minutes.
+   */
+  private void measureRelease(String name, UnpackedDistribution release, Path round)
+      throws IOException, InterruptedException {
+    try (SsyncdCluster cluster = new SsyncdCluster(round.resolve(name), release)) {
+      cluster.createRecords(WARM_UP_KEYS, SESSIONS);
+      measureRate(name, cluster, SESSIONS);
     }
   }
 
