@@ -97,8 +97,8 @@ final class StatusHeadline {
     if (status.warnings().stream()
         .map(WarningView::toWarning)
         .anyMatch(StatusHeadline::isOutside)) {
-      return "This member replicates no changes. It has not joined the cluster, or a peer refuses"
-                 + " it. The warnings below say what it waits for.";
+      return "This member replicates no changes. A member cannot vote yet, or its peers refuse it."
+          + " The warnings below say what it waits for.";
     }
     return "This member replicates no changes. "
         + (status.isActiveActive() ? "A new client keeps its server on one balancer only. " : "")
