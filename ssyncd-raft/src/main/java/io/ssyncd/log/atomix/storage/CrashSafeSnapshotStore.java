@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * written under a temporary name. It becomes current only when it is durable and verified, and the
  * previous one is deleted only then. Thread-safe.
  *
- * <p>Atomix is told that no snapshot exists, so it never sends or loads one.
+ * <p>{@link #getCurrentSnapshot} returns null, so that Atomix never sends or loads a snapshot.
  */
 public final class CrashSafeSnapshotStore extends SnapshotStore {
   private static final Logger log = LoggerFactory.getLogger(CrashSafeSnapshotStore.class);

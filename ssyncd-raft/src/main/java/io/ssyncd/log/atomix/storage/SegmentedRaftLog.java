@@ -38,7 +38,7 @@ public final class SegmentedRaftLog extends RaftLog {
   private final DurabilityTrackingLogWriter.LogWriteComponents components;
   private volatile boolean open = true;
 
-  /** The last entry that the state machine has been given, by itself or within a snapshot. */
+  /** The highest index that was queued for the state machine, as an entry or in a snapshot. */
   private long deliveredIndex;
 
   /**
