@@ -98,6 +98,7 @@ final class KeyScan implements Runnable {
         Objects.requireNonNull(replicated == null ? tables.summed().layout(scope) : replicated);
     String header = "# table: " + name + ",";
     List<String> headers = new ArrayList<>();
+    InterruptedClear clear = new InterruptedClear(name, layout.keyType, layout.expireMs());
     admin.stream(
         "show table " + name,
         lines -> {
@@ -115,12 +116,14 @@ final class KeyScan implements Runnable {
           } finally {
             connection.lock.unlock();
           }
+          lines.forEach(clear::onLine);
           LockSupport.parkNanos(
               Math.min(MAX_PAUSE_NANOS, PAUSE_TO_WORK_RATIO * (System.nanoTime() - startNanos)));
         });
     if (headers.isEmpty()) {
       throw new IOException("HAProxy did not list the table " + name);
     }
+    clear.complete(admin);
   }
 
   private void markAsSeen(Scope scope, TableLayout layout, String line) throws IOException {

@@ -128,17 +128,6 @@ class ClearTableTest {
                 .containsOnly(entries));
   }
 
-  /**
-   * Repeats the command, as the guide advises, because HAProxy keeps an entry that is being listed.
-   */
-  private static void clearAll(HaproxyProcess haproxy, String table) {
-    eventually(
-        () -> {
-          haproxy.command("clear table " + table);
-          assertThat(count(haproxy, table)).isZero();
-        });
-  }
-
   private void everywhere(String command) throws IOException {
     assertThat(first.command(command) + second.command(command)).isBlank();
   }
@@ -192,7 +181,7 @@ class ClearTableTest {
     everywhere("clear table quota key client7; clear table quota data.http_req_cnt gt 1000");
     awaitEverywhere(sums, ENTRIES - 1);
 
-    clearAll(first, "quota");
+    first.command("clear table quota");
     eventually(
         () -> {
           first.visit(List.of("client1"));
@@ -200,7 +189,7 @@ class ClearTableTest {
         });
     assertThat(count(first, sums)).isEqualTo(ENTRIES - 1);
 
-    clearAll(second, "quota");
+    second.command("clear table quota");
     second.reload();
     awaitEverywhere(sums, 0);
     assertThat(count(second, "quota.others data.http_req_cnt gt 0")).isEqualTo(1);
@@ -273,9 +262,9 @@ class ClearTableTest {
     everywhere("clear table bans key client7");
     awaitLog(0, "has deleted 1 entry");
 
-    clearAll(first, "bans");
+    first.command("clear table bans");
     awaitPendingLosses(0, ENTRIES - 1);
-    clearAll(second, "bans");
+    second.command("clear table bans");
     awaitPendingLosses(0, 0);
     assertThat(member(0).runCtl("show", "haproxy").assertSuccess().stdout())
         .doesNotContain("gpc0=1");
