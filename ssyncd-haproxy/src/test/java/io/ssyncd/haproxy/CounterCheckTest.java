@@ -178,7 +178,7 @@ class CounterCheckTest extends HaproxyFixture {
     awaitWarning(balancer, "haproxy-sums-invalid", "add the brates-factor of rates");
     if (balancer.haproxy.command("show table").contains("supported")) {
       Balancer mismatched = start(STICKY + table("rates", scaled) + table("rates.others", plain));
-      awaitWarning(mismatched, "haproxy-sums-invalid", "another brates-factor than rates");
+      awaitWarning(mismatched, "haproxy-sums-invalid", "differs from that of rates");
       awaitWarning(mismatched, "haproxy-sums-invalid", "expire 90s brates-factor 1024 peers");
     }
   }

@@ -34,7 +34,7 @@ public final class SummedTables {
   private static final long TRACKED_WARNING_MS = 60_000;
 
   /** After a longer interruption, the new process may not be the old one's direct successor. */
-  private static final long MAX_RELOAD_GAP_MS = 4000;
+  public static final long MAX_RELOAD_GAP_MS = 4000;
 
   private final HaproxyConfig config;
   private final CounterStore store;

@@ -52,9 +52,6 @@ public final class LocalTables implements MirroredTables {
   /** Limits the wait for the first write, which never comes if the configuration disables it. */
   private static final long MAX_WITHHOLDING_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-  /** After a longer interruption, the new process may not be the old one's direct successor. */
-  private static final long MAX_RELOAD_GAP_MS = 4000;
-
   private static final long BUSY_TABLE_MS = 1000;
 
   /** A smaller loss, as a share of all entries, is not worth an early read of all tables. */
@@ -274,7 +271,7 @@ public final class LocalTables implements MirroredTables {
     if (old == null
         || closedMs == null
         || startedEmpty
-        || connectedMs - closedMs > MAX_RELOAD_GAP_MS) {
+        || connectedMs - closedMs > SummedTables.MAX_RELOAD_GAP_MS) {
       return false;
     }
     int before = size();

@@ -102,8 +102,8 @@ final class CounterCheck {
           others, name, lines);
     } else if (layout.storesByteRates() && haveDifferentFactors(name, others)) {
       invalid(
-          "Stick table %s has another brates-factor than %s, so its byte rates are wrong. Replace"
-              + " it with these lines: %s",
+          "The brates-factor of stick table %s differs from that of %s, so its byte rates are"
+              + " wrong. Replace it with these lines: %s",
           others, name, lines);
     } else if (summed.areSumsTracked(scope)) {
       invalid(
