@@ -32,6 +32,9 @@ final class MapWrite {
   /** Each change or deletion can scan the map. This many steps take HAProxy about 100 ms. */
   private static final long MAX_SCANNED_ENTRIES = 5_000_000;
 
+  /** Listing a larger map again would leave as long a gap before the write as it closes. */
+  private static final int MAX_RECHECKED_ENTRIES = 20_000;
+
   private static final Pattern NEW_VERSION = Pattern.compile("New version created: (\\d+)");
 
   private final MapCommands commands;
@@ -100,8 +103,19 @@ final class MapWrite {
         && wanted.stream().allMatch(canAdd);
   }
 
-  /** Changes single entries, and returns the map's resulting entries. */
-  List<MapEntry> editInPlace(AdminSocket socket) throws IOException, InterruptedException {
+  /**
+   * Changes single entries, and returns the map's resulting entries.
+   *
+   * @param mayGiveUp whether to return null instead if the map no longer matches the dump
+   */
+  @Nullable List<MapEntry> editInPlace(AdminSocket socket, boolean mayGiveUp)
+      throws IOException, InterruptedException {
+    if (mayGiveUp
+        && !modified.isEmpty()
+        && current.size() <= MAX_RECHECKED_ENTRIES
+        && !dump.isCurrent(socket, commands)) {
+      return null;
+    }
     Set<String> notAdded = new HashSet<>();
     List<MapEntry> added = add(socket, "", appended, notAdded);
     Map<String, Integer> counts = new HashMap<>();

@@ -127,6 +127,11 @@ interface RuntimeState {
    */
   void planWrite();
 
+  /**
+   * Carries out the plan, unless an operator has changed something while the plan was saved. The
+   * scope then stays outdated. A repeated attempt does not give up in this way, so that constant
+   * changes cannot prevent the write.
+   */
   void write(AdminSocket socket) throws IOException, InterruptedException;
 
   /** Returns the scopes in which the last write could not apply all overrides. */

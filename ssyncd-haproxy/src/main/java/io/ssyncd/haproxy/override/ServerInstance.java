@@ -38,6 +38,9 @@ record ServerInstance(String target, long lastAbsentMs, long foundMs, Cause caus
   /** Servers that appear on two balancers within this time come from the same step of a script. */
   static final long SAME_STEP_MS = 10_000;
 
+  /** The time that a script may take from one server of a backend to the next. */
+  static final long NEXT_SERVER_MS = TimeUnit.MINUTES.toMillis(10);
+
   /** Addresses that differ between the balancers for longer are not due to a deployment. */
   private static final long MAX_DEPLOYMENT_MS = TimeUnit.DAYS.toMillis(1);
 
@@ -56,22 +59,30 @@ record ServerInstance(String target, long lastAbsentMs, long foundMs, Cause caus
 
   /**
    * Records this server in fields that release 1.2.0 stores, but ignores for servers. {@code
-   * previous} gets the target, and a number that tells this change from an equal one. {@code line}
-   * gets the server's age in seconds, rounded up, or 0 if that is unknown.
+   * previous} gets the target, a number that tells this change from an equal one, and {@link
+   * #followsAddition}. {@code line} gets the server's age in seconds, rounded up, or 0 if that is
+   * unknown.
    *
    * @param withTarget false if the override must apply at any address, like those of 1.2.0
    */
-  Occurrence stamp(Occurrence setting, boolean withTarget, long nowMs) {
+  Occurrence stamp(Occurrence setting, boolean withTarget, ServerSetting.Read read) {
+    long nowMs = read.nowMs();
     return new Occurrence(
         setting.value(),
         setting.anchor(),
-        new Occurrence.Anchor(withTarget ? target : "", (int) nowMs, 0),
+        new Occurrence.Anchor(
+            withTarget ? target : "", (int) nowMs, read.followsAddition() ? 1 : 0),
         foundMs == 0 ? 0 : 1 + (int) (Math.max(0, nowMs - foundMs) / 1000),
         setting.rank());
   }
 
   static String targetOf(OverrideRecord override) {
     return override.occurrences().get(0).previous().key();
+  }
+
+  /** Returns whether the change's balancer had just added another server to the backend. */
+  static boolean followsAddition(OverrideRecord override) {
+    return override.occurrences().get(0).previous().count() == 1;
   }
 
   /** Returns the {@link #foundMs} of the server that the operator changed. */

@@ -68,8 +68,9 @@ final class ServerSetting {
    *
    * @param previousMs when this process or its predecessor was read before
    * @param first whether a change that this read finds may be as old as the process
+   * @param followsAddition whether another server was recently added to this server's backend
    */
-  record Read(long previousMs, long nowMs, boolean first) {}
+  record Read(long previousMs, long nowMs, boolean first, boolean followsAddition) {}
 
   final Scope backend;
   final String name;
@@ -321,7 +322,7 @@ final class ServerSetting {
                 keyIn(wanted),
                 List.of(configured),
                 List.of(occurrence(value)),
-                List.of(instance.stamp(occurrence(newValue), withTarget, read.nowMs())),
+                List.of(instance.stamp(occurrence(newValue), withTarget, read)),
                 /* writable= */ true,
                 read.first()));
       }
@@ -447,6 +448,18 @@ final class ServerSetting {
     return isNormallyInService()
         && (relevance == Relevance.DISPLACING
             || (relevance == Relevance.CURRENT && override != null && !override.isReversion()));
+  }
+
+  boolean wasAddedSince(long sinceMs) {
+    return instance != null && instance.cause() == Cause.ADDED && instance.foundMs() >= sinceMs;
+  }
+
+  /** Returns whether the hold's balancer has replaced another server, and then this one. */
+  boolean isHeldAfterSeveralReplacements() {
+    return isHeld()
+        && override != null
+        && override.isReplacedAtOrigin()
+        && ServerInstance.followsAddition(override);
   }
 
   /**

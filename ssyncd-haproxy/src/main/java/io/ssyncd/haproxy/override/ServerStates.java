@@ -64,6 +64,11 @@ final class ServerStates implements RuntimeState {
   private int version;
   private @Nullable Long fingerprint;
 
+  /** The fingerprint on which the planned write rests. */
+  private @Nullable Long plannedFingerprint;
+
+  private boolean abandonedWrite;
+
   /** What most polls would otherwise derive from all settings again. */
   private record Summary(
       List<ServerSetting> outdated,
@@ -119,10 +124,7 @@ final class ServerStates implements RuntimeState {
       Consumer<Change> to)
       throws IOException, InterruptedException {
     long nowMs = config.clock().millis();
-    String output = socket.dump("show servers state", MAX_OUTPUT_BYTES);
-    if (output == null) {
-      throw new IOException("the list of servers exceeds " + (MAX_OUTPUT_BYTES >> 20) + " MiB");
-    }
+    String output = listServers(socket);
     historyLost |= lastReadMs == 0 && settings.isEmpty() && inherited.isEmpty();
     if (nowMs < lastReadMs) {
       // New changes would otherwise look older than their servers.
@@ -147,6 +149,14 @@ final class ServerStates implements RuntimeState {
     return true;
   }
 
+  private static String listServers(AdminSocket socket) throws IOException, InterruptedException {
+    String output = socket.dump("show servers state", MAX_OUTPUT_BYTES);
+    if (output == null) {
+      throw new IOException("the list of servers exceeds " + (MAX_OUTPUT_BYTES >> 20) + " MiB");
+    }
+    return output;
+  }
+
   private void update(
       List<ServerRow> newRows, AdminSocket.ProcessInfo process, long nowMs, Consumer<Change> to) {
     Map<String, ServerSetting> updated = new LinkedHashMap<>();
@@ -154,10 +164,20 @@ final class ServerStates implements RuntimeState {
     BiPredicate<ServerRow, String> fromStateFile = stateFile.forFirstRead(newRows, process);
     Set<ServerRow> added = findAdded(newRows);
     boolean newSelection = !readSelection.equals(selection.toString());
+    Map<String, Set<String>> recent = addedSince(nowMs - ServerInstance.NEXT_SERVER_MS);
+    added.stream()
+        .filter(row -> backends.contains(row.backend()))
+        .forEach(
+            row ->
+                recent.computeIfAbsent(row.backend(), name -> new HashSet<>()).add(row.fullName()));
     for (ServerRow row : newRows) {
       ServerSetting.Read read =
           new ServerSetting.Read(
-              lastReadMs, nowMs, newSelection && !backends.contains(row.backend()));
+              lastReadMs,
+              nowMs,
+              newSelection && !backends.contains(row.backend()),
+              recent.getOrDefault(row.backend(), Set.of()).stream()
+                  .anyMatch(name -> !name.equals(row.fullName())));
       for (String name : row.replicatedSettings()) {
         String id = row.fullName() + " " + name;
         ServerSetting setting = settings.get(id);
@@ -232,6 +252,19 @@ final class ServerStates implements RuntimeState {
     return added;
   }
 
+  /** Returns the full names of the servers that "add server" has created, by backend. */
+  private Map<String, Set<String>> addedSince(long sinceMs) {
+    Map<String, Set<String>> added = new HashMap<>();
+    settings.values().stream()
+        .filter(each -> each.wasAddedSince(sinceMs))
+        .forEach(
+            each ->
+                added
+                    .computeIfAbsent(each.backend.name(), name -> new HashSet<>())
+                    .add(each.fullName()));
+    return added;
+  }
+
   private ServerSetting.Reach reachOf(ServerRow row) {
     boolean perHost = config.perHostAddresses().match(row.backend());
     if (selection.containsLiteral(row.backend())) {
@@ -249,7 +282,7 @@ final class ServerStates implements RuntimeState {
       return false;
     }
     removed.keySet().removeIf(each -> overrides.find(each.backend(), each.key()) == null);
-    Map<Scope, List<ServerSetting>> newlyHeld = new HashMap<>();
+    Set<Scope> newlyHeld = new HashSet<>();
     for (ServerSetting setting : settings.values()) {
       boolean wasHeld = relevances == null || setting.isHeld();
       setting.review(
@@ -258,16 +291,18 @@ final class ServerStates implements RuntimeState {
           historyLost,
           nowMs);
       if (!wasHeld && setting.isHeld()) {
-        newlyHeld.put(setting.backend, new ArrayList<>());
+        newlyHeld.add(setting.backend);
       }
     }
-    for (ServerSetting setting : settings.values()) {
-      List<ServerSetting> backend = newlyHeld.get(setting.backend);
-      if (backend != null && setting.isNormallyInService()) {
-        backend.add(setting);
-      }
-    }
-    newlyHeld.values().forEach(ServerStates::releaseReplacedServers);
+    // The longer period allows for a script that came here before it went to the hold's balancer.
+    Set<String> visited = addedSince(nowMs - 2 * ServerInstance.NEXT_SERVER_MS).keySet();
+    settings.values().stream()
+        .filter(ServerSetting::isNormallyInService)
+        .collect(Collectors.groupingBy(each -> each.backend))
+        .forEach(
+            (scope, backend) ->
+                releaseReplacedServers(
+                    backend, newlyHeld.contains(scope), visited.contains(scope.name())));
     Map<OpaqueKey, Relevance> found = new HashMap<>();
     nextReviewMs = Long.MAX_VALUE;
     for (ServerSetting setting : settings.values()) {
@@ -285,11 +320,18 @@ final class ServerStates implements RuntimeState {
   /**
    * A script that replaces all servers on one balancer before it turns to the next would empty the
    * backend on the others. So if a further hold leaves fewer than half of the servers, those that
-   * are replaced elsewhere return to service.
+   * are replaced elsewhere return to service. They also return if only one server is left, because
+   * the script may disable that one first when it arrives.
+   *
+   * @param visited whether the script has begun to replace this balancer's servers
    */
-  private static void releaseReplacedServers(List<ServerSetting> backend) {
+  private static void releaseReplacedServers(
+      List<ServerSetting> backend, boolean furtherHold, boolean visited) {
     long held = backend.stream().filter(ServerSetting::isHeld).count();
-    if (2 * held > backend.size()) {
+    if ((furtherHold && 2 * held > backend.size())
+        || (!visited
+            && held == backend.size() - 1
+            && backend.stream().anyMatch(ServerSetting::isHeldAfterSeveralReplacements))) {
       backend.forEach(each -> each.releaseIfReplacedAtOrigin(held == backend.size()));
     }
   }
@@ -377,6 +419,7 @@ final class ServerStates implements RuntimeState {
   @Override
   public void planWrite() {
     summarize().outdated().forEach(each -> each.planWrite(wantedFor(each)));
+    plannedFingerprint = fingerprint;
     // The next read must compare the settings, even if HAProxy's output is as before.
     fingerprint = null;
   }
@@ -384,8 +427,14 @@ final class ServerStates implements RuntimeState {
   @Override
   public void write(AdminSocket socket) throws IOException, InterruptedException {
     List<ServerSetting> outdated = summarize().outdated();
-    Iterator<String> responses =
-        socket.runAll(outdated.stream().map(ServerSetting::plannedCommand).toList()).iterator();
+    List<String> commands = outdated.stream().map(ServerSetting::plannedCommand).toList();
+    abandonedWrite =
+        !abandonedWrite
+            && !Objects.equals(plannedFingerprint, ServerRow.fingerprint(listServers(socket)));
+    if (abandonedWrite) {
+      return;
+    }
+    Iterator<String> responses = socket.runAll(commands).iterator();
     outdated.forEach(each -> each.onWritten(responses.next().isEmpty()));
     summary = null;
   }

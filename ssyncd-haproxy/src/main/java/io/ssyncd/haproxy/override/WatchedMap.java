@@ -66,7 +66,7 @@ final class WatchedMap {
   private @Nullable Set<String> unsavedKeys;
 
   private @Nullable MapWrite plan;
-  private int abandonedVersions;
+  private int abandonedWrites;
 
   /**
    * @param previousFile what the previous process had loaded, if it is known
@@ -282,11 +282,11 @@ final class WatchedMap {
     plan = null;
     if (write != null) {
       List<MapEntry> result =
-          abandonedVersions < MAX_NEW_VERSIONS && write.isCheaperAsNewVersion()
+          abandonedWrites < MAX_NEW_VERSIONS && write.isCheaperAsNewVersion()
               ? write.commitNewVersion(socket)
-              : write.editInPlace(socket);
+              : write.editInPlace(socket, /* mayGiveUp= */ abandonedWrites == 0);
       plannedKeys = Set.of();
-      abandonedVersions = result == null ? abandonedVersions + 1 : 0;
+      abandonedWrites = result == null ? abandonedWrites + 1 : 0;
       if (result != null) {
         onWritten(result, write.hasFailed());
       }

@@ -535,4 +535,12 @@ class MapOverridesTest extends OverrideFixture {
     settle();
     assertThat(two.isReady()).isTrue();
   }
+
+  @Test
+  void aWriteDoesNotOverwriteACommandThatArrivesWhileItsPlanIsSaved() throws Exception {
+    assertThat(
+            raceWithWrite(
+                new Scope(kind(), hosts.toString()), "a", "5", "set map " + quote(hosts) + " a 77"))
+        .containsExactly("77");
+  }
 }

@@ -3,11 +3,13 @@ package io.ssyncd.haproxy.override;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
+import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.nft.MapGlobs;
 import io.ssyncd.table.TableView;
@@ -18,10 +20,12 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ThrowingRunnable;
@@ -75,19 +79,18 @@ abstract class OverrideFixture {
       startDaemon();
     }
 
+    OverrideConfig config() {
+      return new OverrideConfig(
+          descriptor(),
+          UnixDomainSocketAddress.of(haproxy.adminSocket()),
+          new MapGlobs(selection),
+          new MapGlobs(perHostAddresses),
+          directory.resolve(name + "-data"),
+          () -> Instant.now().plus(clockStep));
+    }
+
     void startDaemon() {
-      daemon =
-          new OverrideSynchronizer(
-              new OverrideConfig(
-                  descriptor(),
-                  UnixDomainSocketAddress.of(haproxy.adminSocket()),
-                  new MapGlobs(selection),
-                  new MapGlobs(perHostAddresses),
-                  directory.resolve(name + "-data"),
-                  () -> Instant.now().plus(clockStep)),
-              this,
-              outdatedKeys,
-              this);
+      daemon = new OverrideSynchronizer(config(), this, outdatedKeys, this);
     }
 
     void stopDaemon() {
@@ -229,5 +232,29 @@ abstract class OverrideFixture {
 
   int overrideCount() {
     return cluster.table().count(kind());
+  }
+
+  /**
+   * Plans to write a value, sends a command before the write, and returns the values that ssyncd
+   * then finds.
+   */
+  List<String> raceWithWrite(Scope scope, String key, String value, String command)
+      throws Exception {
+    OverrideConfig config = one.config();
+    RuntimeState state =
+        descriptor().newState(config, new RuntimeState.Succession("one", null, false, true));
+    List<String> found = new ArrayList<>();
+    Consumer<RuntimeState.Change> onChange =
+        change -> found.addAll(Occurrence.valuesOf(change.after()));
+    try (AdminSocket socket = AdminSocket.open(config.adminSocket())) {
+      state.read(socket, socket.process(), any -> true, onChange);
+      state.setWanted(scope, key, List.of(Occurrence.ofSetting(value, "")));
+      assertThat(state.findOutdatedScopes()).contains(scope);
+      state.planWrite();
+      one.run(command);
+      state.write(socket);
+      state.read(socket, socket.process(), any -> true, onChange);
+    }
+    return found;
   }
 }

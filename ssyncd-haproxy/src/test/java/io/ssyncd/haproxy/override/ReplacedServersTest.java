@@ -167,6 +167,21 @@ class ReplacedServersTest extends OverrideFixture {
     send(one, "disable server shop/b");
     assertThat(states("a")).containsOnly("ready 1");
     assertThat(states("b")).containsOnly("maint 1");
+
+    replace(one, "b", "192.0.2.12:80");
+    eventually(() -> assertThat(states("b")).containsOnly("ready 1"));
+  }
+
+  @Test
+  void replacingServerByServerKeepsTheLastOneInMaintenance() throws Exception {
+    for (String server : List.of("b", "a")) {
+      send(one, "disable server shop/" + server);
+      replace(one, server, NEW);
+      settle();
+      assertThat(states(server)).containsExactly("ready 1", "maint 1");
+      replace(two, server, NEW);
+    }
+    assertNoOverrideRemains();
   }
 
   @ParameterizedTest

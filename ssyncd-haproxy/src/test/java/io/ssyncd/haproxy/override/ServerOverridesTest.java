@@ -324,4 +324,10 @@ class ServerOverridesTest extends OverrideFixture {
 
     assertThat(List.of(show(one, "a"), show(two, "a"))).containsExactly("ready 3", "ready 10");
   }
+
+  @Test
+  void aWriteDoesNotOverwriteACommandThatArrivesWhileItsPlanIsSaved() throws Exception {
+    assertThat(raceWithWrite(new Scope(kind(), "shop"), "a weight", "5", "set weight shop/a 77"))
+        .containsExactly("77");
+  }
 }

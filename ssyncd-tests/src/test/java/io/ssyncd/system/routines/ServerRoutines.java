@@ -21,11 +21,8 @@ final class ServerRoutines {
 
   /** Starts with two or three servers, and returns two of them in random order. */
   private List<String> startFarm() {
-    return startFarm(script.pick(2, 3));
-  }
-
-  private List<String> startFarm(int servers) {
-    List<String> names = new ArrayList<>(List.of("web1", "web2", "web3").subList(0, servers));
+    List<String> names =
+        new ArrayList<>(List.of("web1", "web2", "web3").subList(0, script.pick(2, 3)));
     for (String name : names) {
       String address = script.newMachine() + ":80";
       addresses.put(name, address);
@@ -117,8 +114,7 @@ final class ServerRoutines {
   void replaceBalancerByBalancer() {
     boolean newName = script.random.nextInt(3) == 0;
     boolean newAddress = script.random.nextBoolean();
-    // A backend of two servers is empty for one poll; see "Servers that scripts add" in the guide.
-    startFarm(3);
+    startFarm();
     List<String[]> replacements =
         addresses.keySet().stream().map(name -> replacement(name, newName, newAddress)).toList();
     for (int lb : script.balancers) {

@@ -143,8 +143,6 @@ final class Sites {
   void sendMarkers(List<Integer> balancers) throws IOException {
     marker = marker % 250 + 2;
     for (int lb : balancers) {
-      // The first write to a new process can overwrite a concurrent command for the same key.
-      replicated.get(lb).haproxy.awaitEndOfHold();
       String command = "set map $MARKERS %1$s %2$s; set server markers/%1$s weight %2$s";
       assertThat(replicated.get(lb).send(command.formatted(name(lb), marker))).isEmpty();
     }
