@@ -56,7 +56,7 @@ public final class Main implements Runnable, CliContext.Provider {
       scope = ScopeType.INHERIT,
       defaultValue = "${env:SSYNCD_SOCKET:-/run/ssyncd/ssyncd.sock}",
       description =
-          "The daemon's control socket (default: $SSYNCD_SOCKET, or else ${DEFAULT-VALUE}).")
+          "The daemon's control socket (default: $SSYNCD_SOCKET, or else /run/ssyncd/ssyncd.sock).")
   private Path socket = Path.of("");
 
   @Option(

@@ -101,6 +101,13 @@ public final class CliContext {
     return sendRequest(request, item -> {});
   }
 
+  /** Sends a request, and gives up sooner than usual if the given time is shorter. */
+  public DaemonResponse sendRequestWithin(ObjectNode request, Duration limit)
+      throws ControlException {
+    return ControlClient.sendRequest(
+        socket, request, limit.compareTo(TIMEOUT) < 0 ? limit : TIMEOUT, item -> {});
+  }
+
   /**
    * Sends a request to the daemon and waits for its result.
    *

@@ -47,6 +47,12 @@ final class OverridesWaitCommand extends BaseCommand {
   /** The shortest time between two lines of progress without a terminal. */
   private static final Duration LINE_INTERVAL = Duration.ofSeconds(5);
 
+  /**
+   * The time after the timeout in which the daemon can still name the balancers that do not
+   * respond.
+   */
+  private static final Duration LAST_RESPONSE = Duration.ofSeconds(7);
+
   enum State {
     DRAIN,
     MAINT,
@@ -144,7 +150,9 @@ final class OverridesWaitCommand extends BaseCommand {
     for (boolean first = true; ; first = false) {
       String detail;
       try {
-        DaemonResponse response = context.sendRequest(request);
+        DaemonResponse response =
+            context.sendRequestWithin(
+                request, LAST_RESPONSE.plusNanos(Math.max(0, deadline - System.nanoTime())));
         if (response.exitCode() == ExitCode.OK || System.nanoTime() - deadline >= 0) {
           return response;
         }

@@ -91,7 +91,8 @@ public final class PairModeOptions {
       names = "--socket",
       paramLabel = "PATH",
       defaultValue = "${env:SSYNCD_SOCKET:-/run/ssyncd/ssyncd.sock}",
-      description = "The control socket (default: $SSYNCD_SOCKET, or else ${DEFAULT-VALUE}).")
+      description =
+          "The control socket (default: $SSYNCD_SOCKET, or else /run/ssyncd/ssyncd.sock).")
   private Path socket = Path.of("/run/ssyncd/ssyncd.sock");
 
   @Option(
