@@ -8,6 +8,7 @@ import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.session.Kind;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -25,6 +26,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,6 +56,7 @@ public final class BalancerSurvey {
   public record Report(Outcome outcome, String text) {}
 
   private final OverrideConfig config;
+  private final Predicate<Instant> hasOverrides;
   private final ThreadPoolExecutor reader =
       new ThreadPoolExecutor(
           0,
@@ -66,7 +69,11 @@ public final class BalancerSurvey {
   private volatile @Nullable PeerEndpoints peers;
   private volatile @Nullable ProposalChannel channel;
 
-  BalancerSurvey(OverrideConfig config) {
+  /**
+   * @param hasOverrides tells whether the process with this start time has been written
+   */
+  BalancerSurvey(OverrideConfig config, Predicate<Instant> hasOverrides) {
+    this.hasOverrides = hasOverrides;
     this.config = config;
   }
 
@@ -127,7 +134,8 @@ public final class BalancerSurvey {
       return from.hasRemaining()
           ? new Report(Outcome.valueOf(from.getName()), from.getName())
           : new Report(
-              Outcome.UNKNOWN, "it does not replicate haproxy.server-states, or runs ssyncd 1.2.0");
+              Outcome.UNKNOWN,
+              "its daemon is starting, lacks haproxy.server-states, or runs ssyncd 1.2.0");
     } catch (ExecutionException | TimeoutException | IllegalArgumentException e) {
       return new Report(Outcome.UNKNOWN, "its daemon does not respond");
     }
@@ -139,7 +147,10 @@ public final class BalancerSurvey {
     if (!from.hasRemaining() || from.getByte() != REQUEST_TYPE) {
       return CompletableFuture.completedFuture(new byte[0]);
     }
-    return read(socket -> DeploymentGoal.decode(from).check(socket))
+    return read(socket ->
+            hasOverrides.test(socket.process().started())
+                ? DeploymentGoal.decode(from).check(socket)
+                : new Report(Outcome.PENDING, "its HAProxy has not received the overrides yet"))
         .exceptionally(e -> new Report(Outcome.UNKNOWN, String.valueOf(e.getMessage())))
         .thenApply(
             report ->

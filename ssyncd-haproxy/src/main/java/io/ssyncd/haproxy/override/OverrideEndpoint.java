@@ -75,7 +75,11 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
 
   OverrideEndpoint(OverrideConfig config) {
     this.config = config;
-    survey = new BalancerSurvey(config);
+    survey = new BalancerSurvey(config, this::hasOverrides);
+  }
+
+  private synchronized boolean hasOverrides(Instant started) {
+    return started.equals(appliedProcess);
   }
 
   public BalancerSurvey survey() {

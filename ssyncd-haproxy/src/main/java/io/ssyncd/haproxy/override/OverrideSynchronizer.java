@@ -116,6 +116,7 @@ final class OverrideSynchronizer implements AutoCloseable {
   private @Nullable String socketProblem;
   private long connectedNanos = openedNanos;
   private long replicatedNanos = openedNanos;
+  private long polledMs;
   private long changes;
 
   /**
@@ -167,6 +168,7 @@ final class OverrideSynchronizer implements AutoCloseable {
       applied = mayWrite ? apply(haproxy, process, startedMs) : writtenBeforeRestart;
       socketProblem = null;
       connectedNanos = System.nanoTime();
+      polledMs = config.clock().millis();
     } catch (IOException e) {
       onFailure(e.getMessage());
     } catch (RuntimeException e) {
@@ -234,9 +236,15 @@ final class OverrideSynchronizer implements AutoCloseable {
         watchedSinceStart(process) || process.uptime().compareTo(NEW_PROCESS) < 0
             ? nowMs
             : nowMs - process.uptime().toMillis();
+    // After a hang, the changes to a replaced process must not defeat those to its successor.
+    boolean late = process.stopping() && nowMs - polledMs > GRACE.toMillis();
     Consumer<RuntimeState.Change> onChange =
         change -> {
-          ledger.add(change, channel.state(), nowMs, startedMs);
+          ledger.add(
+              late ? change.ofUnknownAge() : change,
+              channel.state(),
+              nowMs,
+              late ? polledMs : startedMs);
           changes++;
           unsaved = true;
         };

@@ -29,7 +29,11 @@ interface RuntimeState {
       List<Occurrence> before,
       List<Occurrence> after,
       boolean writable,
-      boolean firstRead) {}
+      boolean firstRead) {
+    Change ofUnknownAge() {
+      return new Change(scope, key, configured, before, after, writable, /* firstRead= */ true);
+    }
+  }
 
   /**
    * What ssyncd knows about the start of a process.

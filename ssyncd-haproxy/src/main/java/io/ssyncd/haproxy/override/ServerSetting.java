@@ -112,6 +112,11 @@ final class ServerSetting {
 
   private History history = History.NONE;
 
+  /**
+   * Whether an operator changed the value before ssyncd first read the process. It is not saved.
+   */
+  private boolean changedBeforeFirstRead;
+
   // The results of the last review. They are not saved.
   private @Nullable OverrideRecord override;
   private Relevance relevance = Relevance.CURRENT;
@@ -305,6 +310,7 @@ final class ServerSetting {
     unmanaged |= firstRow && reach == Reach.NONE;
     if (sameServer && !awaitsEnabling && !newValue.equals(value) && !newValue.equals(planned)) {
       commanded = newValue;
+      changedBeforeFirstRead = read.first();
       // A local server can still have an override from release 1.2.0 or from other settings. Its
       // changes are then replicated, or the other balancers would keep that override for ever.
       if (reach == Reach.NONE && (unmanaged || value.equals(configured))) {
@@ -448,6 +454,36 @@ final class ServerSetting {
     return isNormallyInService()
         && (relevance == Relevance.DISPLACING
             || (relevance == Relevance.CURRENT && override != null && !override.isReversion()));
+  }
+
+  boolean wasChangedBeforeFirstRead() {
+    return changedBeforeFirstRead;
+  }
+
+  /** Returns whether the current value keeps new clients away. */
+  boolean excludesServer() {
+    return awaitsEnabling || excludesServer(value);
+  }
+
+  private boolean excludesServer(String candidate) {
+    return name.equals(WEIGHT) ? candidate.equals("0") : !candidate.equals(READY);
+  }
+
+  /** Returns whether that will be so once the reviewed override is written. */
+  boolean willExcludeServer() {
+    return history.applied().isEmpty() ? excludesServer() : excludesServer(history.applied());
+  }
+
+  /** Ends the override here if it would take the server out of service. */
+  void keepInService() {
+    if (override != null && willExcludeServer()) {
+      log.warn(
+          "{} stays in service. Its override was missing after a reload, and the backend's other"
+              + " servers were disabled meanwhile. Repeat the command if it should still apply.",
+          fullName());
+      history = history.endedFor(override, /* byReplacement= */ false);
+      relevance = Relevance.ENDED;
+    }
   }
 
   boolean wasAddedSince(long sinceMs) {

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiPredicate;
+import java.util.stream.Collectors;
 
 /**
  * Recognises the values that a new process has loaded from {@code server-state-file}. They are no
@@ -41,6 +42,8 @@ final class ServerStateFileFilter {
         rows.stream()
             .filter(row -> row.secondsSinceChange() >= uptime + TOLERANCE_SECONDS)
             .toList();
+    Set<String> restoredBackends =
+        restored.stream().map(ServerRow::backend).collect(Collectors.toSet());
     boolean savedAtReload =
         restored.stream()
             .anyMatch(
@@ -52,7 +55,10 @@ final class ServerStateFileFilter {
                 });
     return (row, setting) -> {
       ServerRow last = lastRows.get(row.fullName());
+      // A backend need not use the file. A new state resets the age that would show it, but a new
+      // weight does not.
       return !restored.isEmpty()
+          && (setting.equals(ServerSetting.STATE) || restoredBackends.contains(row.backend()))
           && trackedBackends.contains(row.backend())
           && (savedAtReload
               ? last != null && last.valueOf(setting).equals(row.valueOf(setting))

@@ -9,6 +9,7 @@ import io.ssyncd.source.nft.MapGlobs;
 import io.ssyncd.source.readiness.Findings;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
@@ -294,6 +295,12 @@ final class ServerStates implements RuntimeState {
         newlyHeld.add(setting.backend);
       }
     }
+    if (relevances == null) {
+      settings.values().stream()
+          .collect(Collectors.groupingBy(each -> each.backend))
+          .values()
+          .forEach(ServerStates::keepLastServers);
+    }
     // The longer period allows for a script that came here before it went to the hold's balancer.
     Set<String> visited = addedSince(nowMs - 2 * ServerInstance.NEXT_SERVER_MS).keySet();
     settings.values().stream()
@@ -315,6 +322,24 @@ final class ServerStates implements RuntimeState {
     relevances = found;
     summary = null;
     return true;
+  }
+
+  /**
+   * A process that started while the daemon was down has no overrides, so a command that ends one
+   * leaves no trace there. If the operator has gone on to disable the other servers, restoring it
+   * would empty the backend.
+   */
+  private static void keepLastServers(List<ServerSetting> backend) {
+    Collection<List<ServerSetting>> servers =
+        backend.stream().collect(Collectors.groupingBy(ServerSetting::fullName)).values();
+    if (backend.stream().anyMatch(each -> each.wasChangedBeforeFirstRead() && each.excludesServer())
+        && servers.stream()
+            .allMatch(server -> server.stream().anyMatch(ServerSetting::willExcludeServer))) {
+      servers.stream()
+          .filter(server -> server.stream().noneMatch(ServerSetting::excludesServer))
+          .flatMap(List::stream)
+          .forEach(ServerSetting::keepInService);
+    }
   }
 
   /**

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -347,5 +348,53 @@ class ReplacedServersTest extends OverrideFixture {
     settle();
     send(one, "disable server shop/c");
     assertThat(states("c")).containsOnly("maint 1");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"state maint, state ready, maint 1", "weight 0, weight 1, ready 0"})
+  void aLateRestoreDoesNotEmptyTheBackend(String disable, String enable, String disabled)
+      throws Exception {
+    send(one, "set server shop/a " + disable);
+    for (Balancer each : List.of(one, two)) {
+      each.stopDaemon();
+      each.haproxy.reload();
+      each.haproxy.awaitExitOfReplacedWorker();
+      each.run("set server shop/a " + enable + "; set server shop/b " + disable);
+      each.startDaemon();
+    }
+    settle();
+    assertThat(states("a")).containsOnly("ready 1");
+    assertThat(states("b")).containsOnly(disabled);
+    eventually(() -> assertThat(overrideCount()).isOne());
+  }
+
+  @Test
+  void aChangeFromBeforeAReloadDoesNotDefeatALaterOneAfterAHang() throws Exception {
+    OverrideSynchronizer hung = two.daemon;
+    two.daemon = null;
+    two.run("set server shop/a state drain");
+    two.haproxy.reload();
+    clockStep = Duration.ofSeconds(5);
+    send(one, "disable server shop/a");
+    two.daemon = hung;
+    settle();
+    assertThat(states("a")).containsOnly("maint 1");
+  }
+
+  @Test
+  void aDeploymentDoesNotTrustAProcessThatLacksItsOverrides() {
+    AtomicBoolean written = new AtomicBoolean();
+    BalancerSurvey survey = new BalancerSurvey(one.config(), started -> written.getAndSet(true));
+    byte[] request =
+        new DeploymentGoal("shop", "a", OLD, "ready", false)
+            .encode(new Encoder().putByte(1))
+            .toArray();
+    try {
+      for (String outcome : List.of("PENDING", "REACHED")) {
+        assertThat(new Decoder(survey.respond(request).join()).getName()).isEqualTo(outcome);
+      }
+    } finally {
+      survey.close();
+    }
   }
 }

@@ -30,4 +30,14 @@ class ServerStateFileFilterTest {
     assertThat(isMaintenanceFromFile(899)).as("with a file that the reload saved").isFalse();
     assertThat(isMaintenanceFromFile(600)).as("with an older file").isTrue();
   }
+
+  @Test
+  void aWeightCountsInABackendThatDoesNotUseTheFile() {
+    ServerRow changed = new ServerRow("api", "a", "", 0, "5", "1", 0, false, "", false);
+    assertThat(
+            new ServerStateFileFilter(Set.of("shop", "api"), List.of())
+                .forFirstRead(List.of(changed, row("b", 0, 600)), NEW)
+                .test(changed, ServerSetting.WEIGHT))
+        .isFalse();
+  }
 }
