@@ -79,7 +79,8 @@ final class Balancer {
         http-request return status 200 content-type text/plain string admitted unless { path /app }
         default_backend $APP
       backend $APP
-        balance leastconn
+        # HAProxy 3.3.0 can crash when a script replaces the servers of a leastconn backend.
+        balance roundrobin
       %s
       """;
 
@@ -127,7 +128,7 @@ final class Balancer {
 
   void configure(String rules, String servers) throws IOException {
     haproxy.configure(expand(CONFIG.formatted(rules, servers)));
-    // With one thread, a finished request no longer counts for leastconn or blocks "del server".
+    // With one thread, a finished request no longer blocks "del server".
     // HAProxy 3.2 accepts the setting only in the first section.
     Files.writeString(
         haproxy.configFile(), "global\n  nbthread 1\n" + Files.readString(haproxy.configFile()));
@@ -172,8 +173,8 @@ final class Balancer {
   }
 
   /**
-   * HAProxy 3.2 does not let idle servers take turns, so requests continue until as many machines
-   * have responded as are usable. A sample is repeated if that number changes meanwhile.
+   * The rotation can skip a server after a change, so requests continue until as many machines have
+   * responded as are usable. A sample is repeated if that number changes meanwhile.
    */
   private Set<String> sampleMachines() throws IOException {
     int usable = Integer.parseInt(request("/usable"));
