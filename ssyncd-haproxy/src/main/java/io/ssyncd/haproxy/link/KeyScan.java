@@ -11,7 +11,9 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.SocketAddress;
 import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
@@ -40,6 +42,13 @@ final class KeyScan implements Runnable {
   private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
   private static final int MAX_UNKNOWN_KEYS = 65_536;
+
+  /**
+   * A paused listing disturbs "clear table", so this many lines are read before the first pause.
+   */
+  private static final int READ_AHEAD_LINES = 32_768;
+
+  private static final int LINES_PER_BATCH = 500;
   private static final String KEY = ": key=";
 
   /** HAProxy escapes every "=" in a key, so this text cannot be part of one. */
@@ -99,31 +108,43 @@ final class KeyScan implements Runnable {
     String header = "# table: " + name + ",";
     List<String> headers = new ArrayList<>();
     InterruptedClear clear = new InterruptedClear(name, layout.keyType, layout.expireMs());
+    Deque<String> backlog = new ArrayDeque<>();
     admin.stream(
         "show table " + name,
         lines -> {
-          connection.lock.lock();
-          long startNanos = System.nanoTime();
-          try {
-            connection.requireOpen();
-            for (String line : lines) {
-              if (line.startsWith(header)) {
-                headers.add(line);
-              } else if (!line.isEmpty()) {
-                markAsSeen(scope, layout, line);
-              }
+          for (String line : lines) {
+            clear.onLine(line);
+            if (line.startsWith(header)) {
+              headers.add(line);
+            } else if (!line.isEmpty()) {
+              backlog.add(line);
             }
-          } finally {
-            connection.lock.unlock();
           }
-          lines.forEach(clear::onLine);
-          LockSupport.parkNanos(
-              Math.min(MAX_PAUSE_NANOS, PAUSE_TO_WORK_RATIO * (System.nanoTime() - startNanos)));
+          process(scope, layout, backlog, READ_AHEAD_LINES);
         });
     if (headers.isEmpty()) {
       throw new IOException("HAProxy did not list the table " + name);
     }
     clear.complete(admin);
+    process(scope, layout, backlog, 0);
+  }
+
+  private void process(Scope scope, TableLayout layout, Deque<String> backlog, int linesToLeave)
+      throws IOException {
+    while (backlog.size() > linesToLeave) {
+      connection.lock.lock();
+      long startNanos = System.nanoTime();
+      try {
+        connection.requireOpen();
+        for (int i = 0; i < LINES_PER_BATCH && !backlog.isEmpty(); i++) {
+          markAsSeen(scope, layout, backlog.remove());
+        }
+      } finally {
+        connection.lock.unlock();
+      }
+      LockSupport.parkNanos(
+          Math.min(MAX_PAUSE_NANOS, PAUSE_TO_WORK_RATIO * (System.nanoTime() - startNanos)));
+    }
   }
 
   private void markAsSeen(Scope scope, TableLayout layout, String line) throws IOException {
