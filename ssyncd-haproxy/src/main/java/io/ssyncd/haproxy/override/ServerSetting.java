@@ -117,6 +117,9 @@ final class ServerSetting {
    */
   private boolean changedBeforeFirstRead;
 
+  /** When an operator last changed the value here. It is not saved. */
+  private long commandedMs;
+
   // The results of the last review. They are not saved.
   private @Nullable OverrideRecord override;
   private Relevance relevance = Relevance.CURRENT;
@@ -310,6 +313,7 @@ final class ServerSetting {
     unmanaged |= firstRow && reach == Reach.NONE;
     if (sameServer && !awaitsEnabling && !newValue.equals(value) && !newValue.equals(planned)) {
       commanded = newValue;
+      commandedMs = read.nowMs();
       changedBeforeFirstRead = read.first();
       // A local server can still have an override from release 1.2.0 or from other settings. Its
       // changes are then replicated, or the other balancers would keep that override for ever.
@@ -484,6 +488,11 @@ final class ServerSetting {
       history = history.endedFor(override, /* byReplacement= */ false);
       relevance = Relevance.ENDED;
     }
+  }
+
+  /** A command also counts, because the addition of an identical server can go unnoticed. */
+  boolean mayHaveBeenAddedSince(long sinceMs) {
+    return wasAddedSince(sinceMs) || commandedMs >= sinceMs;
   }
 
   boolean wasAddedSince(long sinceMs) {

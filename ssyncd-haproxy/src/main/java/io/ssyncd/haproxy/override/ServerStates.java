@@ -301,15 +301,12 @@ final class ServerStates implements RuntimeState {
           .values()
           .forEach(ServerStates::keepLastServers);
     }
-    // The longer period allows for a script that came here before it went to the hold's balancer.
-    Set<String> visited = addedSince(nowMs - 2 * ServerInstance.NEXT_SERVER_MS).keySet();
+
     settings.values().stream()
         .filter(ServerSetting::isNormallyInService)
         .collect(Collectors.groupingBy(each -> each.backend))
         .forEach(
-            (scope, backend) ->
-                releaseReplacedServers(
-                    backend, newlyHeld.contains(scope), visited.contains(scope.name())));
+            (scope, backend) -> releaseReplacedServers(backend, newlyHeld.contains(scope), nowMs));
     Map<OpaqueKey, Relevance> found = new HashMap<>();
     nextReviewMs = Long.MAX_VALUE;
     for (ServerSetting setting : settings.values()) {
@@ -347,11 +344,14 @@ final class ServerStates implements RuntimeState {
    * backend on the others. So if a further hold leaves fewer than half of the servers, those that
    * are replaced elsewhere return to service. They also return if only one server is left, because
    * the script may disable that one first when it arrives.
-   *
-   * @param visited whether the script has begun to replace this balancer's servers
    */
   private static void releaseReplacedServers(
-      List<ServerSetting> backend, boolean furtherHold, boolean visited) {
+      List<ServerSetting> backend, boolean furtherHold, long nowMs) {
+    // The longer period allows for a script that came here before it went to the hold's balancer.
+    boolean visited =
+        backend.stream()
+            .anyMatch(
+                each -> each.mayHaveBeenAddedSince(nowMs - 2 * ServerInstance.NEXT_SERVER_MS));
     long held = backend.stream().filter(ServerSetting::isHeld).count();
     if ((furtherHold && 2 * held > backend.size())
         || (!visited

@@ -397,4 +397,16 @@ class ReplacedServersTest extends OverrideFixture {
       survey.close();
     }
   }
+
+  @Test
+  void anUnnoticedReplacementDoesNotReleaseTheNextServer() throws Exception {
+    send(one, "disable server shop/b");
+    replace(one, "b", "192.0.2.2:80");
+    send(two, "del server shop/b; add server shop/b 192.0.2.2:80; enable server shop/b");
+    send(one, "disable server shop/a");
+    replace(one, "a", OLD);
+    awaitSupersededOn(one);
+    settle();
+    assertThat(states("a")).containsExactly("ready 1", "maint 1");
+  }
 }

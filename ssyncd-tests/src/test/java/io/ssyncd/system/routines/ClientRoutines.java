@@ -6,6 +6,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** The routines that change which clients are admitted. */
 final class ClientRoutines {
@@ -172,7 +173,8 @@ final class ClientRoutines {
       script.sendToEach("set table %1$s key %2$s data.%1$s 1".formatted(flag, client));
     }
     script.compare();
-    script.await("", round -> round.awaitStoredBan(flag, pardoned));
+    script.await(
+        "", round -> Stream.of(pardoned, other).forEach(each -> round.awaitStoredBan(flag, each)));
     String unban =
         script.pick(
             "clear table " + flag + " key " + pardoned,
@@ -180,7 +182,8 @@ final class ClientRoutines {
             "clear table " + flag,
             "set table %1$s key %2$s data.%1$s 0".formatted(flag, pardoned));
     script.sendToEach(unban);
-    script.await("the unban must hold", round -> round.awaitUnban(flag, pardoned, unban));
+    List<String> admitted = unban.contains(" key ") ? List.of(pardoned) : List.of(pardoned, other);
+    script.await("the unban must hold", round -> round.awaitUnban(flag, admitted, unban));
     script.compare();
     script.await("watch the clients", round -> round.watchClients(Round.PERIODIC_READS));
   }

@@ -254,17 +254,19 @@ final class Round {
 
   void awaitStoredBan(String flag, String client) {
     for (int lb : connectedBalancers()) {
-      poll("the ban in the replica of " + name(lb), () -> sites.storesBan(lb, flag, client));
+      poll(
+          "the ban in the replica of " + name(lb),
+          () -> sites.storesBan(lb, flag, List.of(client)));
     }
   }
 
   /** Follows an unban on every balancer, which must hold until no daemon could restore the ban. */
-  void awaitUnban(String flag, String client, String command)
+  void awaitUnban(String flag, List<String> clients, String command)
       throws IOException, InterruptedException {
     if (recentDisturbance != Disturbance.NONE) {
       awaitWholeCluster();
       watchClients(PERIODIC_READS);
-      if (sites.storesBan(victim, flag, client)) {
+      if (sites.storesBan(victim, flag, clients)) {
         note("repeat the unban");
         onAllowance.accept(Allowance.BAN_RESTORED_IN_DOUBT);
         for (int lb : script.balancers) {
@@ -284,7 +286,7 @@ final class Round {
             if (anyDiffers) {
               used.add(Allowance.STANDBY_RESTORES_BAN);
             }
-            return !sites.storesBan(lb, flag, client);
+            return !sites.storesBan(lb, flag, clients);
           });
     }
     used.forEach(onAllowance);

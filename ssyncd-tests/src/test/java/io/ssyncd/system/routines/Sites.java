@@ -165,14 +165,20 @@ final class Sites {
         : List.of(daemons.members().indexOf(daemons.awaitLeader()));
   }
 
-  /** Returns whether a daemon could still restore the ban. The table is named after the flag. */
-  boolean storesBan(int lb, String flag, String client) throws IOException {
+  /**
+   * Returns whether a daemon could still restore any of the bans. The table is named after the
+   * flag.
+   */
+  boolean storesBan(int lb, String flag, List<String> clients) throws IOException {
     return daemon(lb)
         .sendRequest(newRequest("show").put("kind", "haproxy").put("scope", flag))
         .items()
         .stream()
         .map(JsonNode::toString)
-        .anyMatch(item -> item.contains('"' + client + '"') && item.contains(flag + "=1"));
+        .anyMatch(
+            item ->
+                clients.stream().anyMatch(client -> item.contains('"' + client + '"'))
+                    && item.contains(flag + "=1"));
   }
 
   /** The guide asks for this before a backend or a file is removed. */
