@@ -499,11 +499,11 @@ final class ServerSetting {
     return instance != null && instance.cause() == Cause.ADDED && instance.foundMs() >= sinceMs;
   }
 
-  /** Returns whether the hold's balancer has replaced another server, and then this one. */
+  /** Returns whether the hold's balancer has added another server, and then removed this one. */
   boolean isHeldAfterSeveralReplacements() {
     return isHeld()
         && override != null
-        && override.isReplacedAtOrigin()
+        && override.hasEndedAtOrigin()
         && ServerInstance.followsAddition(override);
   }
 
@@ -518,6 +518,7 @@ final class ServerSetting {
         && override != null
         && (relevance == Relevance.DISPLACING
             || override.isReplacedAtOrigin()
+            || isHeldAfterSeveralReplacements()
             || (lastResort && override.hasEndedAtOrigin()))) {
       log.warn(
           "{} returns to service, because {} has replaced or removed it, and this balancer has too"

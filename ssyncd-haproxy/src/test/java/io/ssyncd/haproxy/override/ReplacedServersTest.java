@@ -409,4 +409,17 @@ class ReplacedServersTest extends OverrideFixture {
     settle();
     assertThat(states("a")).containsExactly("ready 1", "maint 1");
   }
+
+  @Test
+  void successorsWithNewNamesDoNotEmptyTheOthersBackendEither() throws Exception {
+    for (String server : List.of("shop/a", "shop/b")) {
+      send(
+          one,
+          "disable server " + server,
+          "del server " + server,
+          "add server " + server + "2 " + NEW,
+          "enable server " + server + "2");
+    }
+    eventually(() -> assertThat(List.of(show(two, "a"), show(two, "b"))).containsOnly("ready 1"));
+  }
 }
