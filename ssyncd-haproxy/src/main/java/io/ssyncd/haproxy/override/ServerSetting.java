@@ -499,29 +499,28 @@ final class ServerSetting {
     return instance != null && instance.cause() == Cause.ADDED && instance.foundMs() >= sinceMs;
   }
 
-  /** Returns whether the hold's balancer has added another server, and then removed this one. */
-  boolean isHeldAfterSeveralReplacements() {
-    return isHeld()
-        && override != null
-        && override.hasEndedAtOrigin()
-        && ServerInstance.followsAddition(override);
+  /** Returns whether the hold's balancer had just added another server. */
+  boolean isHeldAfterAddition() {
+    return isHeld() && override != null && ServerInstance.followsAddition(override);
   }
 
   /**
    * Ends the hold if it stems from a balancer that has replaced the server since.
    *
    * @param lastResort whether it suffices that the override has ended there in any way
+   * @param visited whether a script has added a server here too. If not, the hold relies on a
+   *     server that this balancer lacks.
    */
-  void releaseIfReplacedAtOrigin(boolean lastResort) {
+  void releaseIfReplacedAtOrigin(boolean lastResort, boolean visited) {
     if (isHeld()
         && commanded.isEmpty()
         && override != null
         && (relevance == Relevance.DISPLACING
             || override.isReplacedAtOrigin()
-            || isHeldAfterSeveralReplacements()
+            || (isHeldAfterAddition() && (!visited || override.hasEndedAtOrigin()))
             || (lastResort && override.hasEndedAtOrigin()))) {
       log.warn(
-          "{} returns to service, because {} has replaced or removed it, and this balancer has too"
+          "{} returns to service, because {} is replacing servers, and this balancer has too"
               + " few other servers. Replace each server on all balancers before the next.",
           fullName(),
           override.member());

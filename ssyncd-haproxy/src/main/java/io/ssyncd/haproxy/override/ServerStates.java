@@ -354,10 +354,9 @@ final class ServerStates implements RuntimeState {
                 each -> each.mayHaveBeenAddedSince(nowMs - 2 * ServerInstance.NEXT_SERVER_MS));
     long held = backend.stream().filter(ServerSetting::isHeld).count();
     if ((furtherHold && 2 * held > backend.size())
-        || (!visited
-            && held == backend.size() - 1
-            && backend.stream().anyMatch(ServerSetting::isHeldAfterSeveralReplacements))) {
-      backend.forEach(each -> each.releaseIfReplacedAtOrigin(held == backend.size()));
+        || (backend.size() - held <= (visited ? 0 : 1)
+            && backend.stream().anyMatch(ServerSetting::isHeldAfterAddition))) {
+      backend.forEach(each -> each.releaseIfReplacedAtOrigin(held == backend.size(), visited));
     }
   }
 

@@ -167,10 +167,8 @@ class ReplacedServersTest extends OverrideFixture {
     awaitSupersededOn(one);
     send(one, "disable server shop/b");
     assertThat(states("a")).containsOnly("ready 1");
-    assertThat(states("b")).containsOnly("maint 1");
-
-    replace(one, "b", "192.0.2.12:80");
-    eventually(() -> assertThat(states("b")).containsOnly("ready 1"));
+    assertThat(states("b")).containsExactly("maint 1", "ready 1");
+    assertThat(two.warnings()).contains("haproxy-overrides-superseded");
   }
 
   @Test
@@ -408,6 +406,16 @@ class ReplacedServersTest extends OverrideFixture {
     awaitSupersededOn(one);
     settle();
     assertThat(states("a")).containsExactly("ready 1", "maint 1");
+  }
+
+  @Test
+  void aDrainThatReliesOnAnAddedServerSparesTheBalancersWithoutIt() throws Exception {
+    send(
+        one,
+        "add server shop/c " + NEW,
+        "enable server shop/c",
+        "set server shop/a state drain; set server shop/b state drain");
+    assertThat(states("a")).containsExactly("drain 1", "ready 1");
   }
 
   @Test
