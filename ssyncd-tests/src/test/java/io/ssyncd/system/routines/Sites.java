@@ -143,6 +143,8 @@ final class Sites {
   void sendMarkers(List<Integer> balancers) throws IOException {
     marker = marker % 250 + 2;
     for (int lb : balancers) {
+      // A reload returns just as ssyncd restores these keys, and HAProxy has no conditional write.
+      replicated.get(lb).haproxy.awaitEndOfHold();
       String command = "set map $MARKERS %1$s %2$s; set server markers/%1$s weight %2$s";
       assertThat(replicated.get(lb).send(command.formatted(name(lb), marker))).isEmpty();
     }
