@@ -32,6 +32,9 @@ public interface Directories extends AutoCloseable {
   /** Moves the losers of conflicts at or below a path to the trash, on all reachable members. */
   Result dismissConflicts(String name, String path) throws IOException;
 
+  /** Deletes the files in the trash at or below a path for good, on all reachable members. */
+  Result emptyTrash(String name, String path) throws IOException;
+
   /**
    * Brings kept files back from any reachable member, as new local writes. If the path is a kept
    * file, its newest copy replaces the current file, which is kept in turn. If the path is a

@@ -19,6 +19,7 @@ import java.util.List;
  * @param trash how long deleted and replaced files are kept
  * @param maxDeletePercent the share of the files that a member may delete within an hour without
  *     confirmation; 100 disables the check
+ * @param maxDeleteExempt patterns of names and paths whose deletion does not count
  * @param minFreePercent below this share of free space, no contents are fetched
  * @param maxLag how far a member may lag before it counts as catching up
  */
@@ -35,6 +36,7 @@ public record DirectoryConfig(
     Duration rescan,
     Duration trash,
     int maxDeletePercent,
+    List<String> maxDeleteExempt,
     int minFreePercent,
     Duration maxLag) {
   public static final int MAX_DIRECTORIES = 16;
@@ -49,6 +51,7 @@ public record DirectoryConfig(
     members = List.copyOf(members);
     receiveOnly = List.copyOf(receiveOnly);
     exclude = List.copyOf(exclude);
+    maxDeleteExempt = List.copyOf(maxDeleteExempt);
   }
 
   public static DirectoryConfig withDefaults(String name, Path path) {
@@ -65,6 +68,7 @@ public record DirectoryConfig(
         Duration.ofHours(1),
         Duration.ofDays(7),
         10,
+        List.of(),
         5,
         Duration.ofMinutes(1));
   }

@@ -16,10 +16,14 @@ import java.util.List;
  * @param scanning whether a full scan is running
  * @param unpublished local changes that are waiting to settle or to be read
  * @param toFetch the other members' changes that this member has not yet processed
- * @param lag the age of the oldest such change, except for big files and failed entries
+ * @param lag the age of the oldest change that this member has not installed, or that any member
+ *     has not published. Open, settling, held and failed entries do not count.
  * @param held local changes that are not published: on a receive-only member all of them, and
  *     otherwise a mass deletion that waits for confirmation
  * @param conflicts the losers of conflicts that this member keeps
+ * @param trashDropped the files that the trash has dropped for lack of space since the index was
+ *     created
+ * @param trashDroppedRecently whether that has happened in the last 24 hours
  * @param unwatched the directories that are scanned every minute because inotify has no watch left
  * @param failed the number of entries that cannot be published or installed
  * @param failures up to ten of those entries
@@ -44,6 +48,8 @@ public record DirectoryStatus(
     long conflicts,
     long trashFiles,
     long trashBytes,
+    long trashDropped,
+    boolean trashDroppedRecently,
     long watches,
     long unwatched,
     long failed,
@@ -55,7 +61,7 @@ public record DirectoryStatus(
 
   /** The overall state. If several apply, the last one in this list is reported. */
   public enum State {
-    /** The member has every change that it has heard of, within {@code max-lag}. */
+    /** No change has waited longer than {@code max-lag}. */
     CURRENT,
     /** The member lags by more than {@code max-lag}. */
     BEHIND,

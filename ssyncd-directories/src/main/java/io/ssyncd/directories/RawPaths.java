@@ -8,6 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Handles raw paths. A raw path is relative to the shared directory and holds one character for
@@ -39,6 +40,11 @@ public final class RawPaths {
 
   public static String parent(String path) {
     return path.substring(0, Math.max(0, path.lastIndexOf('/')));
+  }
+
+  /** Returns a path and its directories from the inside out, without the empty path. */
+  public static Stream<String> withAncestors(String path) {
+    return Stream.iterate(path, each -> !each.isEmpty(), RawPaths::parent);
   }
 
   public static String name(String path) {

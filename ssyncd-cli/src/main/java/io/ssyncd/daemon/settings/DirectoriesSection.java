@@ -93,6 +93,7 @@ final class DirectoriesSection {
             set.duration("rescan", defaults.rescan(), SECOND, Duration.ofDays(30)),
             set.duration("trash", defaults.trash(), SECOND, Duration.ofDays(365)),
             set.percent("max-delete", defaults.maxDeletePercent(), 100),
+            set.strings("max-delete-exempt", List.of()),
             set.percent("min-free", defaults.minFreePercent(), 99),
             set.duration("max-lag", defaults.maxLag(), SECOND, DAY));
     set.reportUnknownKeys();

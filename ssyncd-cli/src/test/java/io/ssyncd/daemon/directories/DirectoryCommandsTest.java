@@ -58,6 +58,8 @@ class DirectoryCommandsTest {
         0,
         7,
         800,
+        0,
+        false,
         9,
         0,
         failed,
@@ -244,6 +246,11 @@ class DirectoryCommandsTest {
           new KeptFile(
               "b", "b:1", HOSTILE, KeptFile.Reason.DELETED, Instant.EPOCH, 5, Instant.EPOCH, "x");
       return new Listing(List.of(file), true, problems);
+    }
+
+    @Override
+    public Result emptyTrash(String name, String path) {
+      return new Result(0, List.of());
     }
 
     @Override

@@ -83,6 +83,7 @@ class DirectoriesSectionTest {
                 Duration.ofHours(6),
                 Duration.ofDays(8),
                 100,
+                List.of(),
                 0,
                 Duration.ofSeconds(9)));
   }

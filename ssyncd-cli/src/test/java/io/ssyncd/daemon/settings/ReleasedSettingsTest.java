@@ -407,6 +407,7 @@ class ReleasedSettingsTest {
                 Duration.ofHours(2),
                 Duration.ofHours(36),
                 18,
+                List.of(),
                 19,
                 Duration.ofSeconds(37)));
     assertThat(settings.node().promotion().probes().list())

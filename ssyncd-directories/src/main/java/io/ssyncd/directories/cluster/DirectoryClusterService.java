@@ -223,6 +223,11 @@ public final class DirectoryClusterService implements ClusterService, Directorie
   }
 
   @Override
+  public Result emptyTrash(String name, String path) throws IOException {
+    return require(name).emptyTrash(path);
+  }
+
+  @Override
   public Result restore(String name, String path, String id, Instant since) throws IOException {
     return require(name).restore(path, id, since);
   }

@@ -49,12 +49,17 @@ final class Accounts {
   }
 
   int id(String name) throws IOException {
+    return id(name, users ? "its owner " : "its group ");
+  }
+
+  int idInAcl(String name) throws IOException {
+    return id(name, users ? "its ACL's user " : "its ACL's group ");
+  }
+
+  private int id(String name, String role) throws IOException {
     int id = find(name);
     if (id == NONE) {
-      throw new IOException(
-          (users ? "its owner " : "its group ")
-              + RawPaths.display(name)
-              + " does not exist on this member");
+      throw new IOException(role + RawPaths.display(name) + " does not exist on this member");
     }
     return id;
   }
@@ -64,7 +69,7 @@ final class Accounts {
     return find(knownName) == id ? knownName : name(id);
   }
 
-  private synchronized int find(String name) {
+  synchronized int find(String name) {
     expire();
     return ids.computeIfAbsent(
         name,

@@ -19,6 +19,7 @@ public final class ContentReader {
 
   private final Tree tree;
   private final Progress progress;
+  private final boolean replicatesAcls;
   private final MessageDigest digest = Hash.newDigest();
   private byte[] buffer = new byte[0];
 
@@ -32,7 +33,8 @@ public final class ContentReader {
     void accept(byte[] data, int length) throws IOException;
   }
 
-  public ContentReader(Tree tree, Progress progress) {
+  public ContentReader(Tree tree, Progress progress, boolean replicatesAcls) {
+    this.replicatesAcls = replicatesAcls;
     this.tree = tree;
     this.progress = progress;
   }
@@ -67,16 +69,14 @@ public final class ContentReader {
     if (!stat.isFile() && !stat.isDirectory()) {
       throw new IOException("it is a device, socket or named pipe");
     }
-    requireSafe(tree, path, describe(stat, Bytes.EMPTY, known));
+
     try (Descriptor entry = parent.open(RawPaths.name(path))) {
       if (entry == null || entry.stat().inode() != stat.inode()) {
         return null;
       }
-      if (entry.hasAcl()) {
-        throw new IOException("it has an ACL, without which its mode could grant more access");
-      }
+      String acl = readAcl(entry, stat, known == null ? "" : known.acl());
       if (stat.isDirectory()) {
-        return describe(stat, Bytes.EMPTY, known);
+        return describe(stat, Bytes.EMPTY, known).withAcl(acl);
       }
       if (!evenIfOpen && entry.hasWriter(tree.path())) {
         return null;
@@ -86,8 +86,21 @@ public final class ContentReader {
         return null;
       }
       tree.syncLater(entry);
-      return describe(stat, hash, known);
+      return describe(stat, hash, known).withAcl(acl);
     }
+  }
+
+  private String readAcl(Descriptor entry, EntryStat stat, String known) throws IOException {
+    String acl = Acls.read(entry, stat.isDirectory(), known);
+    if (replicatesAcls || acl.equals(known)) {
+      return acl;
+    }
+    if (Acls.controlsAccess(acl)) {
+      throw new IOException(
+          "it has an ACL, which is replicated only when all members run release 1.3.0 or later");
+    }
+    // As in release 1.2.0, a default ACL stays on its member.
+    return acl.isEmpty() || Acls.controlsAccess(known) ? "" : known;
   }
 
   /** Returns the SHA-256 hash of the first bytes of a file, or null if the file is shorter. */
@@ -114,14 +127,17 @@ public final class ContentReader {
     return true;
   }
 
-  /** Combines an entry's attributes with its data. Special files are described as regular ones. */
+  /**
+   * Combines an entry's attributes, except its ACLs, with its data. Special files are described as
+   * regular ones.
+   */
   public static Content describe(EntryStat stat, Bytes data, @Nullable Content known) {
     return new Content(
         stat.isDirectory() ? Type.DIRECTORY : stat.isLink() ? Type.LINK : Type.FILE,
         data,
         stat.isFile() ? stat.size() : 0,
         stat.isDirectory() ? stat.changedNanos() : stat.modifiedNanos(),
-        stat.isLink() ? 0 : stat.permissions(),
+        stat.isLink() ? 0 : stat.permissions() & ~(stat.isDirectory() ? 0 : SETUID_AND_SETGID),
         known == null
             ? Accounts.USERS.name(stat.uid())
             : Accounts.USERS.name(stat.uid(), known.owner()),

@@ -5,7 +5,6 @@ import static io.ssyncd.directories.disk.SystemCalls.LIBC;
 import io.ssyncd.directories.RawPaths;
 import io.ssyncd.files.tree.AtomicFileExchange;
 import io.ssyncd.files.tree.NativeFiles;
-import io.ssyncd.files.tree.PosixAcls;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -38,6 +37,7 @@ public final class Descriptor implements AutoCloseable {
   private static final int WRITE =
       NO_FOLLOW | OpenFlags.O_RDWR.intValue() | OpenFlags.O_CREAT.intValue();
   private static final int ENOENT = Errno.ENOENT.intValue();
+  private static final int ENODATA = Errno.ENODATA.intValue();
   private static final int EEXIST = Errno.EEXIST.intValue();
 
   private int fd;
@@ -141,7 +141,8 @@ public final class Descriptor implements AutoCloseable {
 
   private @Nullable EntryStat statx(String name, int flags) throws IOException {
     byte[] struct = new byte[EntryStat.STRUCT_BYTES];
-    int result = LIBC.statx(fd, cString(name), flags, STATX_BASIC_STATS, struct);
+    int result =
+        LIBC.statx(fd, cString(name), flags, STATX_BASIC_STATS | EntryStat.STATX_BTIME, struct);
     return succeededUnless(ENOENT, result, "stat") ? EntryStat.parse(struct) : null;
   }
 
@@ -210,8 +211,27 @@ public final class Descriptor implements AutoCloseable {
     };
   }
 
-  boolean hasAcl() {
-    return LIBC.fgetxattr(fd, cString(PosixAcls.ACCESS), 0, 0) > 0;
+  /** Returns an ACL's extended attribute, which is empty if the entry has none. */
+  byte[] getAcl(String attribute) throws IOException {
+    byte[] value = new byte[0];
+    long size = LIBC.fgetxattr(fd, cString(attribute), value, 0);
+    while (size > value.length || (size < 0 && SystemCalls.errno() == Errno.ERANGE.intValue())) {
+      value = new byte[(int) Math.max(size, 2L * value.length)];
+      size = LIBC.fgetxattr(fd, cString(attribute), value, value.length);
+    }
+    boolean unsupported = size < 0 && SystemCalls.errno() == Errno.EOPNOTSUPP.intValue();
+    return Arrays.copyOf(
+        value, !unsupported && succeededUnless(ENODATA, size, "reading its ACL") ? (int) size : 0);
+  }
+
+  /** Removes the attribute if the value is empty. */
+  void setAcl(String attribute, byte[] value) throws IOException {
+    succeededUnless(
+        ENODATA,
+        value.length == 0
+            ? LIBC.fremovexattr(fd, cString(attribute))
+            : LIBC.fsetxattr(fd, cString(attribute), value, value.length, 0),
+        "setting its ACL");
   }
 
   boolean hasWriter(Path nameInWarning) {

@@ -4,7 +4,11 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import org.jspecify.annotations.Nullable;
 
-/** The result of statx(2) for an entry of the tree. */
+/**
+ * The result of statx(2) for an entry of the tree.
+ *
+ * @param createdNanos 0 if the file system does not record it
+ */
 public record EntryStat(
     int mode,
     int uid,
@@ -13,6 +17,8 @@ public record EntryStat(
     long size,
     long modifiedNanos,
     long changedNanos,
+    long createdNanos,
+    long allocatedBytes,
     long inode,
     long device,
     boolean mountRoot) {
@@ -23,6 +29,7 @@ public record EntryStat(
   public static final long UNKNOWN = 1;
 
   static final int STRUCT_BYTES = 256;
+  static final int STATX_BTIME = 0x800;
   private static final int TYPE_MASK = 0170000;
   private static final long STATX_ATTR_MOUNT_ROOT = 0x2000;
 
@@ -37,6 +44,8 @@ public record EntryStat(
         in.getLong(40),
         nanos(in, 112),
         nanos(in, 96),
+        (in.getInt(0) & STATX_BTIME) == 0 ? 0 : nanos(in, 80),
+        in.getLong(48) * 512,
         in.getLong(32),
         in.getLong(136),
         (in.getLong(8) & STATX_ATTR_MOUNT_ROOT) != 0);

@@ -57,6 +57,10 @@ public final class LogReserveKeeper implements Runnable {
     return one.toFile().getTotalSpace() == other.toFile().getTotalSpace();
   }
 
+  public static boolean copiesOnWrite(String fileSystem) {
+    return fileSystem.endsWith("zfs") || fileSystem.equals("btrfs");
+  }
+
   @Override
   public void run() {
     Path directory = reserve.logDirectory();
@@ -65,7 +69,7 @@ public final class LogReserveKeeper implements Runnable {
       fileSystem = fileSystem.isEmpty() ? Files.getFileStore(directory).type() : fileSystem;
       // With copy-on-write, a flush of the log can need new blocks, and cannot be retried.
       // A reserve would count as free space, and so prevent the halt that precedes that failure.
-      boolean copiesOnWrite = fileSystem.endsWith("zfs") || fileSystem.equals("btrfs");
+      boolean copiesOnWrite = copiesOnWrite(fileSystem);
       boolean shares = sharedDirectories.stream().anyMatch(each -> shareSpace(each, directory));
       if (shares && copiesOnWrite) {
         warnOnce(fileSystem + " needs new blocks for every write");

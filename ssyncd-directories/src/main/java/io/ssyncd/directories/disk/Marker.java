@@ -38,6 +38,16 @@ public record Marker(long writer, long generation) {
     }
   }
 
+  /**
+   * Returns when the marker's file was created, which tells it from a copy, or 0 if that is
+   * unknown.
+   */
+  public static long createdNanos(Tree tree) throws IOException {
+    Descriptor metadata = tree.metadata();
+    EntryStat stat = metadata == null ? null : metadata.stat(NAME);
+    return stat == null ? 0 : stat.createdNanos();
+  }
+
   /** Writes the first marker of an index. */
   public void create(Tree tree) throws IOException {
     tree.createMetadata();

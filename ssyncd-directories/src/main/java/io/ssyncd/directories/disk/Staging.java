@@ -8,7 +8,9 @@ import io.ssyncd.session.Bytes;
 import java.io.IOException;
 import java.security.MessageDigest;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.HexFormat;
+import java.util.Set;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +31,7 @@ public final class Staging {
   private static final long SYNC_INTERVAL_BYTES = 16 << 20;
 
   private final Tree tree;
+  private final Set<String> applicableAcls = new HashSet<>();
   private final FileProcessingThrottle throttle;
   private final MessageDigest digest = Hash.newDigest();
 
@@ -56,10 +59,21 @@ public final class Staging {
     return RESUMABLE + Hash.of(RawPaths.bytes(path + "\0" + content.data().latin1()));
   }
 
-  /** Fails if this member cannot give an entry the content's owner and group. */
-  public static void requireKnownAccounts(Content content) throws IOException {
+  /** Fails if this member cannot give an entry the content's owner, group and whole ACL. */
+  public void requireApplicable(Content content) throws IOException {
     Accounts.USERS.id(content.owner());
     Accounts.GROUPS.id(content.group());
+    if (!content.acl().isEmpty() && !applicableAcls.contains(content.acl())) {
+      // Only an attempt shows the file system's limits, and it must not leave an entry half
+      // changed.
+      String name = temporaryName();
+      try (Descriptor probe = directory().openOrCreateDirectory(name)) {
+        Acls.write(probe, content);
+      } finally {
+        discard(name);
+      }
+      applicableAcls.add(content.acl());
+    }
   }
 
   /** Stages a directory or a symbolic link. */
@@ -67,7 +81,7 @@ public final class Staging {
     String name = temporaryName();
     if (content.isDirectory()) {
       try (Descriptor created = directory().openOrCreateDirectory(name)) {
-        setAttributes(created, content);
+        setAttributes(created, content, /* withAcl= */ true);
         tree.syncLater(created);
       }
     } else {
@@ -102,7 +116,7 @@ public final class Staging {
           || !from.move(keptName, directory(), name)) {
         return null;
       }
-      setAttributes(file, content);
+      setAttributes(file, content, /* withAcl= */ true);
       tree.syncLater(file);
     }
     return staged(name, content);
@@ -118,7 +132,8 @@ public final class Staging {
   }
 
   /** Sets the attributes of a file or directory, which is never open to more users in between. */
-  public static void setAttributes(Descriptor entry, Content content) throws IOException {
+  public static void setAttributes(Descriptor entry, Content content, boolean withAcl)
+      throws IOException {
     EntryStat before = entry.stat();
     int uid = Accounts.USERS.id(content.owner());
     int gid = Accounts.GROUPS.id(content.group());
@@ -127,6 +142,9 @@ public final class Staging {
         entry.setMode(before.permissions() & (content.mode() | 0700));
       }
       entry.setOwner(uid, gid);
+    }
+    if (withAcl) {
+      Acls.write(entry, content);
     }
     entry.setMode(content.mode());
     if (content.isFile()) {
@@ -236,18 +254,9 @@ public final class Staging {
         discard(name);
         return null;
       }
-      setAttributes(file, content);
+      setAttributes(file, content, /* withAcl= */ true);
       tree.syncLater(file);
-      return staged(
-          name,
-          new Content(
-              content.type(),
-              hash,
-              size,
-              content.modifiedNanos(),
-              content.mode(),
-              content.owner(),
-              content.group()));
+      return staged(name, content.withData(hash, size, content.modifiedNanos()));
     }
 
     @Override

@@ -40,7 +40,11 @@ public interface SystemCalls {
 
   long readlinkat(int directory, @In byte[] name, @Out byte[] target, long size);
 
-  long fgetxattr(int fd, @In byte[] name, long value, long size);
+  long fgetxattr(int fd, @In byte[] name, @Out byte[] value, long size);
+
+  int fsetxattr(int fd, @In byte[] name, @In byte[] value, long size, int flags);
+
+  int fremovexattr(int fd, @In byte[] name);
 
   int symlinkat(@In byte[] target, int directory, @In byte[] name);
 

@@ -21,6 +21,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 import org.sqlite.SQLiteConfig;
 
@@ -69,6 +70,28 @@ final class Database implements AutoCloseable {
     }
   }
 
+  /** Defines an SQL function of the columns {@code parent}, {@code name} and {@code version}. */
+  void definePredicate(String name, BiPredicate<String, Version> predicate) {
+    try {
+      org.sqlite.Function.create(
+          connection,
+          name,
+          new org.sqlite.Function() {
+            @Override
+            protected void xFunc() throws SQLException {
+              try {
+                String path = RawPaths.child(raw(value_blob(0)), raw(value_blob(1)));
+                result(predicate.test(path, Version.readColumn(value_blob(2))) ? 1 : 0);
+              } catch (IOException e) {
+                throw new SQLException(e);
+              }
+            }
+          });
+    } catch (SQLException e) {
+      throw new IndexException(e);
+    }
+  }
+
   /** Runs a statement, and returns the number of rows that it changed. */
   int update(String sql, @Nullable Object... values) {
     try {
@@ -113,7 +136,7 @@ final class Database implements AutoCloseable {
       if (value instanceof String raw) {
         value = RawPaths.bytes(raw);
       } else if (value instanceof Version version) {
-        value = encode(version::writeTo);
+        value = encode(version::writeColumn);
       } else if (value instanceof Content content) {
         value = encode(content::writeTo);
       } else if (value instanceof Enum<?> constant) {
@@ -140,7 +163,10 @@ final class Database implements AutoCloseable {
   }
 
   static String raw(ResultSet row, int column) throws SQLException {
-    byte[] bytes = row.getBytes(column);
+    return raw(row.getBytes(column));
+  }
+
+  private static String raw(byte @Nullable [] bytes) {
     return bytes == null ? "" : RawPaths.of(bytes);
   }
 
@@ -150,7 +176,7 @@ final class Database implements AutoCloseable {
   }
 
   static Version version(ResultSet row, int column) throws SQLException, IOException {
-    return Version.readFrom(new DataInputStream(new ByteArrayInputStream(row.getBytes(column))));
+    return Version.readColumn(row.getBytes(column));
   }
 
   static @Nullable Content content(ResultSet row, int column) throws SQLException, IOException {

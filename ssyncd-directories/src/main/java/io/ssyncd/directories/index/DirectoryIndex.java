@@ -1,5 +1,8 @@
 package io.ssyncd.directories.index;
 
+import io.ssyncd.directories.merge.Author;
+import io.ssyncd.directories.merge.Version;
+import io.ssyncd.directories.merge.Version.Origin;
 import io.ssyncd.directories.merge.VersionVector.Dot;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -8,6 +11,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -53,6 +57,17 @@ public final class DirectoryIndex implements AutoCloseable {
   public enum Variable {
     /** The random ID of this index. */
     WRITER,
+    /** See {@code Author}. */
+    JOIN_ID,
+    /** When the first copy ended, in milliseconds since the epoch. */
+    JOINED,
+    /**
+     * 1 from when all peers ran release 1.3.0 or later until one does not. A new index starts with
+     * 1.
+     */
+    UPGRADED,
+    /** See {@code Marker.createdNanos}. */
+    MARKER_CREATED,
     /** The generation of the marker. */
     GENERATION,
     /** The last number that was used as a row's sequence number or as a write's counter. */
@@ -63,6 +78,21 @@ public final class DirectoryIndex implements AutoCloseable {
     CONFLICTS,
     TRASH_FILES,
     TRASH_BYTES,
+    /** The files that the trash has dropped for lack of space. */
+    TRASH_DROPPED,
+    /** When that last happened, in milliseconds since the epoch. */
+    TRASH_DROPPED_AT,
+    /** The files that {@code max-delete-exempt} selects. */
+    EXEMPT_FILES,
+    /** A hash of that setting. */
+    EXEMPTIONS,
+    /**
+     * Until when all changes were published at the last clean stop, in milliseconds since the
+     * epoch.
+     */
+    PUBLISHED_UNTIL,
+    /** The sequence number up to which the tombstones of short-lived entries have been removed. */
+    SWEPT,
     /**
      * 1 once rows have been dropped, so that the peers must also offer this member's own writes.
      */
@@ -141,6 +171,40 @@ public final class DirectoryIndex implements AutoCloseable {
 
   public void set(Variable variable, long value) {
     variables.set(variable, value);
+  }
+
+  /**
+   * Selects the paths whose deletion does not count towards {@code max-delete}. Call this first.
+   */
+  public void setExemptions(long settingHash, Predicate<String> exempt) {
+    entries.exempt = exempt;
+    db.definePredicate("is_protected", this::isProtected);
+    if (settingHash != get(Variable.EXEMPTIONS)) {
+      db.definePredicate("is_exempt", (path, version) -> exempt.test(path));
+      set(
+          Variable.EXEMPT_FILES,
+          db.number(
+              "SELECT count(*) FROM entry WHERE kind = 1 AND is_exempt(parent, name, version)"));
+      set(Variable.EXEMPTIONS, settingHash);
+    }
+  }
+
+  /** Returns whether a file's deletion would now count towards {@code max-delete}. */
+  public boolean isProtected(String path, Version version) {
+    return !version.isShortLivedAt(System.currentTimeMillis()) && !entries.exempt.test(path);
+  }
+
+  public Author author() {
+    return new Author(
+        get(Variable.WRITER),
+        get(Variable.JOIN_ID),
+        get(Variable.UPGRADED) != 0,
+        get(Variable.FIRST_COPY) != 0 && get(Variable.JOINED) == 0);
+  }
+
+  /** Returns the tombstone for a local deletion or rename. */
+  public Version tombstoneOf(Version previous, Origin origin) {
+    return author().delete(previous, origin, System.currentTimeMillis(), nextDot().counter());
   }
 
   /** Returns the identity of a new local write. */

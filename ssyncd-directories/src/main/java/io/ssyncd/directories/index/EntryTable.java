@@ -11,6 +11,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,6 +27,9 @@ public final class EntryTable {
 
   private final Database db;
   private final Variables variables;
+
+  /** Selects the files for {@link Variable#EXEMPT_FILES}. */
+  Predicate<String> exempt = path -> false;
 
   /**
    * The rows of recently used paths, including absent ones. A new file is looked up several times
@@ -43,7 +47,8 @@ public final class EntryTable {
 
   /**
    * @param fingerprint the fingerprint of the entry on disk when it held this version
-   * @param time when this member stored the row, in milliseconds since the epoch
+   * @param time since when this member could have offered the version, in milliseconds since the
+   *     epoch
    */
   public record Row(long sequence, String path, long fingerprint, long time, Version version) {}
 
@@ -158,15 +163,21 @@ public final class EntryTable {
    * @param replaced the current row of the path
    */
   public void put(String path, @Nullable Row replaced, Version version, long fingerprint) {
+    put(path, replaced, version, fingerprint, 0);
+  }
+
+  /** Stores a local change that has waited for its publication. */
+  public void put(
+      String path, @Nullable Row replaced, Version version, long fingerprint, long waitedMs) {
     if (replaced != null) {
-      count(replaced.version(), -1);
+      count(path, replaced.version(), -1);
     }
-    count(version, 1);
+    count(path, version, 1);
     Content live = version.live();
     long now = System.currentTimeMillis();
     variables.set(Variable.CHANGED, now);
     long sequence = variables.add(Variable.SEQUENCE, 1);
-    recent.put(path, Optional.of(new Row(sequence, path, fingerprint, now, version)));
+    recent.put(path, Optional.of(new Row(sequence, path, fingerprint, now - waitedMs, version)));
     db.update(
         "INSERT OR REPLACE INTO entry VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?)",
         sequence,
@@ -176,7 +187,7 @@ public final class EntryTable {
         live == null || live.isDirectory() ? null : live.shortHash(),
         live == null || live.isDirectory() ? null : HeldTable.renameKey(live),
         fingerprint,
-        now,
+        now - waitedMs,
         version);
   }
 
@@ -188,7 +199,7 @@ public final class EntryTable {
 
   /** Removes a row without a tombstone, so that other members keep the entry. */
   public void forget(Row row) {
-    count(row.version(), -1);
+    count(row.path(), row.version(), -1);
     recent.remove(row.path());
     db.update("DELETE FROM entry WHERE seq = ?", row.sequence());
   }
@@ -202,17 +213,42 @@ public final class EntryTable {
             beforeTime,
             upToSequence,
             limit);
-    for (Row row : rows) {
-      forget(row);
-      variables.set(Variable.EXPIRED, Math.max(variables.get(Variable.EXPIRED), row.sequence()));
-    }
+    rows.forEach(this::expire);
     return rows.size();
   }
 
-  private void count(Version version, int sign) {
+  /**
+   * Examines the next tombstones up to a sequence number, and removes those of short-lived entries.
+   * Returns whether more may follow.
+   */
+  public boolean sweepTombstones(long upToSequence, int limit) {
+    long from = variables.get(Variable.SWEPT);
+    long to =
+        db.number(
+            "SELECT max(seq) FROM (SELECT seq FROM entry WHERE seq > ? AND seq <= ? ORDER BY seq"
+                + " LIMIT ?)",
+            from,
+            upToSequence,
+            limit);
+    db
+        .list(SELECT + "WHERE seq > ? AND seq <= ? AND +kind = 0", EntryTable::read, from, to)
+        .stream()
+        .filter(row -> row.version().temporary())
+        .forEach(this::expire);
+    variables.set(Variable.SWEPT, Math.max(from, to));
+    return to != 0;
+  }
+
+  private void expire(Row row) {
+    forget(row);
+    variables.set(Variable.EXPIRED, Math.max(variables.get(Variable.EXPIRED), row.sequence()));
+  }
+
+  private void count(String path, Version version, int sign) {
     variables.add(Variable.ENTRIES, sign);
     if (!version.isTombstone() && !version.content().isDirectory()) {
       variables.add(Variable.FILES, sign);
+      variables.add(Variable.EXEMPT_FILES, exempt.test(path) ? sign : 0);
       variables.add(Variable.BYTES, sign * version.content().size());
     }
   }

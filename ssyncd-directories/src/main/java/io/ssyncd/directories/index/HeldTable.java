@@ -13,16 +13,17 @@ import org.jspecify.annotations.Nullable;
  * files, and all changes on a receive-only member. Times are from the monotonic clock.
  */
 public final class HeldTable {
-  /** Selects all changes, whatever they wait for. */
+  /** Selects all changes, except those that wait for {@link Wait#REFUSED_TARGET}. */
   public static final long ALL = Long.MAX_VALUE;
 
+  private static final String REMOVES_FILE = "(counts OR rename_key IS NOT NULL)";
   private static final String SELECT =
-      "SELECT parent, name, fingerprint, content, counts FROM held ";
+      "SELECT parent, name, fingerprint, content, counts, wait, " + REMOVES_FILE + " FROM held ";
   private static final String BELOW = "(parent = ?1 OR (parent >= ?2 AND parent < ?3))";
   private static final String READY = "(wait = 0 OR (wait = 1 AND since < ?1))";
   private static final String HOLD_ENTRIES =
-      "INSERT OR IGNORE INTO held SELECT parent, name, 0, NULL, rename_key, kind = 1, ?4, ?5 FROM"
-          + " entry WHERE kind <> 0 AND ";
+      "INSERT OR IGNORE INTO held SELECT parent, name, 0, NULL, rename_key, kind = 1 AND"
+          + " is_protected(parent, name, version), ?4, ?5 FROM entry WHERE kind <> 0 AND ";
 
   private final Database db;
 
@@ -34,22 +35,34 @@ public final class HeldTable {
     NOTHING,
     /** The inspection of everything that was queued at about the same time. */
     QUEUED_WORK,
-    END_OF_SCAN
+    END_OF_SCAN,
+    /** The entry's new path, which cannot be published. */
+    REFUSED_TARGET
   }
 
   /**
    * @param content what is on disk, or null if the entry is absent
    * @param counts whether the change counts towards {@code max-delete}
+   * @param removesFile whether it deletes a file, or replaces it by an older one
    */
-  public record Held(String path, long fingerprint, @Nullable Content content, boolean counts) {}
+  public record Held(
+      String path,
+      long fingerprint,
+      @Nullable Content content,
+      boolean counts,
+      boolean mayBeRenamed,
+      boolean removesFile) {}
 
   /**
    * The changes that may be published.
    *
    * @param counting those that count towards {@code max-delete}
-   * @param absentFiles the deleted files among them
+   * @param absentFiles the deleted files, whether they count or not
+   * @param files the changes that are in either group
    */
-  public record Ready(long changes, long counting, long absentFiles) {}
+  public record Ready(long changes, long counting, long absentFiles, long files) {
+    public static final Ready UNLIMITED = new Ready(ALL, ALL, ALL, ALL);
+  }
 
   HeldTable(Database db) {
     this.db = db;
@@ -57,7 +70,12 @@ public final class HeldTable {
 
   private static Held read(ResultSet row) throws SQLException, IOException {
     return new Held(
-        Database.path(row, 1), row.getLong(3), Database.content(row, 4), row.getBoolean(5));
+        Database.path(row, 1),
+        row.getLong(3),
+        Database.content(row, 4),
+        row.getBoolean(5),
+        row.getInt(6) != 0,
+        row.getBoolean(7));
   }
 
   public boolean isEmpty() {
@@ -69,9 +87,27 @@ public final class HeldTable {
     return db.number("SELECT count(*) FROM held");
   }
 
-  /** Returns the number of changes that count towards {@code max-delete}. */
+  /** Returns the number of files that are deleted or replaced by older ones. */
   public long countDeletions() {
-    return db.number("SELECT sum(counts) FROM held");
+    return db.number("SELECT sum" + REMOVES_FILE + " FROM held WHERE wait <> 3");
+  }
+
+  /** Returns since when a file's deletion could have been published, or {@code Long.MAX_VALUE}. */
+  public long oldestDeletion() {
+    return db.number(
+        "SELECT coalesce(min(since), ?) FROM held WHERE rename_key IS NOT NULL AND wait <> 3",
+        Long.MAX_VALUE);
+  }
+
+  public void waitForRefusedTarget(String path) {
+    db.update(
+        "UPDATE held SET wait = 3 WHERE parent = ? AND name = ?",
+        RawPaths.parent(path),
+        RawPaths.name(path));
+  }
+
+  public void retryRefusedTargets(long now) {
+    db.update("UPDATE held SET wait = 1, since = ? WHERE wait = 3", now);
   }
 
   public @Nullable Held get(String path) {
@@ -112,6 +148,15 @@ public final class HeldTable {
   public void holdAbsentBelow(String path, Wait wait, long now) {
     mayHaveRows = true;
     db.update("DELETE FROM held WHERE fingerprint <> 0 AND " + BELOW, path, path + "/", path + "0");
+    if (wait != Wait.NOTHING) {
+      db.update(
+          "UPDATE held SET wait = ?4, since = ?5 WHERE wait = 0 AND " + BELOW,
+          path,
+          path + "/",
+          path + "0",
+          wait,
+          now);
+    }
     db.update(HOLD_ENTRIES + BELOW, path, path + "/", path + "0", wait, now);
   }
 
@@ -144,8 +189,8 @@ public final class HeldTable {
   }
 
   /** Makes all changes wait for the scan that follows a start. */
-  public void waitForScan() {
-    db.update("UPDATE held SET wait = 2");
+  public void waitForScan(long now) {
+    db.update("UPDATE held SET wait = 2, since = ?", now);
   }
 
   public void scanEnded(long now) {
@@ -157,9 +202,11 @@ public final class HeldTable {
    */
   public Ready countReady(long inspectedUntil) {
     return db.list(
-            "SELECT count(*), sum(counts), sum(counts AND fingerprint = 0) FROM held WHERE "
+            "SELECT count(*), sum(counts), count(rename_key), sum"
+                + REMOVES_FILE
+                + " FROM held WHERE "
                 + READY,
-            row -> new Ready(row.getLong(1), row.getLong(2), row.getLong(3)),
+            row -> new Ready(row.getLong(1), row.getLong(2), row.getLong(3), row.getLong(4)),
             inspectedUntil)
         .get(0);
   }
@@ -171,7 +218,7 @@ public final class HeldTable {
    * @param after the last path of the previous page, or null for the first page
    */
   public List<Held> page(long inspectedUntil, @Nullable String after, int limit) {
-    String select = SELECT + "WHERE (?1 = " + ALL + " OR " + READY + ")";
+    String select = SELECT + "WHERE wait <> 3 AND (?1 = " + ALL + " OR " + READY + ")";
     String order = " ORDER BY parent DESC, name DESC LIMIT ?2";
     return after == null
         ? db.list(select + order, HeldTable::read, inspectedUntil, limit)

@@ -104,6 +104,25 @@ public final class KeptTable {
     return db.list(SELECT + "WHERE reason <> 0 AND time < ? LIMIT ?", KeptTable::read, time, limit);
   }
 
+  /**
+   * Returns a page of the trash, oldest first.
+   *
+   * @param repeated true for the files whose path has a newer one in the trash, and false for the
+   *     others
+   */
+  public List<Kept> trashAfter(@Nullable Kept after, boolean repeated, int limit) {
+    return db.list(
+        SELECT
+            + "WHERE reason <> 0 AND (time, id) > (?, ?) AND ? = EXISTS(SELECT 1 FROM kept newer"
+            + " INDEXED BY kept_path WHERE newer.path = kept.path AND newer.reason <> 0 AND"
+            + " (newer.time, newer.id) > (kept.time, kept.id)) ORDER BY time, id LIMIT ?",
+        KeptTable::read,
+        after == null ? Long.MIN_VALUE : after.time(),
+        after == null ? 0 : after.id(),
+        repeated,
+        limit);
+  }
+
   public List<Kept> conflictsAfter(long id, int limit) {
     return db.list(
         SELECT + "WHERE id > ? AND reason = 0 ORDER BY id LIMIT ?", KeptTable::read, id, limit);

@@ -20,6 +20,9 @@ public final class PendingTable {
   private static final String FAILED =
       "(error IS NOT NULL AND attempts >= " + ATTEMPTS_BEFORE_REPORT + ")";
 
+  /** The origin is in the low bits of a version's first byte. */
+  private static final String TOMBSTONE = "substr(hex(substr(version, 1, 1)), 2) IN ('1', '2')";
+
   private final Database db;
 
   /** False only if the table is known to be empty, which saves queries for each file. */
@@ -37,14 +40,16 @@ public final class PendingTable {
 
   /**
    * @param waiting the paths that have not failed
-   * @param oldest the earliest time of such a path, or {@code Long.MAX_VALUE}. A big file counts
-   *     only after several attempts, because its transfer may take long.
+   * @param oldest the earliest time of such a path, or {@code Long.MAX_VALUE}.
    */
   public record Summary(
       long waiting, long oldest, long failed, List<DirectoryStatus.Failure> failures) {}
 
   PendingTable(Database db) {
     this.db = db;
+    // Release 1.2.0 lacks this index, but maintains it after a downgrade.
+    db.update(
+        "CREATE INDEX IF NOT EXISTS pending_tombstone ON pending(peer, seq) WHERE " + TOMBSTONE);
   }
 
   public boolean isEmpty() {
@@ -101,7 +106,7 @@ public final class PendingTable {
       return;
     }
     for (Offer offer : select("WHERE path = ?", path)) {
-      if (MergeRules.merge(stored, offer.version()).equals(stored)) {
+      if (MergeRules.merge(stored, offer.version(), /* upgraded= */ true).equals(stored)) {
         remove(offer);
       }
     }
@@ -143,19 +148,23 @@ public final class PendingTable {
     return db.list("SELECT DISTINCT peer FROM pending", row -> Database.raw(row, 1));
   }
 
-  /** Like {@link Summary#oldest}, but big files always count. */
-  public long oldestIncludingBig() {
-    return db.number(
-        "SELECT coalesce(min(since), ?) FROM pending WHERE NOT " + FAILED, Long.MAX_VALUE);
+  /**
+   * Returns the sequence number of a peer's first offer of a tombstone, or {@code Long.MAX_VALUE}.
+   */
+  public long firstTombstoneFrom(String peer) {
+    return isEmpty()
+        ? Long.MAX_VALUE
+        : db.number(
+            "SELECT coalesce(min(seq), ?) FROM pending WHERE peer = ? AND " + TOMBSTONE,
+            Long.MAX_VALUE,
+            peer);
   }
 
   public Summary summarize(int examples) {
     return new Summary(
         db.number("SELECT count(DISTINCT path) FROM pending WHERE NOT " + FAILED),
         db.number(
-            "SELECT coalesce(min(since), ?) FROM pending WHERE (NOT big OR attempts > 2) AND NOT "
-                + FAILED,
-            Long.MAX_VALUE),
+            "SELECT coalesce(min(since), ?) FROM pending WHERE NOT " + FAILED, Long.MAX_VALUE),
         db.number("SELECT count(DISTINCT path) FROM pending WHERE " + FAILED),
         db.list(
             "SELECT path, error FROM pending WHERE " + FAILED + " GROUP BY path LIMIT ?",

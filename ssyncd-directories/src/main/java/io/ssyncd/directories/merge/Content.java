@@ -14,9 +14,17 @@ import java.io.IOException;
  * @param modifiedNanos the modification time. For a directory or link, it only decides conflicts.
  * @param mode the permission, setgid and sticky bits; 0 for a link
  * @param owner the user's name, or its number if it has no name
+ * @param acl the POSIX ACLs in the form that {@code Acls} defines, or empty
  */
 public record Content(
-    Type type, Bytes data, long size, long modifiedNanos, int mode, String owner, String group) {
+    Type type,
+    Bytes data,
+    long size,
+    long modifiedNanos,
+    int mode,
+    String owner,
+    String group,
+    String acl) {
 
   /** In a conflict, a later constant wins. The ordinals are stored and sent. */
   public enum Type {
@@ -26,6 +34,25 @@ public record Content(
   }
 
   private static final Type[] TYPES = Type.values();
+
+  /**
+   * The ACL is stored after the group's name and this text. No group has such a name, so release
+   * 1.2.0 refuses the entry instead of installing it without its ACL.
+   */
+  private static final String BEFORE_ACL = " with ACL: ";
+
+  public Content(
+      Type type, Bytes data, long size, long modifiedNanos, int mode, String owner, String group) {
+    this(type, data, size, modifiedNanos, mode, owner, group, "");
+  }
+
+  public Content withAcl(String newAcl) {
+    return new Content(type, data, size, modifiedNanos, mode, owner, group, newAcl);
+  }
+
+  public Content withData(Bytes newData, long newSize, long newModifiedNanos) {
+    return new Content(type, newData, newSize, newModifiedNanos, mode, owner, group, acl);
+  }
 
   public boolean isDirectory() {
     return type == Type.DIRECTORY;
@@ -46,6 +73,7 @@ public record Content(
         && mode == other.mode
         && owner.equals(other.owner)
         && group.equals(other.group)
+        && acl.equals(other.acl)
         && (!isFile() || modifiedNanos == other.modifiedNanos);
   }
 
@@ -66,7 +94,7 @@ public record Content(
     out.writeLong(modifiedNanos);
     out.writeShort(mode);
     out.writeUTF(owner);
-    out.writeUTF(group);
+    out.writeUTF(acl.isEmpty() ? group : group + BEFORE_ACL + acl);
   }
 
   public static Content readFrom(DataInput in) throws IOException {
@@ -76,13 +104,20 @@ public record Content(
     }
     byte[] data = new byte[in.readUnsignedShort()];
     in.readFully(data);
+    long size = in.readLong();
+    long modifiedNanos = in.readLong();
+    int mode = in.readUnsignedShort();
+    String owner = in.readUTF();
+    String group = in.readUTF();
+    int end = group.indexOf(BEFORE_ACL);
     return new Content(
         TYPES[type],
         Bytes.of(data),
-        in.readLong(),
-        in.readLong(),
-        in.readUnsignedShort(),
-        in.readUTF(),
-        in.readUTF());
+        size,
+        modifiedNanos,
+        mode,
+        owner,
+        end < 0 ? group : group.substring(0, end),
+        end < 0 ? "" : group.substring(end + BEFORE_ACL.length()));
   }
 }

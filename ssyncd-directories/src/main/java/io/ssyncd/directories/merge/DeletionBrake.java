@@ -2,7 +2,8 @@ package io.ssyncd.directories.merge;
 
 /**
  * Decides whether a member's unpublished deletions need an operator's confirmation. Replacements by
- * older files count as deletions, and renames do not.
+ * older files count as deletions, and renames do not. Short-lived and exempt files count only if
+ * the directory is emptied.
  */
 public final class DeletionBrake {
   /** Up to this many deletions in an hour are always allowed, unless they empty the directory. */
@@ -11,18 +12,21 @@ public final class DeletionBrake {
   private DeletionBrake() {}
 
   /**
-   * @param files the files in the index, which still include the waiting deletions
+   * @param files the files in the index that are not exempt, which still include the waiting
+   *     deletions
    * @param waiting the deletions that are not yet published
    * @param recent the deletions that were published in the last hour without confirmation
-   * @param emptied whether every file in the index is among the waiting deletions
+   * @param emptied whether the index has several files, and all are among the waiting deletions
    */
   public static boolean mustHold(
       int maxDeletePercent, long files, long waiting, long recent, boolean emptied) {
-    if (maxDeletePercent >= 100 || waiting == 0) {
+    if (maxDeletePercent >= 100) {
       return false;
     }
     long total = waiting + recent;
-    return (emptied && waiting > 1)
-        || (total > ALWAYS_ALLOWED && total * 100 > (files + recent) * maxDeletePercent);
+    return emptied
+        || (waiting > 0
+            && total > ALWAYS_ALLOWED
+            && total * 100 > (files + recent) * maxDeletePercent);
   }
 }

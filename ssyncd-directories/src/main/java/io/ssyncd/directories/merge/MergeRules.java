@@ -12,6 +12,10 @@ import org.jspecify.annotations.Nullable;
  * <p>The members converge because a merge joins the {@link Version#seen} vectors, and versions with
  * equal vectors are ordered totally. Contents are not lost because a member keeps a displaced file
  * for good, unless the winner's author had that file and replaced or deleted it.
+ *
+ * <p>The rules that release 1.2.0 lacks decide only merges that enlarge the vectors. If members
+ * apply different rules during an upgrade or a downgrade, their results have equal vectors, whose
+ * order is the same in all releases.
  */
 public final class MergeRules {
   /** Orders concurrent versions. The greater one wins. */
@@ -24,25 +28,36 @@ public final class MergeRules {
 
   private MergeRules() {}
 
-  /** Returns the version that replaces {@code local}. It equals {@code local} if nothing is new. */
-  public static Version merge(@Nullable Version local, Version remote) {
+  /**
+   * Returns the version that replaces {@code local}. It equals {@code local} if nothing is new.
+   *
+   * @param upgraded see {@link Author#upgraded}
+   */
+  public static Version merge(@Nullable Version local, Version remote, boolean upgraded) {
     if (local == null || local.equals(remote)) {
       return remote;
     }
-    Version winner = remoteWins(local, remote) ? remote : local;
+    Version winner = remoteWins(local, remote, upgraded) ? remote : local;
     // If both sides hold the same data or none, the winner stands for both.
     boolean sameData =
         local.isTombstone() == remote.isTombstone()
             && (local.isTombstone() || local.content().hasSameData(remote.content()));
-    VersionVector history =
-        sameData || local.dot().equals(remote.dot())
-            ? local.history().join(remote.history())
-            : winner.history();
+    boolean sameWrite = local.dot().equals(remote.dot());
+    // A joining member's copy of the same data is no edit.
+    boolean sameEdit =
+        sameWrite || (sameData && (!upgraded || local.seniority() == remote.seniority()));
     return new Version(
-        winner.origin(), winner.content(), winner.dot(), history, local.seen().join(remote.seen()));
+        winner.origin(),
+        winner.content(),
+        winner.dot(),
+        sameData || sameWrite ? local.history().join(remote.history()) : winner.history(),
+        local.seen().join(remote.seen()),
+        sameEdit ? local.edits().join(remote.edits()) : winner.edits(),
+        sameWrite ? Math.max(local.createdMs(), remote.createdMs()) : winner.createdMs(),
+        local.temporary() && remote.temporary());
   }
 
-  private static boolean remoteWins(Version local, Version remote) {
+  private static boolean remoteWins(Version local, Version remote, boolean upgraded) {
     boolean remoteKnowsLocal = remote.seen().contains(local.dot());
     boolean localKnowsRemote = local.seen().contains(remote.dot());
     if (remoteKnowsLocal != localKnowsRemote) {
@@ -59,8 +74,19 @@ public final class MergeRules {
       if (!remoteKnowsAll && remoteReplacedLocal != local.history().contains(remote.dot())) {
         return remoteReplacedLocal;
       }
+    } else if (upgraded) {
+      if (local.seniority() != remote.seniority()) {
+        return remote.seniority() > local.seniority();
+      }
+      if (addsOnlyAttributes(local, remote) != addsOnlyAttributes(remote, local)) {
+        return addsOnlyAttributes(local, remote);
+      }
     }
     return PREFERENCE.compare(remote, local) > 0;
+  }
+
+  private static boolean addsOnlyAttributes(Version version, Version other) {
+    return version.changesOnlyAttributes() && other.seen().containsAll(version.edits());
   }
 
   /**
@@ -73,7 +99,7 @@ public final class MergeRules {
     }
     boolean sameData = local.content().hasSameData(next.content());
     // The dot alone is not enough, because a version also stands for concurrent writes of its data.
-    boolean superseded = next.history().containsAll(local.history());
+    boolean superseded = next.history().containsAll(local.edits());
     if (!next.isTombstone()) {
       return sameData ? null : superseded ? Reason.REPLACED : Reason.CONFLICT;
     }
@@ -105,5 +131,14 @@ public final class MergeRules {
         dot,
         VersionVector.EMPTY,
         directory.seen().join(overruled.seen()).with(dot));
+  }
+
+  /**
+   * Returns a tombstone that sets an entry {@linkplain Version#isFromJoin from a join} aside,
+   * because the cluster has a file or link in the place of its directory. Such an entry must not
+   * {@linkplain #keepDirectory keep the directory}.
+   */
+  public static Version reject(Version entry, Content directory, Dot dot) {
+    return new Version(Origin.DELETED, directory, dot, VersionVector.EMPTY, entry.seen().with(dot));
   }
 }

@@ -1,27 +1,43 @@
 package io.ssyncd.directories.merge;
 
 import io.ssyncd.directories.merge.VersionVector.Dot;
+import java.io.ByteArrayInputStream;
 import java.io.DataInput;
+import java.io.DataInputStream;
 import java.io.DataOutput;
 import java.io.IOException;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The replicated state of one path.
+ * The replicated state of one path. The last three fields are the extension, which release 1.2.0
+ * neither stores nor relays. Its defaults select the behaviour of that release.
  *
  * @param content what the path holds; for a tombstone, what it held last
  * @param dot the write that produced this version
  * @param history the writes whose results the author had in the tree and replaced, and {@code dot}
  * @param seen {@code history}, and the concurrent writes that have lost against this version
+ * @param edits {@code history} as of the last change of the contents
+ * @param createdMs when a user created the entry, in milliseconds since the epoch; 0 if that is
+ *     unknown or was before the setup
+ * @param temporary whether all entries that were deleted at this path were {@linkplain
+ *     #isShortLivedAt short-lived}
  */
 public record Version(
-    Origin origin, Content content, Dot dot, VersionVector history, VersionVector seen) {
+    Origin origin,
+    Content content,
+    Dot dot,
+    VersionVector history,
+    VersionVector seen,
+    VersionVector edits,
+    long createdMs,
+    boolean temporary) {
 
   /** In a conflict, a later constant wins. The ordinals are stored and sent. */
   public enum Origin {
     /**
-     * A new index found the entry in the tree. It may come from an old backup, so it loses against
-     * everything that a member has seen happen.
+     * The entry was in the tree before its member had joined. It may come from an old backup, so it
+     * loses against everything that a member has seen happen.
      */
     FOUND,
     /** The tombstone of a file that was renamed. */
@@ -32,8 +48,15 @@ public record Version(
   }
 
   private static final Origin[] ORIGINS = Origin.values();
+  private static final long SHORT_LIFE_MS = TimeUnit.MINUTES.toMillis(10);
+  private static final int HAS_EXTENSION = 0x20;
   private static final int HAS_HISTORY = 0x40;
   private static final int HAS_SEEN = 0x80;
+
+  public Version(
+      Origin origin, Content content, Dot dot, VersionVector history, VersionVector seen) {
+    this(origin, content, dot, history, seen, history, 0, false);
+  }
 
   /** Returns the version that a local change produces from the previous one, if there is one. */
   public static Version after(@Nullable Version previous, Origin origin, Content content, Dot dot) {
@@ -55,11 +78,77 @@ public record Version(
     return !isTombstone() && content.isDirectory();
   }
 
+  /** Returns whether a deletion at this time would come within ten minutes of the creation. */
+  public boolean isShortLivedAt(long nowMs) {
+    return createdMs != 0 && Math.abs(nowMs - createdMs) <= SHORT_LIFE_MS;
+  }
+
+  /** Returns whether only joining members have written the contents. */
+  public boolean isFromJoin() {
+    return seniority() < 0;
+  }
+
+  /** Returns the highest join ID that has written the contents, or 0 if a joined member has. */
+  long seniority() {
+    return Math.min(0, edits.highestWriter());
+  }
+
+  boolean changesOnlyAttributes() {
+    return history.contains(dot) && !edits.contains(dot);
+  }
+
+  Version withExtension(VersionVector newEdits, long newCreatedMs, boolean newTemporary) {
+    return new Version(origin, content, dot, history, seen, newEdits, newCreatedMs, newTemporary);
+  }
+
+  /** Returns what release 1.2.0 can read. */
+  public Version withoutExtension() {
+    return new Version(origin, content, dot, history, seen);
+  }
+
+  private boolean hasExtension() {
+    return createdMs != 0 || temporary || !edits.equals(history);
+  }
+
+  /**
+   * Writes a whole database value. The extension has no flag there, so release 1.2.0 ignores it.
+   */
+  public void writeColumn(DataOutput out) throws IOException {
+    withoutExtension().writeTo(out);
+    writeExtension(out);
+  }
+
+  public static Version readColumn(byte[] value) throws IOException {
+    DataInputStream in = new DataInputStream(new ByteArrayInputStream(value));
+    Version version = readFrom(in);
+    return in.available() > 0 ? version.readExtension(in) : version;
+  }
+
+  private void writeExtension(DataOutput out) throws IOException {
+    if (hasExtension()) {
+      out.writeBoolean(!edits.equals(history));
+      if (!edits.equals(history)) {
+        edits.writeTo(out);
+      }
+      out.writeLong(createdMs);
+      out.writeBoolean(temporary);
+    }
+  }
+
+  private Version readExtension(DataInput in) throws IOException {
+    return withExtension(
+        in.readBoolean() ? VersionVector.readFrom(in) : history, in.readLong(), in.readBoolean());
+  }
+
   /** Omits the vectors that follow from the dot, as they do for a file that was written once. */
   public void writeTo(DataOutput out) throws IOException {
     boolean hasHistory = !history.equals(VersionVector.EMPTY.with(dot));
     boolean hasSeen = !seen.equals(history);
-    out.writeByte(origin.ordinal() | (hasHistory ? HAS_HISTORY : 0) | (hasSeen ? HAS_SEEN : 0));
+    out.writeByte(
+        origin.ordinal()
+            | (hasHistory ? HAS_HISTORY : 0)
+            | (hasSeen ? HAS_SEEN : 0)
+            | (hasExtension() ? HAS_EXTENSION : 0));
     content.writeTo(out);
     out.writeLong(dot.writer());
     out.writeLong(dot.counter());
@@ -69,11 +158,12 @@ public record Version(
     if (hasSeen) {
       seen.writeTo(out);
     }
+    writeExtension(out);
   }
 
   public static Version readFrom(DataInput in) throws IOException {
     int flags = in.readUnsignedByte();
-    int origin = flags & ~(HAS_HISTORY | HAS_SEEN);
+    int origin = flags & ~(HAS_EXTENSION | HAS_HISTORY | HAS_SEEN);
     if (origin >= ORIGINS.length) {
       throw new IOException("a version has the unknown origin " + origin);
     }
@@ -82,6 +172,7 @@ public record Version(
     VersionVector history =
         (flags & HAS_HISTORY) == 0 ? VersionVector.EMPTY.with(dot) : VersionVector.readFrom(in);
     VersionVector seen = (flags & HAS_SEEN) == 0 ? history : VersionVector.readFrom(in);
-    return new Version(ORIGINS[origin], content, dot, history, seen);
+    Version version = new Version(ORIGINS[origin], content, dot, history, seen);
+    return (flags & HAS_EXTENSION) == 0 ? version : version.readExtension(in);
   }
 }

@@ -13,7 +13,7 @@ public final class VersionVector {
   /**
    * Identifies one write.
    *
-   * @param writer the random ID of an index; a rebuilt index has a new one
+   * @param writer one of the two IDs of an index; see {@link Author}
    * @param counter a positive number that increases with each of the writer's writes
    */
   public record Dot(long writer, long counter) {}
@@ -36,6 +36,11 @@ public final class VersionVector {
 
   public boolean hasOnlyWriter(long writer) {
     return pairs.length == 2 && pairs[0] == writer;
+  }
+
+  /** Returns 0 if the vector is empty. */
+  long highestWriter() {
+    return pairs.length == 0 ? 0 : pairs[pairs.length - 2];
   }
 
   public boolean containsAll(VersionVector other) {

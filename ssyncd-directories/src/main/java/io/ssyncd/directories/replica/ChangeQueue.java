@@ -1,5 +1,6 @@
 package io.ssyncd.directories.replica;
 
+import io.ssyncd.directories.index.HeldTable.Wait;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -75,6 +76,12 @@ final class ChangeQueue {
   /** Returns the earliest due time of the changes that are queued or in progress. */
   synchronized long oldestDue() {
     return byDue.isEmpty() ? takenDue : Math.min(takenDue, byDue.first().due);
+  }
+
+  /** Returns whether the path is queued as the source of a rename. */
+  synchronized boolean isRenamed(String path) {
+    Change queued = byPath.get(path);
+    return queued != null && queued.waitIfAbsent != Wait.NOTHING;
   }
 
   synchronized boolean isHalfFull() {

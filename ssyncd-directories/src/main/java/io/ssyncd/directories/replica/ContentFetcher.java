@@ -57,12 +57,13 @@ final class ContentFetcher {
    * @param maxBytes larger files are staged only if they were renamed, and otherwise left as they
    *     are
    */
-  void stage(String peer, List<Incoming> items, long maxBytes) {
+  void stage(String peer, List<Incoming> items, long maxBytes, TrashEvictor evictor) {
     if (items.isEmpty()) {
       return;
     }
     Map<Incoming, Source> sources = store.locked(() -> findSources(items));
     long spare = store.spareBytes();
+    long reserved = 0;
     List<Wanted> wanted = new ArrayList<>();
     for (Incoming item : items) {
       Content content = item.content();
@@ -77,15 +78,20 @@ final class ContentFetcher {
         String name =
             resumable ? Staging.resumableName(item.path(), content) : Staging.temporaryName();
         long offset = resumable ? staging.receivedBytes(name, content) : 0;
-        if (content.size() - offset > spare) {
+        long needed = content.size() - offset;
+        if (needed > spare && evictor.makeRoom(reserved + needed)) {
+          spare = Math.max(needed, store.spareBytes() - reserved);
+        }
+        if (needed > spare) {
           if (content.size() < store.config.bigFileBytes()) {
-            store.refusedBytes = content.size() - offset;
+            store.refusedBytes = needed;
           }
           throw new IOException("it would reduce the free space below min-free");
         }
-        spare -= content.size() - offset;
+        spare -= needed;
         if (!copyLocally(item, sources.getOrDefault(item, new Source(null, null)))) {
           wanted.add(new Wanted(item, name, offset, resumable));
+          reserved += needed;
         }
       } catch (IOException e) {
         item.fail(e);

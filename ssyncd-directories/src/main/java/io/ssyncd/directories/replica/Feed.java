@@ -20,6 +20,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** Serves this member's rows and the contents of its files to the peers. Thread-safe. */
 final class Feed {
@@ -34,11 +35,23 @@ final class Feed {
   private final Store store;
   private final DirectoryIndex index;
   private final Publisher publisher;
+  private final StatusReporter reporter;
 
   /** The last count for each peer. The store's lock guards it. */
   private final Map<String, Backlog> backlogs = new HashMap<>();
 
   private record Backlog(long rows, long countedAt) {}
+
+  /**
+   * What release 1.3.0 appends to a page if the request has its fields.
+   *
+   * @param unpublishedMs how long the sender's oldest unpublished change has waited
+   * @param installed the sender has stored all of the reader's tombstones up to here
+   */
+  record Trailer(long unpublishedMs, Cursor installed) {}
+
+  /** The IDs of a reader, which needs no version that it has written alone. */
+  private record OwnIds(long writer, long joinId) {}
 
   /**
    * The response to a poll.
@@ -48,6 +61,7 @@ final class Feed {
    * @param remaining an estimate of the rows that follow this page; 0 only if none does
    * @param ageMs the age of the page's oldest change
    * @param rows each live row follows its ancestors, which may lie outside the cursor's range
+   * @param trailer null if either side runs release 1.2.0
    */
   record Page(
       Cursor next,
@@ -56,7 +70,8 @@ final class Feed {
       boolean firstScan,
       long remaining,
       long ageMs,
-      List<Row> rows) {
+      List<Row> rows,
+      @Nullable Trailer trailer) {
     void writeTo(DataOutputStream out) throws IOException {
       out.writeLong(next.writer());
       out.writeLong(next.sequence());
@@ -69,21 +84,24 @@ final class Feed {
       for (Row row : rows) {
         out.writeLong(row.sequence());
         out.writeUTF(row.path());
-        row.version().writeTo(out);
+        (trailer == null ? row.version().withoutExtension() : row.version()).writeTo(out);
+      }
+      if (trailer != null) {
+        out.writeBoolean(true);
+        out.writeLong(trailer.unpublishedMs);
+        out.writeLong(trailer.installed.writer());
+        out.writeLong(trailer.installed.sequence());
       }
     }
 
     static Page readFrom(DataInputStream in) throws IOException {
       List<Row> rows = new ArrayList<>();
-      Page page =
-          new Page(
-              new Cursor(in.readLong(), in.readLong()),
-              in.readLong(),
-              in.readBoolean(),
-              in.readBoolean(),
-              in.readLong(),
-              in.readLong(),
-              rows);
+      Cursor next = new Cursor(in.readLong(), in.readLong());
+      long settings = in.readLong();
+      boolean mustRejoin = in.readBoolean();
+      boolean firstScan = in.readBoolean();
+      long remaining = in.readLong();
+      long ageMs = in.readLong();
       int count = in.readInt();
       if (count > Store.BATCH + RawPaths.MAX_PATH_BYTES) {
         throw new IOException("the peer sent a page of " + count + " rows");
@@ -91,11 +109,16 @@ final class Feed {
       for (int i = 0; i < count; i++) {
         rows.add(new Row(in.readLong(), in.readUTF(), 0, 0, Version.readFrom(in)));
       }
-      return page;
+      Trailer trailer =
+          in.read() < 0
+              ? null
+              : new Trailer(in.readLong(), new Cursor(in.readLong(), in.readLong()));
+      return new Page(next, settings, mustRejoin, firstScan, remaining, ageMs, rows, trailer);
     }
   }
 
-  Feed(Store store, Publisher publisher) {
+  Feed(Store store, Publisher publisher, StatusReporter reporter) {
+    this.reporter = reporter;
     this.publisher = publisher;
     this.store = store;
     this.index = store.index;
@@ -104,7 +127,8 @@ final class Feed {
   /**
    * @param ownWriter omits the versions that only this writer has contributed to; 0 for none
    */
-  static byte[] pollRequest(Cursor cursor, long waitMs, long ownWriter) throws IOException {
+  static byte[] pollRequest(Store reader, Cursor cursor, long waitMs, long ownWriter)
+      throws IOException {
     return Protocol.request(
         Protocol.POLL,
         out -> {
@@ -112,16 +136,39 @@ final class Feed {
           out.writeLong(cursor.sequence());
           out.writeLong(waitMs);
           out.writeLong(ownWriter);
+          // Release 1.2.0 ignores the rest.
+          out.writeLong(reader.joinId);
+          out.writeLong(reader.indexAgeMs());
         });
   }
 
   void poll(String peer, DataInputStream in, DataOutputStream out) throws IOException {
     Cursor given = new Cursor(in.readLong(), in.readLong());
     long cursor = given.writer() == store.writer ? given.sequence() : 0;
-    boolean mustRejoin = store.locked(() -> !acknowledge(peer, cursor));
-    store.awaitCommitAfter(cursor, Math.min(in.readLong(), MAX_WAIT_MS));
+    long waitMs = Math.min(in.readLong(), MAX_WAIT_MS);
     long peersWriter = in.readLong();
-    store.locked(() -> page(peer, peersWriter, cursor, mustRejoin)).writeTo(out);
+    boolean extended = in.available() > 0;
+    long joinId = extended ? in.readLong() : 0;
+    long indexAgeMs = extended ? in.readLong() : 0;
+    boolean mustRejoin =
+        store.locked(
+            () -> {
+              store.requireJoinOrder(peer, joinId, indexAgeMs);
+              return !acknowledge(peer, cursor);
+            });
+    store.awaitCommitAfter(cursor, waitMs);
+    OwnIds own = new OwnIds(peersWriter, peersWriter == 0 ? 0 : joinId);
+    store
+        .locked(() -> page(peer, own, cursor, mustRejoin, extended ? trailer(peer) : null))
+        .writeTo(out);
+  }
+
+  private Trailer trailer(String peer) {
+    Cursor read = index.cursor(peer);
+    return new Trailer(
+        Math.max(0, Store.now() - reporter.unpublishedSince()),
+        new Cursor(
+            read.writer(), Math.min(read.sequence(), index.pending.firstTombstoneFrom(peer) - 1)));
   }
 
   /** Returns false if the peer was removed from the directory while tombstones expired. */
@@ -140,15 +187,19 @@ final class Feed {
     return true;
   }
 
-  private Page page(String peer, long peersWriter, long cursor, boolean mustRejoin) {
+  private Page page(
+      String peer, OwnIds own, long cursor, boolean mustRejoin, @Nullable Trailer trailer) {
     List<Row> rows = index.entries.after(cursor, Store.BATCH);
     Map<String, Row> page = new LinkedHashMap<>();
     int taken = 0;
+    long ageMs = 0;
     while (taken < rows.size() && page.size() < Store.BATCH) {
       Row row = rows.get(taken++);
-      if (row.version().seen().hasOnlyWriter(peersWriter)) {
+      if (row.version().seen().hasOnlyWriter(own.writer)
+          || row.version().seen().hasOnlyWriter(own.joinId)) {
         continue;
       }
+      ageMs = Math.max(ageMs, System.currentTimeMillis() - row.time());
       if (!row.version().isTombstone()) {
         addDirectory(RawPaths.parent(row.path()), page);
       }
@@ -166,7 +217,9 @@ final class Feed {
       backlogs.put(peer, backlog);
       remaining = backlog.rows;
     }
-    long ageMs = rows.isEmpty() ? 0 : Math.max(0, System.currentTimeMillis() - rows.get(0).time());
+    if (remaining > 0) {
+      ageMs = Math.max(ageMs, System.currentTimeMillis() - rows.get(0).time());
+    }
     return new Page(
         new Cursor(store.writer, next),
         store.settingsHash(),
@@ -174,7 +227,8 @@ final class Feed {
         index.get(Variable.INDEXED) == 0,
         remaining,
         ageMs,
-        List.copyOf(page.values()));
+        List.copyOf(page.values()),
+        trailer);
   }
 
   private void addDirectory(String path, Map<String, Row> page) {

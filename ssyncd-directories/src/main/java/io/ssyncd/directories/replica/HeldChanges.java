@@ -21,7 +21,7 @@ import io.ssyncd.directories.merge.Version.Origin;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -83,18 +83,49 @@ final class HeldChanges {
     if (!store.receiveOnly) {
       long evaluated = Store.now();
       long inspectedUntil = publisher.inspectedUntil();
+      if (publisher.failures.takeShrunk()) {
+        // The refused path may have been renamed again.
+        store.runLocked(
+            () -> index.held.retryRefusedTargets(Store.now() + store.config.settle().toMillis()));
+      }
+      deferRefusedRenames(inspectedUntil);
       Ready ready = store.locked(() -> readyUnlessBraked(inspectedUntil));
       // Counting takes time in proportion to the table, which a large rename fills.
       long countingMs = Store.now() - evaluated;
       boolean moreMayFollow =
-          (massDeletionRunning || publisher.mayBeMissingChanges())
-              && ready.counting() > DeletionBrake.ALWAYS_ALLOWED
+          ((massDeletionRunning && ready.counting() > DeletionBrake.ALWAYS_ALLOWED)
+                  || (publisher.mayBeMissingChanges()
+                      && ready.files() > DeletionBrake.ALWAYS_ALLOWED))
               && store.config.maxDeletePercent() < 100;
       if (ready.changes() > 0 && !moreMayFollow) {
-        publish(inspectedUntil, ready.counting());
+        publish(inspectedUntil, ready);
       }
       Signal.pause(Math.min(10 * countingMs, 5_000));
     }
+  }
+
+  private void deferRefusedRenames(long inspectedUntil) {
+    RefusedEntries refused = new RefusedEntries(store, publisher.failures);
+    for (List<Held> page =
+            publisher.failures.size() == 0 ? List.of() : pageAfter(List.of(), inspectedUntil);
+        !page.isEmpty();
+        page = pageAfter(page, inspectedUntil)) {
+      for (Held held : page) {
+        Row row =
+            store.locked(() -> Optional.ofNullable(index.entries.get(held.path()))).orElse(null);
+        if (row != null
+            && held.content() == null
+            && refused.mayInclude(held, row.version().content())) {
+          store.runLocked(
+              () -> RawPaths.withAncestors(held.path()).forEach(index.held::waitForRefusedTarget));
+        }
+      }
+    }
+  }
+
+  private List<Held> pageAfter(List<Held> previous, long inspectedUntil) {
+    String last = previous.isEmpty() ? null : previous.get(previous.size() - 1).path();
+    return store.locked(() -> index.held.page(inspectedUntil, last, Store.BATCH));
   }
 
   private Ready readyUnlessBraked(long inspectedUntil) {
@@ -102,33 +133,27 @@ final class HeldChanges {
     long files = index.get(Variable.FILES);
     long brake = index.get(Variable.BRAKE);
     boolean mustHold =
-        ready.counting() > 0
-            && (restoreMayBeRunning()
+        ready.files() > 0
+            && (store.restoreMayBeRunning()
                 || DeletionBrake.mustHold(
                     store.config.maxDeletePercent(),
-                    files,
+                    files - index.get(Variable.EXEMPT_FILES),
                     ready.counting(),
                     index.recentDeletions(),
-                    ready.absentFiles() >= files));
+                    files > 1 && ready.absentFiles() >= files));
     if (mustHold && brake == 0) {
       log.warn(
           "Directory {}: {} files were deleted or replaced by older ones. The other members keep"
               + " them until you run ssyncdctl directories confirm or restore.",
           store.config.name(),
-          ready.counting());
-      brake = ready.counting();
+          ready.files());
+      brake = ready.files();
     } else if (!mustHold && brake != 0 && index.held.count() * 2 < brake) {
       // Time alone never releases the brake, but the return of most of the files does.
       brake = 0;
     }
     index.set(Variable.BRAKE, brake);
-    return brake == 0 ? ready : new Ready(0, 0, 0);
-  }
-
-  /** A backup tool may delete and overwrite files long after it has put back the old marker. */
-  private boolean restoreMayBeRunning() {
-    long age = System.currentTimeMillis() - index.get(Variable.RESTORED);
-    return Math.abs(age) < TimeUnit.HOURS.toMillis(1);
+    return brake == 0 ? ready : new Ready(0, 0, 0, 0);
   }
 
   Result confirm() throws IOException {
@@ -143,7 +168,8 @@ final class HeldChanges {
       throw new RefusedException(
           store.self + " holds no deletions. Run the command on the member that reports them");
     }
-    long count = publish(HeldTable.ALL, Long.MAX_VALUE);
+    deferRefusedRenames(HeldTable.ALL);
+    long count = publish(HeldTable.ALL, Ready.UNLIMITED);
     try (Tree tree = store.openTree()) {
       store.runLocked(() -> releaseBrake(tree));
     }
@@ -158,14 +184,16 @@ final class HeldChanges {
   }
 
   /**
-   * Publishes held changes, and returns how many of them count towards {@code max-delete}.
+   * Publishes held changes, and returns the number of files among them.
    *
-   * @param allowed the number that the brake has allowed; more may have been added since
+   * @param allowed what the brake has allowed; more may have been added since
    */
-  private long publish(long inspectedUntil, long allowed) {
+  private long publish(long inspectedUntil, Ready allowed) {
     AtomicLong counted = new AtomicLong();
-    List<Held> page = store.locked(() -> index.held.page(inspectedUntil, null, Store.BATCH));
-    while (!page.isEmpty()) {
+    AtomicLong files = new AtomicLong();
+    for (List<Held> page = pageAfter(List.of(), inspectedUntil);
+        !page.isEmpty();
+        page = pageAfter(page, inspectedUntil)) {
       List<String> paths = page.stream().map(Held::path).toList();
       try (Tree tree = store.openTree()) {
         store.transaction(
@@ -175,21 +203,19 @@ final class HeldChanges {
               for (String path : paths) {
                 Held held = index.held.get(path);
                 if (held != null
-                    && (!held.counts() || counted.get() < allowed)
-                    && publishOne(tree, held)
-                    && held.counts()) {
-                  counted.incrementAndGet();
+                    && (!held.counts() || counted.get() < allowed.counting())
+                    && (!held.removesFile() || files.get() < allowed.files())
+                    && publishOne(tree, held)) {
+                  counted.addAndGet(held.counts() ? 1 : 0);
+                  files.addAndGet(held.removesFile() ? 1 : 0);
                 }
               }
               index.countDeletions(counted.get() - before);
             });
       }
       store.throttleOrStop();
-      page =
-          store.locked(
-              () -> index.held.page(inspectedUntil, paths.get(paths.size() - 1), Store.BATCH));
     }
-    return counted.get();
+    return files.get();
   }
 
   private boolean publishOne(Tree tree, Held held) {
@@ -206,8 +232,15 @@ final class HeldChanges {
     Content content = held.content();
     Version next =
         content == null
-            ? Version.after(row.version(), Origin.DELETED, row.version().content(), index.nextDot())
-            : Version.after(row.version(), Origin.WRITTEN, content, index.nextDot());
+            ? index.tombstoneOf(row.version(), Origin.DELETED)
+            : index
+                .author()
+                .write(
+                    row.version(),
+                    content,
+                    /* found= */ false,
+                    /* createdMs= */ 0,
+                    index.nextDot().counter());
     store.put(path, row, next, held.fingerprint());
     return true;
   }
@@ -245,7 +278,7 @@ final class HeldChanges {
                 page = index.held.page(HeldTable.ALL, null, Store.BATCH)) {
               for (Held held : page) {
                 revertOne(tree, held, problems);
-                count.addAndGet(held.counts() || store.receiveOnly ? 1 : 0);
+                count.addAndGet(held.removesFile() || store.receiveOnly ? 1 : 0);
               }
               keptFiles.writeCatalogues(tree);
             }

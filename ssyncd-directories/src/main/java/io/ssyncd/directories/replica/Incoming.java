@@ -25,6 +25,9 @@ final class Incoming {
   /** Whether the version's content is a new local write, instead of a version to merge. */
   boolean restored;
 
+  /** Whether the offer comes from the table of pending offers. */
+  boolean retried;
+
   /** Whether the peer has no more deletions to offer for the entries of this directory. */
   boolean mayKeepDirectory;
 

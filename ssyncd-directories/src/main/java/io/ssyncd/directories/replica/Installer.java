@@ -9,6 +9,8 @@ import io.ssyncd.directories.disk.Staging;
 import io.ssyncd.directories.disk.Staging.Staged;
 import io.ssyncd.directories.disk.Tree;
 import io.ssyncd.directories.index.DirectoryIndex;
+import io.ssyncd.directories.index.DirectoryIndex.Variable;
+import io.ssyncd.directories.index.EntryTable.Child;
 import io.ssyncd.directories.index.EntryTable.Row;
 import io.ssyncd.directories.index.HeldTable.Held;
 import io.ssyncd.directories.index.IntentTable.Action;
@@ -22,7 +24,9 @@ import io.ssyncd.directories.merge.Version.Origin;
 import io.ssyncd.directories.replica.Incoming.Outcome;
 import io.ssyncd.session.Bytes;
 import java.io.IOException;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -86,11 +90,15 @@ final class Installer {
 
   private Outcome merge(Incoming item) throws IOException {
     Row row = index.entries.get(item.path());
+    if (row == null && item.retried && !index.pending.isCurrent(item.offer)) {
+      // A tombstone may have come and gone during the transfer.
+      return Outcome.DONE;
+    }
     Version local = row == null ? null : row.version();
     Version next =
         item.restored
             ? Version.after(local, Origin.WRITTEN, item.content(), index.nextDot())
-            : MergeRules.merge(local, item.offer.version());
+            : MergeRules.merge(local, item.offer.version(), store.isUpgraded());
     if (next.equals(local)) {
       return Outcome.DONE;
     }
@@ -110,7 +118,12 @@ final class Installer {
     Content target = next.live();
     if (target != null) {
       ContentReader.requireSafe(tree, path, target);
-      Staging.requireKnownAccounts(target);
+      staging.requireApplicable(target);
+      if (store.isUpgraded() && next.isFromJoin() && isBelowFile(path)) {
+        // The member that has the entry will set it aside.
+        item.obstacle = "a file has the place of its directory";
+        return Outcome.RETRY;
+      }
     }
     EntryStat stat = tree.stat(path);
     Content old = null;
@@ -188,6 +201,18 @@ final class Installer {
       directories.remove(path);
     }
     return Outcome.RETRY;
+  }
+
+  private boolean isBelowFile(String path) {
+    for (String at = RawPaths.parent(path);
+        !at.isEmpty() && !directories.contains(at);
+        at = RawPaths.parent(at)) {
+      Row row = index.entries.get(at);
+      if (row != null && !row.version().isTombstone()) {
+        return !row.version().isLiveDirectory();
+      }
+    }
+    return false;
   }
 
   /** Avoids fetching a file whose directory could not be installed. */
@@ -294,6 +319,8 @@ final class Installer {
       item.staged = null;
     } else if (item.outcome == Outcome.NOT_EMPTY
         && item.mayKeepDirectory
+        // Entries that are not indexed yet may have tombstones.
+        && index.get(Variable.INDEXED) != 0
         && !index.pending.hasRecentOfferBelow(item.path())) {
       keepDirectory(step);
     }
@@ -313,6 +340,11 @@ final class Installer {
     Version next = step.intent.version();
     String path = step.intent.path();
     if (!store.receiveOnly && row != null && row.version().isLiveDirectory()) {
+      if (store.isUpgraded()
+          && !next.isTombstone()
+          && rejectJoinedEntries(row, step.item.offer.peer())) {
+        return;
+      }
       store.put(
           path,
           row,
@@ -327,6 +359,42 @@ final class Installer {
     } else {
       step.item.error = "it would replace a directory that is not empty";
     }
+  }
+
+  /**
+   * Queues {@link MergeRules#reject} for the entries below a directory, and returns whether it
+   * applies to any.
+   */
+  private boolean rejectJoinedEntries(Row top, String peer) {
+    boolean any = false;
+    Deque<String> unvisited = new ArrayDeque<>(List.of(top.path()));
+    while (!unvisited.isEmpty()) {
+      String directory = unvisited.pop();
+      for (List<Child> page = index.entries.children(directory, "", Store.BATCH);
+          !page.isEmpty();
+          page = index.entries.children(directory, page.get(page.size() - 1).name(), Store.BATCH)) {
+        for (Child child : page) {
+          Row row = index.entries.get(RawPaths.child(directory, child.name()));
+          if (row == null || row.version().isTombstone() || !row.version().isFromJoin()) {
+            continue;
+          }
+          any = true;
+          if (!index.pending.contains(row.path())) {
+            Version rejected =
+                MergeRules.reject(row.version(), top.version().content(), index.nextDot());
+            index.pending.put(
+                new Offer(peer, Long.MAX_VALUE, row.path(), rejected, Store.now(), 0),
+                /* big= */ false,
+                Store.now(),
+                null);
+          }
+          if (row.version().isLiveDirectory()) {
+            unvisited.push(row.path());
+          }
+        }
+      }
+    }
+    return any;
   }
 
   /** Removes what was staged for an item but not installed. */

@@ -2,6 +2,7 @@ package io.ssyncd.directories.replica;
 
 import io.ssyncd.directories.KeptFile.Reason;
 import io.ssyncd.directories.RawPaths;
+import io.ssyncd.directories.disk.Acls;
 import io.ssyncd.directories.disk.ContentReader;
 import io.ssyncd.directories.disk.Descriptor;
 import io.ssyncd.directories.disk.EntryStat;
@@ -114,7 +115,8 @@ final class IntentRunner {
           || (stat.isFile() && stat.links() != 1)) {
         return false;
       }
-      Staging.setAttributes(entry, target);
+      // A directory may have an ACL that is not published yet.
+      Staging.setAttributes(entry, target, /* withAcl= */ !old.acl().equals(target.acl()));
       tree.syncLater(entry);
       // A write during the change would have lost its timestamp, so the file must be read again.
       store.put(
@@ -176,10 +178,24 @@ final class IntentRunner {
   /** Describes an entry without hashing it. */
   private static Content describe(Descriptor directory, String name, EntryStat stat)
       throws IOException {
-    return ContentReader.describe(
-        stat,
-        stat.isLink() ? Bytes.of(RawPaths.bytes(directory.readLink(name))) : Bytes.EMPTY,
-        null);
+    Content content =
+        ContentReader.describe(
+            stat,
+            stat.isLink() ? Bytes.of(RawPaths.bytes(directory.readLink(name))) : Bytes.EMPTY,
+            null);
+    try (Descriptor file = stat.isFile() ? directory.open(name) : null) {
+      return file == null ? content : content.withAcl(Acls.read(file, /* directory= */ false, ""));
+    } catch (IOException e) {
+      log.warn("A kept file can be restored only for its owner, because {}.", e.getMessage());
+      return new Content(
+          content.type(),
+          content.data(),
+          content.size(),
+          content.modifiedNanos(),
+          content.mode() & 0700,
+          content.owner(),
+          content.group());
+    }
   }
 
   /** Makes the changes durable, and then the rows that describe them. */

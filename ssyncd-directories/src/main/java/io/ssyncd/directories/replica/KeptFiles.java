@@ -25,6 +25,7 @@ import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
@@ -46,6 +47,7 @@ final class KeptFiles {
   private static final String CATALOGUE = "catalogue";
   private static final Pattern DAY = Pattern.compile("\\d{4}-\\d\\d-\\d\\d");
 
+  final TrashEvictor evictor;
   private final Store store;
   private final KeptTable table;
 
@@ -57,6 +59,7 @@ final class KeptFiles {
   KeptFiles(Store store) {
     this.store = store;
     this.table = store.index.kept;
+    this.evictor = new TrashEvictor(store, this);
   }
 
   static long newId() {
@@ -215,8 +218,7 @@ final class KeptFiles {
       do {
         expired = store.locked(() -> table.trashBefore(limit, Store.BATCH));
         for (Kept kept : expired) {
-          delete(directory(tree, kept), name(kept.id()));
-          store.runLocked(() -> table.remove(kept.id()));
+          deleteFromTrash(tree, kept);
         }
       } while (expired.size() == Store.BATCH);
       for (String day : days(tree, TRASH)) {
@@ -228,6 +230,26 @@ final class KeptFiles {
         }
       }
     }
+  }
+
+  /** Deletes files from the trash, and returns their number. */
+  long deleteFromTrash(List<Long> ids) throws IOException {
+    long count = 0;
+    try (Tree tree = store.openTree()) {
+      for (long id : ids) {
+        Kept kept = store.locked(() -> Optional.ofNullable(table.get(id))).orElse(null);
+        if (kept != null && kept.reason() != Reason.CONFLICT) {
+          deleteFromTrash(tree, kept);
+          count++;
+        }
+      }
+    }
+    return count;
+  }
+
+  void deleteFromTrash(Tree tree, Kept kept) throws IOException {
+    delete(directory(tree, kept), name(kept.id()));
+    store.runLocked(() -> table.remove(kept.id()));
   }
 
   /**

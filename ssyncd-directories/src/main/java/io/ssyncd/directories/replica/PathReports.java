@@ -3,6 +3,7 @@ package io.ssyncd.directories.replica;
 import io.ssyncd.directories.DirectoryStatus.Failure;
 import io.ssyncd.directories.RawPaths;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -17,6 +18,7 @@ final class PathReports {
 
   private final NavigableMap<String, String> reasons = new TreeMap<>();
   private boolean overflowed;
+  private boolean shrunk;
 
   synchronized void put(String path, String reason) {
     if (reasons.size() < MAX_PATHS || reasons.containsKey(path)) {
@@ -31,11 +33,24 @@ final class PathReports {
   }
 
   synchronized void remove(String path) {
-    reasons.remove(path);
+    shrunk |= reasons.remove(path) != null;
   }
 
   synchronized void removeBelow(String path) {
-    reasons.subMap(path + "/", path + "0").clear();
+    Map<String, String> below = reasons.subMap(path + "/", path + "0");
+    shrunk |= !below.isEmpty();
+    below.clear();
+  }
+
+  /** Returns whether a path was removed since the last call. */
+  synchronized boolean takeShrunk() {
+    boolean result = shrunk;
+    shrunk = false;
+    return result;
+  }
+
+  synchronized boolean hasOverflowed() {
+    return overflowed;
   }
 
   /** Returns true once after the list, which had dropped paths, has become empty. */

@@ -9,6 +9,7 @@ import io.ssyncd.directories.index.PendingTable.Offer;
 import io.ssyncd.directories.replica.StopException.Cause;
 import java.io.IOException;
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -20,7 +21,10 @@ final class PeerReader {
   private static final Logger log = LoggerFactory.getLogger(PeerReader.class);
 
   private static final long LONG_POLL_MS = 5_000;
-  private static final long FIRST_SCAN_POLL_MS = 500;
+
+  /** Applies while the peer has unpublished changes, or reads its tree for the first time. */
+  private static final long SHORT_POLL_MS = 500;
+
   private static final long MIN_RETRY_MS = 250;
   private static final long MAX_RETRY_MS = 1_000;
 
@@ -28,6 +32,17 @@ final class PeerReader {
   private final Store store;
   private final Receiver receiver;
   private final DirectoryNetwork network;
+  private final Runnable onRelease;
+
+  /** Whether the peer runs release 1.3.0 or later, or null before its first response. */
+  volatile @Nullable Boolean upgraded;
+
+  /**
+   * The peer has this member's tombstones up to this sequence number. All rows that it had before
+   * are processed, so it can no longer offer the deleted entries.
+   */
+  volatile long installed;
+
   private volatile Progress progress = new Progress(false, "", 0, 0, Long.MAX_VALUE, -1, false);
 
   /**
@@ -44,7 +59,12 @@ final class PeerReader {
       long completeForRefill,
       boolean settingsDiffer) {}
 
-  PeerReader(String peer, Store store, Receiver receiver, DirectoryNetwork network) {
+  /**
+   * @param onRelease is called when {@link #upgraded} is set, before the rows are merged
+   */
+  PeerReader(
+      String peer, Store store, Receiver receiver, DirectoryNetwork network, Runnable onRelease) {
+    this.onRelease = onRelease;
     this.peer = peer;
     this.store = store;
     this.receiver = receiver;
@@ -56,13 +76,19 @@ final class PeerReader {
     Cursor cursor = store.locked(() -> store.index.cursor(peer));
     long ownWriter = store.locked(() -> store.index.get(Variable.FORGOT) == 0 ? store.writer : 0);
     Progress before = progress;
-    long waitMs = !isConnected() ? 0 : hasReadEverything() ? LONG_POLL_MS : FIRST_SCAN_POLL_MS;
+    long waitMs =
+        !isConnected()
+            ? 0
+            : hasReadEverything() && before.behindSince == Long.MAX_VALUE
+                ? Math.min(
+                    LONG_POLL_MS, Math.max(SHORT_POLL_MS, store.config.maxLag().toMillis() / 2))
+                : SHORT_POLL_MS;
     Feed.Page page;
     try {
       page =
           network.request(
               peer,
-              Feed.pollRequest(cursor, waitMs, ownWriter),
+              Feed.pollRequest(store, cursor, waitMs, ownWriter),
               Protocol.TIMEOUT.dividedBy(2),
               Feed.Page::readFrom);
     } catch (IOException e) {
@@ -85,6 +111,13 @@ final class PeerReader {
       throw new StopException(
           Cause.REJOIN, "this member has missed deletions that " + peer + " no longer remembers");
     }
+    Feed.Trailer trailer = page.trailer();
+    upgraded = trailer != null;
+    onRelease.run();
+    long unpublishedSince =
+        trailer == null || trailer.unpublishedMs() < SHORT_POLL_MS
+            ? Long.MAX_VALUE
+            : Store.now() - trailer.unpublishedMs();
     boolean differ = page.settings() != store.settingsHash();
     long since = Store.now() - Math.min(page.ageMs(), Store.now());
     if (page.next().writer() != cursor.writer()) {
@@ -97,14 +130,13 @@ final class PeerReader {
               "",
               0,
               page.remaining() + page.rows().size(),
-              since,
+              Math.min(since, unpublishedSince),
               before.completeForRefill,
               differ);
       receiver.receive(
           peer,
           page.rows().stream()
-              .map(
-                  row -> new Offer(peer, row.sequence(), row.path(), row.version(), Store.now(), 0))
+              .map(row -> new Offer(peer, row.sequence(), row.path(), row.version(), since, 0))
               .toList());
     }
     // A crash may lose the cursor. Reading the same rows again changes nothing.
@@ -115,13 +147,19 @@ final class PeerReader {
           }
         });
     boolean more = page.remaining() > 0;
+    if (!more) {
+      installed =
+          trailer != null && trailer.installed().writer() == store.writer
+              ? trailer.installed().sequence()
+              : 0;
+    }
     progress =
         new Progress(
             true,
             "",
             0,
             page.remaining(),
-            more ? since : Long.MAX_VALUE,
+            more ? Math.min(since, unpublishedSince) : unpublishedSince,
             more || page.firstScan() ? -1 : refills,
             differ);
   }

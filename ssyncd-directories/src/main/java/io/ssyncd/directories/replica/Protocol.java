@@ -10,7 +10,8 @@ import java.time.Duration;
 
 /**
  * The requests that the members of a directory exchange. A request starts with its type (u8). All
- * numbers are big-endian, and paths are raw. A later release adds types instead of changing these.
+ * numbers are big-endian, and paths are raw. A later release only adds types, or appends fields to
+ * a request.
  */
 final class Protocol {
   /** Asks for the rows after a cursor, and waits for some; see {@link Feed}. */
@@ -25,6 +26,7 @@ final class Protocol {
   static final int DIGEST_TREE = 6;
   static final int DESCRIBE_GROUPS = 7;
   static final int DESCRIBE_PATHS = 8;
+  static final int DELETE_KEPT = 9;
 
   /** The longest silence of a working peer, which may be waiting for its disk. */
   static final Duration TIMEOUT = Duration.ofSeconds(30);

@@ -42,19 +42,28 @@ final class Publisher {
 
   final Signal scanRequested = new Signal();
   final Signal heldChanged = new Signal();
-  final ChangeQueue changes = new ChangeQueue(scanRequested::raise);
-  final ChangeQueue mediumFiles = new ChangeQueue(scanRequested::raise);
-  final ChangeQueue bigFiles = new ChangeQueue(scanRequested::raise);
-  final ChangeQueue newDirectories = new ChangeQueue(scanRequested::raise);
+  final ChangeQueue changes = new ChangeQueue(this::requestScan);
+  final ChangeQueue mediumFiles = new ChangeQueue(this::requestScan);
+  final ChangeQueue bigFiles = new ChangeQueue(this::requestScan);
+  final ChangeQueue newDirectories = new ChangeQueue(this::requestScan);
 
   /** The rest of new directories that take long to scan, such as a renamed tree. */
-  final ChangeQueue largeTrees = new ChangeQueue(scanRequested::raise);
+  final ChangeQueue largeTrees = new ChangeQueue(this::requestScan);
 
   /** The large files that scans have found, which must not delay new uploads. */
-  final ChangeQueue oldFiles = new ChangeQueue(scanRequested::raise);
+  final ChangeQueue oldFiles = new ChangeQueue(this::requestScan);
 
   /** Whether a full scan is running. */
   volatile boolean scanning = true;
+
+  /**
+   * Since when events may have been lost, or {@code Long.MAX_VALUE}. The monitor guards both
+   * fields.
+   */
+  private long eventsLostSince;
+
+  /** The value of {@link #eventsLostSince} that the running scan makes up for. */
+  private long scanCoversSince = Long.MAX_VALUE;
 
   final PathReports failures = new PathReports();
   final PathReports openFiles = new PathReports();
@@ -87,6 +96,43 @@ final class Publisher {
     this.store = store;
     this.config = store.config;
     this.watcher = watcher;
+    this.eventsLostSince =
+        Store.fromWallClock(
+            store.locked(
+                () ->
+                    Stream.of(Variable.CREATED, Variable.CHANGED, Variable.PUBLISHED_UNTIL)
+                        .mapToLong(store.index::get)
+                        .max()
+                        .orElseThrow()));
+  }
+
+  /** Asks for a full scan, because changes may have been missed. */
+  synchronized void requestScan() {
+    eventsLostSince = Math.min(eventsLostSince, Store.now());
+    scanRequested.raise();
+  }
+
+  synchronized void fullScanStarted() {
+    scanning = true;
+    scanCoversSince = eventsLostSince;
+    eventsLostSince = Long.MAX_VALUE;
+  }
+
+  synchronized void fullScanEnded() {
+    scanning = false;
+    scanCoversSince = Long.MAX_VALUE;
+  }
+
+  private synchronized long unscannedSince() {
+    return Math.min(eventsLostSince, scanCoversSince);
+  }
+
+  /**
+   * Returns since when a settled change may have waited for its inspection, or else the present.
+   */
+  long uninspectedSince() {
+    long unscanned = Math.min(unscannedSince(), Store.now());
+    return queues().mapToLong(ChangeQueue::oldestDue).reduce(unscanned, Math::min);
   }
 
   /** Queues a path for inspection after the quiet time. */
@@ -108,7 +154,7 @@ final class Publisher {
    * Returns whether the inspection lags behind the tree, or a scan is making up for lost events.
    */
   boolean mayBeMissingChanges() {
-    return scanning || scanRequested.isRaised() || changes.oldestDue() < Store.now() - 1_000;
+    return unscannedSince() != Long.MAX_VALUE || changes.oldestDue() < Store.now() - 1_000;
   }
 
   long queued() {
@@ -177,19 +223,23 @@ final class Publisher {
     Row row = known.row;
     Held held = known.held;
     long fingerprint = EntryStat.fingerprintOf(stat);
-    if (stat != null && stat.isDirectory()) {
-      // This throws for an ACL or a mount, which the fingerprint of a directory does not cover.
-      reader.read(change.path, stat, null, false);
-    }
-    boolean matchesRow = fingerprint == (row == null ? EntryStat.ABSENT : row.fingerprint());
-    if (stat == null || matchesRow || (held != null && held.fingerprint() == fingerprint)) {
+    Content previous = row == null ? null : row.version().content();
+    // The fingerprint of a directory covers neither its ACLs nor a mount, for which this throws.
+    Content directory =
+        stat != null && stat.isDirectory() ? reader.read(change.path, stat, previous, false) : null;
+    boolean matchesRow =
+        fingerprint == (row == null ? EntryStat.ABSENT : row.fingerprint())
+            && !aclsDiffer(directory, previous);
+    boolean matchesHeld =
+        held != null && held.fingerprint() == fingerprint && !aclsDiffer(directory, held.content());
+    if (stat == null || matchesRow || matchesHeld) {
       clearReports(change.path);
       if (stat == null) {
         failures.removeBelow(change.path);
         openFiles.removeBelow(change.path);
         watcher.forget(change.path);
       }
-      boolean recorded = held == null ? matchesRow : held.fingerprint() == fingerprint;
+      boolean recorded = held == null ? matchesRow : matchesHeld;
       return recorded ? null : new Finding(known, stat, null, false);
     }
     long waitMs = stat.isDirectory() ? 0 : remainingQuietMs(change, stat);
@@ -200,6 +250,10 @@ final class Publisher {
       postpone(change, waitMs);
       return null;
     }
+    if (caller == Caller.SCAN) {
+      // A long scan also meets changes that are newer than its start.
+      change.due = Math.max(change.due, Store.now() + Math.min(0, waitMs));
+    }
     if (stat.isFile() && stat.size() > SMALL_FILE_BYTES && caller != Caller.LARGE_FILES) {
       boolean old =
           caller == Caller.SCAN
@@ -207,7 +261,6 @@ final class Publisher {
       (old ? oldFiles : stat.size() >= config.bigFileBytes() ? bigFiles : mediumFiles).add(change);
       return null;
     }
-    Content previous = row == null ? null : row.version().content();
     Content content = waitMs > 0 ? null : reader.read(change.path, stat, previous, false);
     boolean open = content == null && overdue;
     if (open) {
@@ -219,6 +272,10 @@ final class Publisher {
       postpone(change, Math.max(1000, Math.min(openMs / 4, 30_000)));
     }
     return content == null ? null : new Finding(known, stat, content, open);
+  }
+
+  static boolean aclsDiffer(@Nullable Content one, @Nullable Content other) {
+    return one != null && other != null && !one.acl().equals(other.acl());
   }
 
   private long remainingQuietMs(Change change, EntryStat stat) {
@@ -285,7 +342,8 @@ final class Publisher {
               row,
               finding.content,
               stat,
-              finding.open ? EntryStat.UNKNOWN : stat.fingerprint());
+              finding.open ? EntryStat.UNKNOWN : stat.fingerprint(),
+              change.due);
         }
       } catch (IOException e) {
         failures.put(change.path, String.valueOf(e.getMessage()));
@@ -294,6 +352,11 @@ final class Publisher {
   }
 
   private void holdDeletion(Change change, @Nullable Row row) {
+    if (RawPaths.withAncestors(change.path).anyMatch(changes::isRenamed)) {
+      // An earlier event has led here. The entry must wait for the target of the rename.
+      changed(change.path, change.scan, /* renamed= */ true);
+      return;
+    }
     store.index.held.holdAbsent(change.path, change.waitIfAbsent, Store.now());
     if (store.receiveOnly || (row != null && row.version().isLiveDirectory())) {
       store.index.held.holdAbsentBelow(change.path, change.waitIfAbsent, Store.now());
@@ -319,13 +382,19 @@ final class Publisher {
         changed(path, true, false);
         throw new IOException("its directory has just been moved");
       }
-      publish(tree, path, row, content, stat, stat.fingerprint());
+      publish(tree, path, row, content, stat, stat.fingerprint(), Store.now());
     }
     done.add(path);
   }
 
   private void publish(
-      Tree tree, String path, @Nullable Row row, Content content, EntryStat stat, long fingerprint)
+      Tree tree,
+      String path,
+      @Nullable Row row,
+      Content content,
+      EntryStat stat,
+      long fingerprint,
+      long since)
       throws IOException {
     store.requireRoomFor(row);
     Content live = row == null ? null : row.version().live();
@@ -348,15 +417,24 @@ final class Publisher {
       hold(path, stat, content, /* counts= */ false);
     } else if (store.receiveOnly) {
       hold(path, stat, content, /* counts= */ false);
-    } else if (!publishRenameSource(tree, content) && isReversion(row, content)) {
-      hold(path, stat, content, /* counts= */ true);
     } else {
-      Origin origin = row == null && predatesIndex(stat) ? Origin.FOUND : Origin.WRITTEN;
-      store.put(
-          path,
-          row,
-          Version.after(row == null ? null : row.version(), origin, content, store.index.nextDot()),
-          fingerprint);
+      Version source = publishRenameSource(tree, content);
+      if (source == null && isReversion(row, content)) {
+        hold(path, stat, content, /* counts= */ true);
+      } else {
+        boolean found = row == null && predatesJoin(stat);
+        Version next =
+            store
+                .index
+                .author()
+                .write(
+                    row == null ? null : row.version(),
+                    content,
+                    found,
+                    source != null ? source.createdMs() : found ? 0 : createdMs(stat),
+                    store.index.nextDot().counter());
+        store.put(path, row, next, fingerprint, since);
+      }
     }
     clearReports(path);
   }
@@ -367,41 +445,61 @@ final class Publisher {
   }
 
   /**
-   * Publishes the deletion of an absent entry that had this content, and returns whether there is
-   * one.
+   * Publishes the deletion of an absent entry that had this content, and returns its last version,
+   * or null if there is none.
    */
-  private boolean publishRenameSource(Tree tree, Content content) throws IOException {
+  private @Nullable Version publishRenameSource(Tree tree, Content content) throws IOException {
     for (String path :
         content.isDirectory() ? List.<String>of() : store.index.held.renameSources(content)) {
       Row source = store.index.entries.get(path);
       if (source != null
           && source.version().content().hasSameData(content)
           && tree.stat(path) == null) {
-        Version moved =
-            Version.after(
-                source.version(), Origin.MOVED, source.version().content(), store.index.nextDot());
-        store.put(path, source, moved, EntryStat.ABSENT);
-        return true;
+        store.put(
+            path,
+            source,
+            store.index.tombstoneOf(source.version(), Origin.MOVED),
+            EntryStat.ABSENT);
+        return source.version();
       }
     }
-    return false;
+    return null;
   }
 
   /** Returns whether a file looks as if it came from a backup that is older than the path's row. */
-  private static boolean isReversion(@Nullable Row row, Content content) {
+  private boolean isReversion(@Nullable Row row, Content content) {
     if (row == null || !content.isFile()) {
       return false;
     }
     Content previous = row.version().content();
-    return row.version().isTombstone()
-        ? previous.isFile() && content.modifiedNanos() <= previous.modifiedNanos()
-        : !previous.hasSameData(content) && content.modifiedNanos() < previous.modifiedNanos();
+    if (row.version().isTombstone()) {
+      return store.restoreMayBeRunning()
+          && previous.isFile()
+          && content.modifiedNanos() <= previous.modifiedNanos();
+    }
+    // Every edit is older than a file from a member whose clock is ahead.
+    return !previous.hasSameData(content)
+        && content.modifiedNanos() < previous.modifiedNanos()
+        && previous.modifiedNanos() / NANOS_PER_MS <= System.currentTimeMillis()
+        && (store.restoreMayBeRunning() || store.index.isProtected(row.path(), row.version()));
   }
 
-  private boolean predatesIndex(EntryStat stat) {
+  /**
+   * Returns the value for {@link Version#createdMs}. A file that was moved into the tree keeps its
+   * age.
+   */
+  private long createdMs(EntryStat stat) {
+    long created =
+        (stat.createdNanos() != 0 ? stat.createdNanos() : stat.modifiedNanos()) / NANOS_PER_MS;
+    return created > store.index.get(Variable.CREATED) ? created : 0;
+  }
+
+  private boolean predatesJoin(EntryStat stat) {
     long scanEnded = store.index.get(Variable.FIRST_SCAN_ENDED);
     long written = Math.min(stat.modifiedNanos(), stat.changedNanos());
-    return written / NANOS_PER_MS < store.index.get(Variable.CREATED)
-        && (scanEnded == 0 || stat.changedNanos() / NANOS_PER_MS < scanEnded);
+    long changedMs = stat.changedNanos() / NANOS_PER_MS;
+    return changedMs < store.index.get(Variable.JOINED)
+        || (written / NANOS_PER_MS < store.index.get(Variable.CREATED)
+            && (scanEnded == 0 || changedMs < scanEnded));
   }
 }

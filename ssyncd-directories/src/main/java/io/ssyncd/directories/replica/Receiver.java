@@ -111,6 +111,7 @@ final class Receiver {
         break;
       }
       Incoming item = new Incoming(offer);
+      item.retried = true;
       // A relay may offer the deletion of a directory shortly before the deletions of its entries.
       item.mayKeepDirectory = caughtUp && offer.attempts() >= 2;
       items.add(item);
@@ -166,7 +167,7 @@ final class Receiver {
       }
       List<Incoming> files = withOutcome(items, Outcome.NEEDS_CONTENTS);
       new ContentFetcher(store, network, fetchedBytes, tree, staging)
-          .stage(peer, files, maxFileBytes);
+          .stage(peer, files, maxFileBytes, keptFiles.evictor);
       installer.install(files.stream().filter(each -> each.staged != null).toList());
       items.forEach(installer::discardStaged);
     }

@@ -40,6 +40,7 @@ final class Replica implements AutoCloseable {
   private static final int OLD_FILES_PER_COMMIT = 64;
   private static final long NEW_DIRECTORIES_SCAN_MS = 200;
   private static final long UNWATCHED_SCAN_MS = 60_000;
+  private static final long SWEEP_MS = 100;
   private static final long CLEANUP_MS = 60_000;
   private static final long LAZY_COMMIT_MS = 5_000;
   private static final long MOUNT_CHECK_MS = 5_000;
@@ -69,10 +70,11 @@ final class Replica implements AutoCloseable {
     this.keptFiles = new KeptFiles(store);
     this.heldChanges = new HeldChanges(store, publisher, keptFiles);
     this.receiver = new Receiver(store, publisher, keptFiles, network, fetchedBytes);
-    this.feed = new Feed(store, publisher);
+
     this.restorer = new Restorer(store, publisher, keptFiles, network, fetchedBytes);
     this.verifier = new Verifier(store, network);
     this.reporter = new StatusReporter(store, publisher, watcher, peers.values(), fetchedBytes);
+    this.feed = new Feed(store, publisher, reporter);
   }
 
   /** Completes the changes that a crash interrupted, and then starts to replicate. */
@@ -137,7 +139,7 @@ final class Replica implements AutoCloseable {
 
           @Override
           public void eventsLost() {
-            publisher.scanRequested.raise();
+            publisher.requestScan();
           }
 
           @Override
@@ -179,6 +181,7 @@ final class Replica implements AutoCloseable {
     }
     long nextFullScan = 0;
     long nextUnwatchedScan = 0;
+
     while (store.failure() == null) {
       boolean requested = publisher.scanRequested.await(nextFullScan == 0 ? 0 : 1_000);
       boolean unwatchedDue = Store.now() >= nextUnwatchedScan;
@@ -186,10 +189,10 @@ final class Replica implements AutoCloseable {
           || Store.now() >= nextFullScan
           || publisher.failures.needsScan()
           || (unwatchedDue && watcher.hasRefusedDirectories())) {
-        publisher.scanning = true;
+        publisher.fullScanStarted();
         scan(List.of(""), Depth.ALL_SUBDIRECTORIES);
         watcher.fullScanEnded();
-        publisher.scanning = false;
+        publisher.fullScanEnded();
         if (nextFullScan == 0) {
           firstScanEnded = Store.now();
         }
@@ -203,6 +206,7 @@ final class Replica implements AutoCloseable {
   }
 
   private void scan(List<String> directories, Depth depth) {
+
     try (Scanner scanner = new Scanner(store, publisher, watcher, Wait.END_OF_SCAN, Store.now())) {
       directories.forEach(each -> scanner.scan(each, depth));
     }
@@ -213,6 +217,7 @@ final class Replica implements AutoCloseable {
             store.index.set(Variable.FIRST_SCAN_ENDED, System.currentTimeMillis());
           }
         });
+
     publisher.heldChanged.raise();
     // The cause of a failure may have gone without an event.
     publisher.failures.paths().stream()
@@ -271,7 +276,7 @@ final class Replica implements AutoCloseable {
     peers.keySet().retainAll(members);
     for (String member : members) {
       if (!peers.containsKey(member)) {
-        PeerReader reader = new PeerReader(member, store, receiver, network);
+        PeerReader reader = new PeerReader(member, store, receiver, network, this::followReleases);
         peers.put(member, reader);
         run(
             "from-" + member,
@@ -297,9 +302,52 @@ final class Replica implements AutoCloseable {
     }
     // The directory may have been deleted and copied back, with its marker and its inode number.
     if (!publisher.scanning && !watcher.knows("")) {
-      publisher.scanRequested.raise();
+      publisher.requestScan();
     }
+    followReleases();
+    sweepTombstones();
+    // The files that users write on this member need space too.
+    reporter.belowMinFree = !keptFiles.evictor.makeRoom(1);
     receiver.setFailedCount(reporter.refresh());
+  }
+
+  /** Uses the rules of release 1.3.0 once all peers run it, and until one is downgraded. */
+  private synchronized void followReleases() {
+    boolean anyOlder =
+        peers.values().stream().anyMatch(each -> Boolean.FALSE.equals(each.upgraded));
+    boolean upgraded =
+        !anyOlder
+            && (store.isUpgraded()
+                || network.peers().stream()
+                    .map(peers::get)
+                    .allMatch(each -> each != null && each.upgraded != null));
+    if (upgraded != store.isUpgraded()) {
+      store.runLocked(() -> store.setUpgraded(upgraded));
+      log.info(
+          upgraded
+              ? "Directory {}: all members are upgraded, so ACLs and the merge rules of release"
+                  + " 1.3.0 apply."
+              : "Directory {}: a member runs release 1.2.0, so its merge rules apply, and ACLs are"
+                  + " not replicated.",
+          store.config.name());
+      if (upgraded) {
+        publisher.requestScan();
+      }
+    }
+  }
+
+  /** Removes the tombstones of short-lived entries that all peers have. */
+  private void sweepTombstones() {
+    long installed =
+        peers.values().stream().mapToLong(each -> each.installed).min().orElse(Long.MAX_VALUE);
+    long end = Store.now() + SWEEP_MS;
+    while (Store.now() < end
+        && store.locked(
+            () ->
+                installed > store.index.get(Variable.SWEPT)
+                    && store.index.entries.sweepTombstones(installed, Store.BATCH))) {
+      store.throttleOrStop();
+    }
   }
 
   /** A mount inside the tree causes no inotify event. */
@@ -323,7 +371,7 @@ final class Replica implements AutoCloseable {
       case Protocol.FETCH -> feed.fetch(in, out);
       case Protocol.LIST_KEPT -> restorer.servePage(in, out);
       case Protocol.FETCH_KEPT -> restorer.serveContents(in, out);
-      case Protocol.DISMISS -> restorer.serveDismissal(in, out);
+      case Protocol.DISMISS, Protocol.DELETE_KEPT -> restorer.serveDiscard(type, in, out);
       case Protocol.DIGEST_TREE, Protocol.DESCRIBE_GROUPS, Protocol.DESCRIBE_PATHS ->
           verifier.serve(type, in, out);
       default ->
@@ -334,7 +382,7 @@ final class Replica implements AutoCloseable {
   @Override
   public void close() {
     try (network) {
-      store.close();
+      store.close(reporter.unpublishedSince());
     }
   }
 }

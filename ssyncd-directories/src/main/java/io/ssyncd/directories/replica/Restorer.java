@@ -43,7 +43,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Lists, dismisses and restores the files that any member keeps. Thread-safe. */
+/** Lists, dismisses, deletes and restores the files that any member keeps. Thread-safe. */
 final class Restorer {
   private static final int MAX_PROBLEMS = 20;
 
@@ -108,21 +108,34 @@ final class Restorer {
     return new Listing(files, false, copies.problems);
   }
 
-  Result dismiss(String path) throws IOException {
+  Result dismiss(String path) {
+    return discard(path, Protocol.DISMISS);
+  }
+
+  Result emptyTrash(String path) {
+    return discard(path, Protocol.DELETE_KEPT);
+  }
+
+  /**
+   * Applies {@link Protocol#DISMISS} to conflicts, or {@link Protocol#DELETE_KEPT} to the trash.
+   */
+  private Result discard(String path, int type) {
     Copies copies = new Copies(path);
     List<Copy> batch = new ArrayList<>();
     long count = 0;
     for (List<Copy> group = copies.nextPath(); !group.isEmpty(); group = copies.nextPath()) {
-      group.stream().filter(each -> each.kept.reason() == Reason.CONFLICT).forEach(batch::add);
+      group.stream()
+          .filter(each -> (each.kept.reason() == Reason.CONFLICT) == (type == Protocol.DISMISS))
+          .forEach(batch::add);
       if (batch.size() >= Store.BATCH) {
-        count += dismiss(batch, copies.problems);
+        count += discard(type, batch, copies.problems);
         batch.clear();
       }
     }
-    return new Result(count + dismiss(batch, copies.problems), copies.problems);
+    return new Result(count + discard(type, batch, copies.problems), copies.problems);
   }
 
-  private long dismiss(List<Copy> copies, List<String> problems) {
+  private long discard(int type, List<Copy> copies, List<String> problems) {
     long count = 0;
     Map<String, List<Long>> byMember =
         copies.stream()
@@ -136,19 +149,31 @@ final class Restorer {
           List<Long> ids =
               each.getValue().subList(from, Math.min(from + Store.BATCH, each.getValue().size()));
           count +=
-              member.equals(store.self) ? keptFiles.dismiss(ids) : requestDismissal(member, ids);
+              member.equals(store.self)
+                  ? discardLocally(type, ids)
+                  : requestDiscard(type, member, ids);
         }
       } catch (IOException e) {
-        report(problems, member + " did not dismiss its conflicts: " + e.getMessage());
+        report(
+            problems,
+            member
+                + (type == Protocol.DISMISS
+                    ? " did not dismiss its conflicts: "
+                    : " did not empty its trash: ")
+                + e.getMessage());
       }
     }
     return count;
   }
 
-  private long requestDismissal(String member, List<Long> ids) throws IOException {
+  private long discardLocally(int type, List<Long> ids) throws IOException {
+    return type == Protocol.DISMISS ? keptFiles.dismiss(ids) : keptFiles.deleteFromTrash(ids);
+  }
+
+  private long requestDiscard(int type, String member, List<Long> ids) throws IOException {
     byte[] request =
         Protocol.request(
-            Protocol.DISMISS,
+            type,
             out -> {
               for (long id : ids) {
                 out.writeLong(id);
@@ -157,15 +182,25 @@ final class Restorer {
     return network.request(member, request, Protocol.TIMEOUT, DataInputStream::readLong);
   }
 
-  void serveDismissal(DataInputStream in, DataOutputStream out) throws IOException {
+  void serveDiscard(int type, DataInputStream in, DataOutputStream out) throws IOException {
     List<Long> ids = new ArrayList<>();
     while (in.available() > 0) {
       ids.add(in.readLong());
     }
-    out.writeLong(keptFiles.dismiss(ids));
+    out.writeLong(discardLocally(type, ids));
   }
 
   Result restore(String path, String id, Instant since) throws IOException {
+    // Making room on this member must not drop the files that are about to return.
+    keptFiles.evictor.restoring.add(path);
+    try {
+      return restoreAll(path, id, since);
+    } finally {
+      keptFiles.evictor.restoring.remove(path);
+    }
+  }
+
+  private Result restoreAll(String path, String id, Instant since) throws IOException {
     if (store.receiveOnly) {
       throw new RefusedException(
           store.self + " is receive-only. Run the command on a member that may write");
@@ -300,7 +335,7 @@ final class Restorer {
         }
       }
     }
-    dismiss(resolved, problems);
+    discard(Protocol.DISMISS, resolved, problems);
     return count;
   }
 
@@ -319,7 +354,7 @@ final class Restorer {
     if (!content.isFile()) {
       return staging.create(content);
     }
-    if (content.size() > store.spareBytes()) {
+    if (!keptFiles.evictor.makeRoom(content.size())) {
       throw new IOException("it would reduce the free space below min-free");
     }
     Staged staged =
@@ -394,15 +429,7 @@ final class Restorer {
         || (stat.size() == was.size() && stat.modifiedNanos() == was.modifiedNanos())) {
       return kept;
     }
-    Content now =
-        new Content(
-            was.type(),
-            Bytes.EMPTY,
-            stat.size(),
-            stat.modifiedNanos(),
-            was.mode(),
-            was.owner(),
-            was.group());
+    Content now = was.withData(Bytes.EMPTY, stat.size(), stat.modifiedNanos());
     return new Kept(kept.id(), kept.path(), kept.reason(), kept.time(), now);
   }
 

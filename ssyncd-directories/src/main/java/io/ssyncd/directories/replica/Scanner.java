@@ -9,6 +9,7 @@ import io.ssyncd.directories.disk.Watcher;
 import io.ssyncd.directories.index.EntryTable.Child;
 import io.ssyncd.directories.index.EntryTable.Row;
 import io.ssyncd.directories.index.HeldTable.Wait;
+import io.ssyncd.directories.merge.Content;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.util.ArrayDeque;
@@ -17,6 +18,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
+import java.util.Optional;
 import java.util.PriorityQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -203,7 +205,7 @@ final class Scanner implements AutoCloseable {
       if (atPath == null || atPath.inode() != opened.inode()) {
         // A rename has overtaken this scan, so the watch may now report its events under the old
         // path.
-        publisher.scanRequested.raise();
+        publisher.requestScan();
       }
       return directory;
     } catch (IOException e) {
@@ -241,18 +243,24 @@ final class Scanner implements AutoCloseable {
     }
     try {
       EntryStat stat = directory.stat(child.name());
+      boolean aclsDiffer = false;
       if (stat != null
           && stat.isDirectory()
           && (depth == Depth.ALL_SUBDIRECTORIES || !watcher.knows(path))) {
+        Content known =
+            store
+                .locked(() -> Optional.ofNullable(store.index.entries.get(path)))
+                .map(row -> row.version().content())
+                .orElse(null);
         // This throws for a directory that cannot be replicated, whose entries then stay local too.
-        reader.read(path, stat, null, false);
+        aclsDiffer = Publisher.aclsDiffer(reader.read(path, stat, known, false), known);
         if (subdirectories.size() < MAX_WAITING_DIRECTORIES) {
           subdirectories.push(new Subdirectory(parent, child.name()));
         } else {
           scan(path, depth);
         }
       }
-      if (EntryStat.fingerprintOf(stat) == child.fingerprint()) {
+      if (EntryStat.fingerprintOf(stat) == child.fingerprint() && !aclsDiffer) {
         return;
       }
     } catch (IOException e) {

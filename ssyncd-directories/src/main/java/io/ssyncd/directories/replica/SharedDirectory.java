@@ -72,8 +72,9 @@ public final class SharedDirectory implements AutoCloseable {
   private volatile boolean refillRequested;
   private volatile boolean closed;
 
-  /** Only the supervisor's thread uses this field. */
+  // Only the supervisor's thread uses these fields.
   private boolean restoredWhileRunning;
+  private long nextJoinId;
 
   private record Stopped(State state, String reason) {}
 
@@ -148,6 +149,7 @@ public final class SharedDirectory implements AutoCloseable {
           wakeUp.await(TICK_MS);
         }
       } catch (StopException e) {
+        nextJoinId = running.store.correctedJoinId;
         Exception cause = Objects.requireNonNullElse(running.store.failure(), e);
         if (cause instanceof IOException checked) {
           throw checked;
@@ -168,6 +170,9 @@ public final class SharedDirectory implements AutoCloseable {
       }
       if (restoredWhileRunning && index.get(Variable.WRITER) == 0) {
         index.set(Variable.RESTORED, System.currentTimeMillis());
+      }
+      if (index.get(Variable.WRITER) == 0) {
+        index.set(Variable.JOIN_ID, nextJoinId);
       }
       requireWritable();
       // Fetching stops before the log would warn of low space.
@@ -283,6 +288,8 @@ public final class SharedDirectory implements AutoCloseable {
             0,
             0,
             0,
+            false,
+            0,
             0,
             0,
             List.of(),
@@ -328,6 +335,11 @@ public final class SharedDirectory implements AutoCloseable {
   public Result dismissConflicts(String path) throws IOException {
     String raw = relativePath(path);
     return change(running -> running.restorer.dismiss(raw));
+  }
+
+  public Result emptyTrash(String path) throws IOException {
+    String raw = relativePath(path);
+    return change(running -> running.restorer.emptyTrash(raw));
   }
 
   public Result restore(String path, String id, Instant since) throws IOException {

@@ -15,10 +15,6 @@ final class Signal {
     }
   }
 
-  boolean isRaised() {
-    return raised.availablePermits() > 0;
-  }
-
   /** Returns whether the signal was raised before the timeout. */
   boolean await(long timeoutMs) {
     try {

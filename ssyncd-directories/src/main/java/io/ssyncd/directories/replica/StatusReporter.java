@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -28,13 +29,17 @@ final class StatusReporter {
 
   private volatile @Nullable Totals totals;
 
+  /** Whether the free space is below {@code min-free} although the trash gives way. */
+  volatile boolean belowMinFree;
+
   /** The store's lock guards the next two fields. */
   private long countedChanges = -1;
 
   private long nextCount;
 
   /** What the tables held when they were last counted. */
-  private record Counts(long held, KeptTable.Summary kept, PendingTable.Summary pending) {}
+  private record Counts(
+      long held, long oldestDeletion, KeptTable.Summary kept, PendingTable.Summary pending) {}
 
   private record Totals(
       long files,
@@ -44,6 +49,8 @@ final class StatusReporter {
       boolean braked,
       boolean full,
       String minFree,
+      long trashDropped,
+      long trashDroppedAtMs,
       Counts counts) {}
 
   /**
@@ -87,12 +94,19 @@ final class StatusReporter {
               (index.changeCount() != countedChanges && Store.now() >= nextCount)
                   || (last != null && last.braked != (index.get(Variable.BRAKE) != 0));
           Counts counts = last == null || recount ? count() : last.counts;
-          boolean full = spare <= 0 || (counts.pending.failed() > 0 && spare < store.refusedBytes);
+          if (counts.pending.failed() + counts.pending.waiting() == 0) {
+            store.refusedBytes = 0;
+          }
+          boolean full =
+              belowMinFree
+                  || (counts.pending.failed() > 0 && Math.max(0, spare) < store.refusedBytes);
           // Under steady uploads, a few recent files are always pending.
           if (mayEndFirstCopy
               && index.changeCount() == countedChanges
-              && (counts.pending.waiting() == 0
-                  || index.pending.oldestIncludingBig() > Store.now() - 1_000)) {
+              && (counts.pending.waiting() == 0 || counts.pending.oldest() > Store.now() - 2_000)) {
+            if (store.joinId != 0 && index.author().joining()) {
+              index.set(Variable.JOINED, System.currentTimeMillis());
+            }
             index.set(Variable.FIRST_COPY, 0);
           }
           totals =
@@ -104,6 +118,8 @@ final class StatusReporter {
                   index.get(Variable.BRAKE) != 0,
                   full,
                   minFree,
+                  index.get(Variable.TRASH_DROPPED),
+                  index.get(Variable.TRASH_DROPPED_AT),
                   counts);
           return counts.pending.failed();
         });
@@ -118,11 +134,23 @@ final class StatusReporter {
             index.held.isEmpty()
                 ? 0
                 : index.get(Variable.BRAKE) == 0 ? index.held.count() : index.held.countDeletions(),
+            index.held.isEmpty() || index.get(Variable.BRAKE) != 0
+                ? Long.MAX_VALUE
+                : index.held.oldestDeletion(),
             index.kept.summarize(),
             index.pending.summarize(PathReports.EXAMPLES));
     long tookMs = Store.now() - began;
     nextCount = tookMs < 20 ? 0 : Store.now() + Math.min(50 * tookMs, 10_000);
     return counts;
+  }
+
+  /** Returns since when a local change may have waited for its publication, or else the present. */
+  long unpublishedSince() {
+    Totals now = totals;
+    return store.receiveOnly
+        ? Store.now()
+        : Math.min(
+            publisher.uninspectedSince(), now == null ? Long.MAX_VALUE : now.counts.oldestDeletion);
   }
 
   /** Returns null until the first {@link #refresh}. */
@@ -133,9 +161,12 @@ final class StatusReporter {
     }
     DirectoryConfig config = store.config;
     PendingTable.Summary pending = now.counts.pending;
+    long sampled = Store.now();
     long behindSince =
-        peers.stream().mapToLong(PeerReader::behindSince).reduce(pending.oldest(), Math::min);
-    Duration lag = Duration.ofMillis(Math.max(0, Store.now() - behindSince));
+        peers.stream()
+            .mapToLong(PeerReader::behindSince)
+            .reduce(Math.min(pending.oldest(), unpublishedSince()), Math::min);
+    Duration lag = Duration.ofMillis(Math.max(0, sampled - behindSince));
     List<DirectoryStatus.Peer> peerStates =
         peers.stream()
             .map(PeerReader::status)
@@ -174,6 +205,8 @@ final class StatusReporter {
         now.counts.kept.conflicts(),
         now.counts.kept.trashFiles(),
         now.counts.kept.trashBytes(),
+        now.trashDropped,
+        System.currentTimeMillis() - now.trashDroppedAtMs < TimeUnit.DAYS.toMillis(1),
         watcher.watchCount(),
         watcher.unwatchedCount(),
         publisher.failures.size() + pending.failed(),

@@ -9,6 +9,7 @@ import io.ssyncd.directories.disk.Tree;
 import io.ssyncd.directories.index.DirectoryIndex;
 import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import io.ssyncd.directories.index.EntryTable.Row;
+import io.ssyncd.directories.merge.Author;
 import io.ssyncd.directories.merge.Version;
 import io.ssyncd.directories.replica.StopException.Cause;
 import io.ssyncd.files.tree.FileProcessingThrottle;
@@ -19,6 +20,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -44,12 +46,24 @@ final class Store implements AutoCloseable {
   final DirectoryIndex index;
 
   final long writer;
+  final long joinId;
+
+  /** The join ID that the next index must take, because this host's clock is behind, or 0. */
+  volatile long correctedJoinId;
+
+  /** Mirrors {@link Variable#UPGRADED}. */
+  private volatile boolean upgraded;
+
+  private final boolean newIndex;
+
+  /** When the index was created, on the clock of {@link #now}. */
+  private final long created;
 
   /** When an entry last changed before this store was opened, in milliseconds since the epoch. */
   final long lastChangeBeforeOpen;
 
   private final ReentrantLock lock = new ReentrantLock(true);
-  private final FileSetExcludeRules excludeRules;
+  private final Predicate<String> excluded;
   private final long minFreeBytes;
   private final EntryStat root;
   private final Signal stopped;
@@ -91,23 +105,35 @@ final class Store implements AutoCloseable {
     this.minFreeBytes = minFreeBytes;
     this.throttle = throttle;
     this.stopped = stopped;
-    this.excludeRules =
-        new FileSetExcludeRules(config.exclude().stream().map(RawPaths::fromText).toList());
+    this.excluded = matcher(config.exclude());
+    this.newIndex = index.get(Variable.WRITER) == 0;
+    index.setExemptions(
+        config.maxDeleteExempt().isEmpty() ? 0 : config.maxDeleteExempt().hashCode(),
+        matcher(config.maxDeleteExempt()));
     this.lastChangeBeforeOpen = index.get(Variable.CHANGED);
     SecureRandom random = new SecureRandom();
     try (Tree tree = new Tree(config.path())) {
       root = tree.rootStat();
-      if (index.get(Variable.WRITER) == 0) {
+      if (newIndex) {
+        if (index.get(Variable.JOIN_ID) == 0) {
+          index.set(
+              Variable.JOIN_ID, Author.newJoinId(System.currentTimeMillis(), random.nextLong()));
+        }
+        index.set(Variable.UPGRADED, 1);
         index.set(Variable.WRITER, random.nextLong(1, Long.MAX_VALUE));
         index.set(Variable.CREATED, System.currentTimeMillis());
         index.set(Variable.FIRST_COPY, 1);
         index.set(Variable.KEPT_UNREAD, 1);
         indexMarker().create(tree);
       }
+      requireOriginalMarker(tree);
       writer = index.get(Variable.WRITER);
+      joinId = index.get(Variable.JOIN_ID);
+      upgraded = index.get(Variable.UPGRADED) != 0;
+      created = fromWallClock(index.get(Variable.CREATED));
       index.skipSequenceNumbers(random);
       applySettings();
-      index.held.waitForScan();
+      index.held.waitForScan(now());
       index.pending.restart(now());
       commit(tree);
     }
@@ -116,6 +142,59 @@ final class Store implements AutoCloseable {
   /** Returns monotonic milliseconds, large enough that the age of any change can be subtracted. */
   static long now() {
     return (1L << 50) + TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - CLOCK_ORIGIN_NANOS);
+  }
+
+  /** Converts a past time since the epoch to the clock of {@link #now}. */
+  static long fromWallClock(long ms) {
+    return now() - Math.max(0, System.currentTimeMillis() - ms);
+  }
+
+  /** The marker's contents do not reveal a restore if nothing has changed since the backup. */
+  private void requireOriginalMarker(Tree tree) throws IOException {
+    requireMarker(tree);
+    long actual = Marker.createdNanos(tree);
+    long expected = index.get(Variable.MARKER_CREATED);
+    if (actual != 0 && expected != 0 && actual != expected) {
+      throw new StopException(Cause.MARKER_DIFFERS, "the directory was restored or copied");
+    }
+    index.set(Variable.MARKER_CREATED, actual);
+  }
+
+  long indexAgeMs() {
+    return now() - created;
+  }
+
+  /**
+   * Rejoins if a wrong clock has ranked this new index before an older one. The caller holds the
+   * lock.
+   */
+  void requireJoinOrder(String peer, long peersJoinId, long peersAgeMs) {
+    if (newIndex
+        && index.author().joining()
+        && peersJoinId < joinId
+        && peersAgeMs > indexAgeMs() + 1_000) {
+      correctedJoinId = Author.newJoinId(Author.timeOfJoinId(peersJoinId) + peersAgeMs, writer);
+      throw new StopException(Cause.REJOIN, "this host's clock was behind that of " + peer);
+    }
+  }
+
+  boolean isUpgraded() {
+    return upgraded;
+  }
+
+  /** The caller holds the lock. */
+  void setUpgraded(boolean value) {
+    index.set(Variable.UPGRADED, value ? 1 : 0);
+    upgraded = value;
+  }
+
+  /**
+   * A backup tool may change files long after it has put back the old marker. The caller holds the
+   * lock.
+   */
+  boolean restoreMayBeRunning() {
+    return Math.abs(System.currentTimeMillis() - index.get(Variable.RESTORED))
+        < TimeUnit.HOURS.toMillis(1);
   }
 
   /** Returns a hash of the settings on which all members must agree. */
@@ -150,15 +229,15 @@ final class Store implements AutoCloseable {
   }
 
   boolean isExcluded(String path) {
-    if (path.equals(RawPaths.METADATA)) {
-      return true;
-    }
-    for (String at = path; !config.exclude().isEmpty() && !at.isEmpty(); at = RawPaths.parent(at)) {
-      if (excludeRules.isExcludedByConfig(at)) {
-        return true;
-      }
-    }
-    return false;
+    return path.equals(RawPaths.METADATA) || excluded.test(path);
+  }
+
+  /** A pattern that matches a directory also selects everything below it. */
+  private static Predicate<String> matcher(List<String> patterns) {
+    FileSetExcludeRules rules =
+        new FileSetExcludeRules(patterns.stream().map(RawPaths::fromText).toList());
+    return path ->
+        !patterns.isEmpty() && RawPaths.withAncestors(path).anyMatch(rules::isExcludedByConfig);
   }
 
   /** Stops the store if the path now leads elsewhere, so that a bare mount point is never read. */
@@ -199,7 +278,7 @@ final class Store implements AutoCloseable {
   }
 
   ContentReader newReader(Tree tree) {
-    return new ContentReader(tree, this::throttleOrStop);
+    return new ContentReader(tree, this::throttleOrStop, upgraded);
   }
 
   /** Reads the index, or makes changes that a crash may lose. These must not add or change rows. */
@@ -270,7 +349,12 @@ final class Store implements AutoCloseable {
 
   /** Stores a version that the tree holds. The caller is inside a {@link #transaction}. */
   void put(String path, @Nullable Row replaced, Version version, long fingerprint) {
-    index.entries.put(path, replaced, version, fingerprint);
+    put(path, replaced, version, fingerprint, now());
+  }
+
+  /** Stores a local change that could have been published since the given time. */
+  void put(String path, @Nullable Row replaced, Version version, long fingerprint, long since) {
+    index.entries.put(path, replaced, version, fingerprint, Math.max(0, now() - since));
     index.held.remove(path);
     index.pending.pathChanged(path, version);
   }
@@ -350,11 +434,18 @@ final class Store implements AutoCloseable {
 
   @Override
   public void close() {
+    close(now());
+  }
+
+  /** Records since when changes are unpublished, so that the lag continues after a restart. */
+  void close(long unpublishedSince) {
     lock.lock();
     try (index) {
       boolean wasRunning = failure == null;
       stop(new StopException(Cause.CLOSED, "the directory was closed"));
       if (wasRunning) {
+        index.set(
+            Variable.PUBLISHED_UNTIL, System.currentTimeMillis() - (now() - unpublishedSince));
         index.commit();
       }
     } finally {

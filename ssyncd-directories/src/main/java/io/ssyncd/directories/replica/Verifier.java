@@ -4,6 +4,7 @@ import io.ssyncd.directories.Directories.Comparison;
 import io.ssyncd.directories.Directories.Difference;
 import io.ssyncd.directories.DirectoryNetwork;
 import io.ssyncd.directories.RawPaths;
+import io.ssyncd.directories.disk.Acls;
 import io.ssyncd.directories.disk.ContentReader;
 import io.ssyncd.directories.disk.Descriptor;
 import io.ssyncd.directories.disk.EntryStat;
@@ -315,7 +316,7 @@ final class Verifier {
       this.tree = tree;
       this.readContents = readContents;
       this.keepAlive = keepAlive;
-      this.reader = new ContentReader(tree, this::progress);
+      this.reader = new ContentReader(tree, this::progress, store.isUpgraded());
     }
 
     private void progress() throws IOException {
@@ -371,6 +372,13 @@ final class Verifier {
           return "link to " + RawPaths.display(parent.readLink(RawPaths.name(path))) + owner;
         }
         String attributes = ", mode " + Integer.toOctalString(content.mode()) + owner;
+        try (Descriptor entry =
+            store.isUpgraded() && (stat.isFile() || stat.isDirectory())
+                ? parent.open(RawPaths.name(path))
+                : null) {
+          String acl = entry == null ? "" : Acls.read(entry, stat.isDirectory(), "");
+          attributes += acl.isEmpty() ? "" : ", ACL " + RawPaths.display(acl);
+        }
         if (!stat.isFile()) {
           return (stat.isDirectory() ? "directory" : "special file") + attributes;
         }

@@ -28,6 +28,12 @@
  * <p>A renamed file's tombstone precedes its new row. The receiver moves the file to the trash and
  * from there to its new path, so it copies nothing.
  *
+ * <h2>Mixed releases</h2>
+ *
+ * <p>Release 1.2.0 can open this release's index, because new fields follow the old ones in the
+ * same column. A poll shows which release a peer runs. While any runs 1.2.0, the members publish
+ * and merge as that release does.
+ *
  * <h2>Detecting a restore</h2>
  *
  * <p>If the tree or the index went back in time, the marker's generation differs from the index's.
@@ -35,9 +41,9 @@
  * that this index never issued. Each start skips a random range of sequence numbers, so that old
  * and new numbers do not overlap.
  *
- * <p>The member then deletes its index, and takes a new writer ID, so that no counter is reused.
- * Its first scan publishes versions of the origin {@code FOUND}, which lose against all others. It
- * therefore need not wait for any peer, and the first start of a cluster is the same case.
+ * <p>The member then deletes its index, and takes a new writer ID, so that no counter is reused. It
+ * then joins like a new member; see {@code Author}. A restored marker with the current generation
+ * is recognized by the creation time of its file.
  */
 @NullMarked
 package io.ssyncd.directories.replica;

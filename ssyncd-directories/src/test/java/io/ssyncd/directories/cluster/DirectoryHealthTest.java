@@ -172,6 +172,7 @@ class DirectoryHealthTest {
         base.rescan(),
         base.trash(),
         base.maxDeletePercent(),
+        List.of(),
         0,
         base.maxLag());
   }
@@ -214,6 +215,8 @@ class DirectoryHealthTest {
         conflicts,
         10,
         10,
+        0,
+        false,
         10,
         unwatched,
         failed,

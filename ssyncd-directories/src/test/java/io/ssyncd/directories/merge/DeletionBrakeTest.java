@@ -17,7 +17,7 @@ class DeletionBrakeTest {
     "slow deletions add up,                 10,  9000,    1, 1000, false, true",
     "nothing is held if nothing waits,      10,  1000,    0, 9000, false, false",
     "emptying a small directory is held,    10,     2,    2,    0, true,  true",
-    "the only file may be deleted,          10,     1,    1,    0, true,  false",
+    "so is emptying it of short-lived files,10,     2,    0,    0, true,  true",
     "0 % still allows 100 files,             0, 10000,  100,    0, false, false",
     "100 % disables the brake,             100, 10000, 10000,   0, true,  false"
   })

@@ -1,6 +1,5 @@
 package io.ssyncd.directories.merge;
 
-import static io.ssyncd.directories.merge.MergeRules.merge;
 import static io.ssyncd.directories.merge.MergeRules.reasonToKeep;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -105,5 +104,9 @@ class MergeRulesTest {
 
   private static Content file(String text, long modified) {
     return new Content(Type.FILE, Bytes.utf8(text), text.length(), modified, 0644, "www", "www");
+  }
+
+  private static Version merge(Version local, Version remote) {
+    return MergeRules.merge(local, remote, /* upgraded= */ true);
   }
 }

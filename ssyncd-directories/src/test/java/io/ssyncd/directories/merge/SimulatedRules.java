@@ -7,7 +7,7 @@ import io.ssyncd.directories.merge.VersionVector.Dot;
 /** The product's rules, as the simulation calls them. A subclass plants a fault. */
 class SimulatedRules {
   Version merge(Version local, Version remote) {
-    return MergeRules.merge(local, remote);
+    return MergeRules.merge(local, remote, /* upgraded= */ true);
   }
 
   Reason reasonToKeep(Version local, Version next) {

@@ -44,6 +44,8 @@ final class LocalCluster implements AutoCloseable {
   Duration trash = Duration.ofDays(7);
   int maxDeletePercent = 10;
   int minFreePercent;
+  List<String> maxDeleteExempt = List.of();
+  Duration maxLag = Duration.ofMinutes(1);
 
   LocalCluster(Path base) throws IOException {
     a = new Member("a", base);
@@ -132,8 +134,9 @@ final class LocalCluster implements AutoCloseable {
               Duration.ofHours(1),
               trash,
               maxDeletePercent,
+              maxDeleteExempt,
               minFreePercent,
-              Duration.ofMinutes(1));
+              maxLag);
       directory =
           new SharedDirectory(config, name, data, 0, Network::new, new FileProcessingThrottle());
       directory.start();

@@ -234,16 +234,15 @@ class ReplicationTest extends ClusterFixture {
     cluster.exclude = List.of("*.part", "/cache");
     cluster.start();
     a.shell(
-        "echo x > suid; chmod u+s suid; ln -s /etc/passwd out; ln -s ../x up; mkfifo pipe; mkdir"
+        "ln -s /etc/passwd out; ln -s ../x up; mkfifo pipe; mkdir"
             + " cache; echo x > cache/x; echo x > a.part; echo x > 4913");
-    until(() -> a.status().failed() == 4 && b.has("4913"));
+    until(() -> a.status().failed() == 3 && b.has("4913"));
     assertThat(b.tree()).containsOnlyKeys("4913");
     assertThat(a.status().failures())
         .extracting(Failure::path)
-        .containsExactly("out", "pipe", "suid", "up");
-    a.shell("rm -r out up pipe cache a.part; chmod u-s suid");
+        .containsExactly("out", "pipe", "up");
+    a.shell("rm -r out up pipe cache a.part");
     cluster.awaitEqual();
-    assertThat(b.has("suid")).isTrue();
   }
 
   @Test

@@ -19,7 +19,7 @@ import java.nio.file.Path;
  */
 public final class PosixAcls {
   public static final String ACCESS = "system.posix_acl_access";
-  static final String DEFAULT = "system.posix_acl_default";
+  public static final String DEFAULT = "system.posix_acl_default";
 
   // The header size of the extended attribute that stores an ACL. The format is little-endian: the
   // header is version u32, and each entry is tag u16 | permissions u16 | id u32. See

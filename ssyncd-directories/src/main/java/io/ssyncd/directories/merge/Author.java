@@ -1,0 +1,70 @@
+package io.ssyncd.directories.merge;
+
+import io.ssyncd.directories.merge.Version.Origin;
+import io.ssyncd.directories.merge.VersionVector.Dot;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Turns one member's local changes into versions.
+ *
+ * <p>An index writes under two IDs. What it finds in the tree, and what changes there before it has
+ * read the other members' indexes, gets its join ID. That ID is negative, and is lower for a
+ * younger index. {@link MergeRules} prefers the higher ID, so a joining member adds only paths that
+ * no earlier member knows. It therefore need not wait for a peer, or know whether it is the first.
+ *
+ * @param writer the random positive ID of the index
+ * @param joinId 0 if release 1.2.0 created the index
+ * @param upgraded whether all members of the directory run release 1.3.0 or later
+ */
+public record Author(long writer, long joinId, boolean upgraded, boolean joining) {
+  private static final int RANDOM_BITS = 20;
+
+  /** Returns the join ID of an index that was created at the given time since the epoch. */
+  public static long newJoinId(long createdMs, long random) {
+    return -(Math.max(1, createdMs) << RANDOM_BITS | random >>> (Long.SIZE - RANDOM_BITS));
+  }
+
+  public static long timeOfJoinId(long joinId) {
+    return -joinId >> RANDOM_BITS;
+  }
+
+  /**
+   * Returns the version of a new or changed entry.
+   *
+   * @param found whether the entry was in the tree before the member joined
+   * @param createdMs see {@link Version#createdMs}; it applies only to a new entry
+   */
+  public Version write(
+      @Nullable Version previous, Content content, boolean found, long createdMs, long counter) {
+    boolean asJoiner =
+        previous == null ? upgraded && joinId != 0 && (joining || found) : continuesJoin(previous);
+    Origin origin = asJoiner || (previous == null && found) ? Origin.FOUND : Origin.WRITTEN;
+    Dot dot = new Dot(asJoiner ? joinId : writer, counter);
+    Version next = Version.after(previous, origin, content, dot);
+    if (previous == null || previous.isTombstone()) {
+      return next.withExtension(
+          next.history(), createdMs, createdMs != 0 && (previous == null || previous.temporary()));
+    }
+    if (upgraded && previous.content().hasSameData(content)) {
+      return Version.after(previous, previous.origin(), content, dot)
+          .withExtension(previous.edits(), previous.createdMs(), previous.temporary());
+    }
+    return next.withExtension(next.history(), previous.createdMs(), previous.temporary());
+  }
+
+  /** Returns the tombstone of a deleted or renamed entry. */
+  public Version delete(Version previous, Origin origin, long nowMs, long counter) {
+    Version next =
+        Version.after(
+            previous,
+            origin,
+            previous.content(),
+            new Dot(continuesJoin(previous) ? joinId : writer, counter));
+    return next.withExtension(
+        next.history(), 0, upgraded && previous.temporary() && previous.isShortLivedAt(nowMs));
+  }
+
+  private boolean continuesJoin(Version previous) {
+    return upgraded && joinId != 0 && joining && previous.isFromJoin();
+  }
+}

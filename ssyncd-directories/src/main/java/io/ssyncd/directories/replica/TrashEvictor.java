@@ -1,0 +1,190 @@
+package io.ssyncd.directories.replica;
+
+import io.ssyncd.directories.disk.EntryStat;
+import io.ssyncd.directories.disk.LogReserveKeeper;
+import io.ssyncd.directories.disk.Tree;
+import io.ssyncd.directories.index.DirectoryIndex.Variable;
+import io.ssyncd.directories.index.EntryTable.Row;
+import io.ssyncd.directories.index.KeptTable;
+import io.ssyncd.directories.index.KeptTable.Kept;
+import io.ssyncd.files.tree.NativeFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Drops files from the trash before they expire, if a current file needs their space. Thread-safe.
+ */
+final class TrashEvictor {
+  private static final Logger log = LoggerFactory.getLogger(TrashEvictor.class);
+  private static final long BLOCK_BYTES = 4096;
+  private static final long MIN_PAUSE_MS = 5_000;
+  private static final long MAX_PAUSE_MS = TimeUnit.HOURS.toMillis(1);
+  private static final long LOG_INTERVAL_MS = TimeUnit.HOURS.toMillis(1);
+
+  /** The order in which files are dropped. Within a group, the oldest goes first. */
+  private enum Group {
+    /** The trash has a newer version of the same path. */
+    REPEATED,
+    /** The path has a current file. */
+    REPLACED,
+    LAST_COPY
+  }
+
+  private interface Visitor {
+    /** Returns whether to continue. */
+    boolean visit(Kept kept, long allocatedBytes) throws IOException;
+  }
+
+  /** The paths that are being restored. Nothing at or below them is dropped. */
+  final List<String> restoring = new CopyOnWriteArrayList<>();
+
+  private final Store store;
+  private final KeptFiles keptFiles;
+
+  /** Until {@link #pausedUntil}, no attempt is made to free this many bytes or more. */
+  private long futileBytes;
+
+  private long pausedUntil;
+  private long pauseMs = MIN_PAUSE_MS;
+  private long nextLog;
+
+  TrashEvictor(Store store, KeptFiles keptFiles) {
+    this.store = store;
+    this.keptFiles = keptFiles;
+  }
+
+  /**
+   * Tries to have the given space above {@code min-free}, and returns false if the trash cannot
+   * provide it. The caller must not hold the store's lock.
+   */
+  boolean makeRoom(long bytes) {
+    try {
+      return bytes <= store.spareBytes() || evict(bytes);
+    } catch (IOException e) {
+      log.warn(
+          "Directory {}: cannot drop files from the trash: {}",
+          store.config.name(),
+          e.getMessage());
+      pause();
+      return false;
+    }
+  }
+
+  private synchronized boolean evict(long bytes) throws IOException {
+    long missing = bytes - store.spareBytes();
+    KeptTable.Summary trash = store.locked(store.index.kept::summarize);
+    if (missing <= 0
+        || missing > trash.trashBytes() + BLOCK_BYTES * trash.trashFiles()
+        || (missing >= futileBytes && Store.now() < pausedUntil)) {
+      return missing <= 0;
+    }
+    try (Tree tree = store.openTree()) {
+      AtomicLong available = new AtomicLong();
+      visit(tree, (kept, size) -> available.addAndGet(size) < missing);
+      if (available.get() < missing) {
+        futileBytes = available.get() + 1;
+        pausedUntil = Store.now() + MIN_PAUSE_MS;
+        return false;
+      }
+      long freeBefore = tree.path().toFile().getFreeSpace();
+      AtomicLong freed = new AtomicLong();
+      AtomicLong files = new AtomicLong();
+      visit(
+          tree,
+          (kept, size) -> {
+            keptFiles.deleteFromTrash(tree, kept);
+            files.incrementAndGet();
+            // The search takes time in proportion to the trash, so it must not be repeated for each
+            // file.
+            return freed.addAndGet(size) < missing || files.get() < trash.trashFiles() / 1000;
+          });
+      report(files.get());
+      if (bytes > store.spareBytes()) {
+        NativeFiles.syncFileSystem(tree.path());
+      }
+      if (bytes > store.spareBytes()
+          && tree.path().toFile().getFreeSpace() <= freeBefore
+          && LogReserveKeeper.copiesOnWrite(Files.getFileStore(tree.path()).type())) {
+        // A snapshot may hold the blocks. Further attempts would then empty the trash for nothing.
+        pause();
+        return false;
+      }
+      pauseMs = MIN_PAUSE_MS;
+      return true;
+    }
+  }
+
+  private synchronized void pause() {
+    // A shortage that ended long ago says nothing about this one.
+    pauseMs =
+        Store.now() > pausedUntil + pauseMs + 6 * MIN_PAUSE_MS
+            ? MIN_PAUSE_MS
+            : Math.min(2 * pauseMs, MAX_PAUSE_MS);
+    futileBytes = 0;
+    pausedUntil = Store.now() + pauseMs;
+  }
+
+  /** Visits the files whose deletion frees space. */
+  private void visit(Tree tree, Visitor visitor) throws IOException {
+    for (Group group : Group.values()) {
+      for (List<Kept> page = page(group, null);
+          !page.isEmpty();
+          page = page(group, page.get(page.size() - 1))) {
+        for (Kept kept : page) {
+          if ((group != Group.REPEATED && hasCurrentFile(kept) != (group == Group.REPLACED))
+              || restoring.stream()
+                  .anyMatch(top -> top.isEmpty() || (kept.path() + "/").startsWith(top + "/"))) {
+            continue;
+          }
+          EntryStat stat = KeptFiles.directory(tree, kept).stat(KeptFiles.name(kept.id()));
+          if (stat != null
+              && stat.isFile()
+              && stat.links() == 1
+              && stat.allocatedBytes() > 0
+              && !visitor.visit(kept, stat.allocatedBytes())) {
+            return;
+          }
+        }
+      }
+    }
+  }
+
+  private List<Kept> page(Group group, @Nullable Kept after) {
+    return store.locked(
+        () -> store.index.kept.trashAfter(after, group == Group.REPEATED, Store.BATCH));
+  }
+
+  private boolean hasCurrentFile(Kept kept) {
+    return store.locked(
+        () -> {
+          Row row = store.index.entries.get(kept.path());
+          return row != null && !row.version().isTombstone() && row.version().content().isFile();
+        });
+  }
+
+  private void report(long files) {
+    long total =
+        store.locked(
+            () -> {
+              store.index.set(
+                  Variable.TRASH_DROPPED, store.index.get(Variable.TRASH_DROPPED) + files);
+              store.index.set(Variable.TRASH_DROPPED_AT, System.currentTimeMillis());
+              return store.index.get(Variable.TRASH_DROPPED);
+            });
+    if (Store.now() >= nextLog) {
+      nextLog = Store.now() + LOG_INTERVAL_MS;
+      log.info(
+          "Directory {}: the trash drops files before they expire, because current files need the"
+              + " space. Dropped so far: {}.",
+          store.config.name(),
+          total);
+    }
+  }
+}
