@@ -70,6 +70,21 @@ public final class StatusResponse extends ClusterView {
     return mapArrayElements(field("probes"), ProbeView::new);
   }
 
+  /** A witness has no proxy of its own, so it can tell only from the replicated records. */
+  public boolean replicatesSessions() {
+    return isActiveActive()
+        || !ingestStatuses().isEmpty()
+        || replicatedRecordCounts().values().stream().anyMatch(counts -> !counts.isEmpty());
+  }
+
+  /** Returns whether this member knows of a proxy, a VIP or a probe in the cluster. */
+  public boolean hasClientPath() {
+    return replicatesSessions()
+        || !probes().isEmpty()
+        || !keepalived().vipLocation().equals("unwatched")
+        || members().stream().anyMatch(MemberView::holdsVip);
+  }
+
   public List<DatasetView> datasets() {
     return mapArrayElements(field("data"), DatasetView::new);
   }

@@ -53,10 +53,12 @@ final class StatusHeadline {
         status.isActiveActive()
             ? "All balancers are ready for clients, and their sessions are in sync."
             : "The sessions are in sync.");
-    if (replicatesOnlyFiles(status)) {
+    if (!status.replicatesSessions()) {
       sentences.set(0, "Replication works.");
     }
-    sentences.add(ClientPath.of(status).text());
+    if (status.hasClientPath()) {
+      sentences.add(ClientPath.of(status).text());
+    }
     if (StatusSummary.countTolerableMemberFailures(status) <= 0) {
       sentences.add("The cluster is too small to survive the failure of any member.");
     }
@@ -81,13 +83,6 @@ final class StatusHeadline {
       sentences.add("If a host is destroyed, shared directories lose its unreplicated files.");
     }
     return String.join(" ", sentences);
-  }
-
-  private static boolean replicatesOnlyFiles(StatusResponse status) {
-    return status.ingestStatuses().isEmpty()
-        && !(status.fileSetSummaries().isEmpty()
-            && status.sharedDirectories().isEmpty()
-            && status.datasets().isEmpty());
   }
 
   private static String describeNoQuorum(StatusResponse status) {

@@ -90,7 +90,7 @@ public final class StatusText {
     if (status.isActiveActive()) {
       appendLabeledLine(
           "Serving ", BalancerSummary.describeServing(status, ColumnFormatter::abbreviateName));
-    } else {
+    } else if (status.hasClientPath()) {
       appendLastServed();
     }
     appendLabeledLine("Quorum  ", StatusSummary.describeQuorum(status));

@@ -192,6 +192,9 @@ public final class TopScreenFormatter {
   }
 
   private void appendFarmAndTableList(List<TopScreenRow> rows, int maxRows) {
+    if (rows.isEmpty()) {
+      return;
+    }
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn(FarmAndTableStatusText.HEADING, 40),

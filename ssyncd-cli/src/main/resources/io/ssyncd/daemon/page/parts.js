@@ -70,7 +70,7 @@ function told() {
   if (status.clientPath === "failing") return `${head} ${status.clientPathText}`;
   const faulty = members.filter(({ name }) => status.warnings.some(({ severity, fields }) => severity !== "notice" && fields.member === name));
   if (faulty.length) return `${head} ${names(faulty)} ${faulty.length === 1 ? "has" : "have"} warnings that need attention.`;
-  return `${head} ${members.length === 1 ? "The cluster has no other member." : `All ${members.length} members hold the same records.`} ${status.clientPathText}`;
+  return `${head} ${members.length === 1 ? "The cluster has no other member." : `All ${members.length} members hold the same records.`}${status.hasClientPath ? ` ${status.clientPathText}` : ""}`;
 }
 
 function head() {
@@ -152,7 +152,7 @@ function answers() {
     vipHolder(),
     sync(),
     isActiveActive() ? servingBalancers() : failover(),
-    answer("Path to clients", ...CLIENT_PATHS[status.clientPath]),
+    status.hasClientPath ? answer("Path to clients", ...CLIENT_PATHS[status.clientPath]) : null,
     answer("Failure tolerance", spare > 0 ? many(spare, "member", "members") : spare < 0 ? "Exceeded" : "None", spare < 0 ? "bad" : spare === 0 ? "warn" : "",
       reachable, `a quorum needs ${needed}`),
     records(),
@@ -251,12 +251,13 @@ function members() {
     : !member.lastServed ? "not on record"
     : member.state === "INGESTING" && since(member.lastServed) < 10e3 ? "now" : `${lasting(since(member.lastServed))} ago`;
   const lag = member => member.balancer?.lagMs ?? member.lagMs;
+  const aboutClients = (...cells) => status.hasClientPath ? cells : [];
   table("members",
-    [["Member"], ["Role"], ["Readiness"], ["Holds VIP", "wide"], isActiveActive() ? ["Clients"] : ["Last served", "wide"], ["Last contact"], ["Version", "wide"], ["Uptime", "number wide"],
+    [["Member"], ["Role"], ["Readiness"], ...aboutClients(["Holds VIP", "wide"], isActiveActive() ? ["Clients"] : ["Last served", "wide"]), ["Last contact"], ["Version", "wide"], ["Uptime", "number wide"],
       ["Clock offset", "number wide"], ["Lag", "number wide"], ["Peak lag", "wide"]],
     status.members.map(member => [isAway(member) ? "down" : "",
       ["div", {}, member.name, ["div", { class: "dim wide" }, member.address]],
-      role(member), readiness(member), vip(member), served(member), contact(member), member.release ?? "unknown", lasting(member.uptimeMs),
+      role(member), readiness(member), ...aboutClients(vip(member), served(member)), contact(member), member.release ?? "unknown", lasting(member.uptimeMs),
       isAway(member) || member.clockOffsetMs === null ? "–" : `${member.clockOffsetMs >= .5 ? "+" : ""}${lasting(Math.round(member.clockOffsetMs))}`,
       isAway(member) || member.lagEntries === null ? "–" : lag(member) >= 1000 ? lasting(lag(member)) : "< 1 s",
       late(member)]),

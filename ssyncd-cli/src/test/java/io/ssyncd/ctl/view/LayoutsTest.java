@@ -20,6 +20,7 @@ import io.ssyncd.node.WarningCode;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -229,11 +230,15 @@ class LayoutsTest {
   }
 
   @Test
-  void healthyHeadlineMentionsNoSessionsIfOnlyFilesAreReplicated() {
+  void healthyHeadlineMentionsSessionsAndProbesOnlyWhereTheyApply() {
     ObjectNode status = readyStatus();
-    status.putArray("sources");
-    status.putArray("directories").addObject().put("name", "uploads");
-    assertThat(headline(status, ExitCode.OK)).startsWith("HEALTHY: Replication works.");
+    status.remove(List.of("sources", "sessions", "keepalived"));
+    status.path("members").forEach(member -> ((ObjectNode) member).remove("holdsVip"));
+    assertThat(headline(status, ExitCode.OK)).isEqualTo("HEALTHY: Replication works.");
+    member(status, 1).put("holdsVip", true);
+    assertThat(headline(status, ExitCode.OK)).contains("Replication works. The path to clients");
+    status.putObject("sessions").putObject("http").put("shop", 1);
+    assertThat(headline(status, ExitCode.OK)).contains("The sessions are in sync.");
   }
 
   @Test

@@ -287,6 +287,9 @@ class StatusPageBrowserTest {
             + " unpublished: 4, conflicts: 5, failed: 6 }]";
     assertThat(textAfterScript(browser, shared, "directories"))
         .endsWith("<img src=x><b>odd1,2003456");
+    String noProxy = "status.hasClientPath = false";
+    assertThat(textAfterScript(browser, noProxy, "answers")).doesNotContain("Path to clients");
+    assertThat(textAfterScript(browser, noProxy, "members")).doesNotContain("Holds VIP");
     browser.awaitJavaScriptCondition(pageContainsScript(ALL_THE_SAME));
   }
 

@@ -110,6 +110,7 @@ public final class StatusPageData {
     document.put("health", HEALTH.get(StatusJson.exitCode(status)));
     ClientPath path = ClientPath.of(new StatusResponse(all));
     document.put("clientPath", path.state()).put("clientPathText", path.text());
+    document.put("hasClientPath", new StatusResponse(all).hasClientPath());
     if (!all.path("awaited").isEmpty()) {
       document.put(
           "upgrade",
