@@ -118,11 +118,16 @@ public final class DirectoriesCommand extends BaseCommand {
 
   @Command(
       name = "trash",
-      description = "Lists the deleted and replaced files that the members keep.",
+      description = {
+        "Lists the deleted and replaced files that the members keep.",
+        "With --empty, it deletes them permanently on all reachable members, but keeps"
+            + " the losers of conflicts. On a terminal, it asks for confirmation first."
+      },
       footer = {
         "",
         "Examples:",
         "  ssyncdctl directories trash uploads avatars",
+        "  ssyncdctl directories trash uploads cache --empty",
         "",
         "Exit codes: 0 success; 65 refused; 75 incomplete, retry later."
       })
@@ -131,15 +136,39 @@ public final class DirectoriesCommand extends BaseCommand {
     private String name = "";
 
     @Parameters(index = "1", arity = "0..1", paramLabel = "PATH", description = PATH)
-    private String path = "";
+    private @Nullable String path;
+
+    @Option(names = "--empty", description = "Delete these files permanently. Requires NAME.")
+    private boolean empty;
+
+    @Option(names = "--yes", description = "Skip the confirmation prompt.")
+    private boolean yes;
 
     @Override
     protected int run(CliContext context) throws ControlException {
+      String selected = path == null ? "." : path;
+      if (!empty) {
+        return send(
+            context,
+            request("trash", name).put("path", selected),
+            "listing",
+            json -> DirectoryText.formatListing(json, "No files were found in the trash."));
+      }
+      // An unset variable in a script must not select the whole trash.
+      if (name.isEmpty() || selected.isEmpty()) {
+        throw usageError("--empty requires NAME, and PATH must not be an empty string");
+      }
+      String question =
+          "Permanently delete %s from the trash of %s on all members?"
+              .formatted(selected.equals(".") ? "all files" : selected, name);
+      if (!yes && !context.confirm(question, "Cancelled. No files were deleted.")) {
+        return 0;
+      }
       return send(
           context,
-          request("trash", name).put("path", path),
-          "listing",
-          json -> DirectoryText.formatListing(json, "No files were found in the trash."));
+          request("empty-trash", name).put("path", selected),
+          "deleting",
+          json -> DirectoryText.formatResult(json, "file", "deleted from the trash"));
     }
   }
 

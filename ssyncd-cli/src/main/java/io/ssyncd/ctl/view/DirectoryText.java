@@ -24,7 +24,11 @@ public final class DirectoryText {
     String state =
         switch (set.text("state")) {
           case "current" -> set.number("failed") == 0 ? "up to date" : "INCOMPLETE";
-          case "behind" -> "BEHIND by " + seconds(set.number("lagSeconds")) + ", " + toFetch;
+          case "behind" ->
+              "BEHIND by "
+                  + seconds(set.number("lagSeconds"))
+                  + ", "
+                  + (set.number("toFetch") > 0 ? toFetch : "changes are not yet published");
           case "first-copy" -> "first copy, " + (set.is("scanning") ? "scanning, " : "") + toFetch;
           case "held" -> "HOLDING " + count(set.number("held"), "local change");
           case "full" -> "DISK FULL, " + toFetch;
@@ -56,10 +60,16 @@ public final class DirectoryText {
                 + (set.is("scanning") ? "; a full scan is running" : "")));
     out.append(
         labelled("Received", size(set.number("fetchedBytes")) + " since the daemon started"));
+    long dropped = set.number("trashDropped");
     out.append(
         labelled(
             "Trash",
-            count(set.number("trashFiles"), "file") + ", " + size(set.number("trashBytes"))));
+            count(set.number("trashFiles"), "file")
+                + ", "
+                + size(set.number("trashBytes"))
+                + (dropped == 0
+                    ? ""
+                    : "; " + count(dropped, "file") + " dropped for lack of space")));
     set.objects("peers").forEach(peer -> out.append(labelled("Member", formatPeer(peer))));
     if (!set.text("reason").isEmpty()) {
       out.append(notice(set.text("reason")));

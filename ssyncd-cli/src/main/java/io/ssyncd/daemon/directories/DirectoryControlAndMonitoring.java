@@ -56,7 +56,15 @@ public final class DirectoryControlAndMonitoring implements OptionalServiceContr
                 "no shared directories are configured. Add ssyncd.directories.sets.NAME { path ="
                     + " ... } on all members, and restart them one at a time");
     return Stream.of(
-            "status", "conflicts", "trash", "dismiss", "restore", "refill", "confirm", "verify")
+            "status",
+            "conflicts",
+            "trash",
+            "empty-trash",
+            "dismiss",
+            "restore",
+            "refill",
+            "confirm",
+            "verify")
         .collect(Collectors.toMap(verb -> "directories-" + verb, verb -> none));
   }
 

@@ -15,9 +15,13 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.function.ToIntFunction;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Handles the control commands for shared directories. */
 final class DirectoryHandlers {
+  private static final Logger log = LoggerFactory.getLogger(DirectoryHandlers.class);
+
   private final Directories directories;
   private final BackgroundCommandRunner runner =
       new BackgroundCommandRunner(
@@ -36,14 +40,24 @@ final class DirectoryHandlers {
   Map<String, ControlHandler> handlersByName() {
     ToIntFunction<ObjectNode> complete = DirectoryHandlers::exitCodeOfProblems;
     return Map.of(
-        "directories-status", this::handleStatus,
-        "directories-conflicts", handler((name, request) -> list(name, request, true), complete),
-        "directories-trash", handler((name, request) -> list(name, request, false), complete),
-        "directories-dismiss", handler(this::dismiss, complete),
-        "directories-restore", handler(this::restore, complete),
-        "directories-refill", handler(this::refill, complete),
-        "directories-confirm", handler(this::confirm, complete),
-        "directories-verify", handler(this::verify, DirectoryHandlers::exitCodeOfVerify));
+        "directories-status",
+        this::handleStatus,
+        "directories-conflicts",
+        handler((name, request) -> list(name, request, true), complete),
+        "directories-trash",
+        handler((name, request) -> list(name, request, false), complete),
+        "directories-empty-trash",
+        emptyTrashHandler(),
+        "directories-dismiss",
+        handler(this::dismiss, complete),
+        "directories-restore",
+        handler(this::restore, complete),
+        "directories-refill",
+        handler(this::refill, complete),
+        "directories-confirm",
+        handler(this::confirm, complete),
+        "directories-verify",
+        handler(this::verify, DirectoryHandlers::exitCodeOfVerify));
   }
 
   private void handleStatus(ObjectNode request, ControlResponse reply) throws IOException {
@@ -57,6 +71,16 @@ final class DirectoryHandlers {
     reply.sendResult(
         wanted.stream().allMatch(DirectoryHandlers::isHealthy) ? ExitCode.OK : ExitCode.REFUSED,
         DirectoryJson.status(wanted, withFileNames));
+  }
+
+  private ControlHandler emptyTrashHandler() {
+    return (request, reply) -> {
+      String user = reply.clientCredentials().user();
+      handler(
+              (name, unused) -> emptyTrash(name, pathOf(request), user),
+              DirectoryHandlers::exitCodeOfProblems)
+          .handle(request, reply);
+    };
   }
 
   private static boolean isHealthy(DirectoryStatus status) {
@@ -109,6 +133,15 @@ final class DirectoryHandlers {
 
   private ObjectNode dismiss(String name, ObjectNode request) throws IOException {
     return DirectoryJson.result(name, directories.dismissConflicts(name, pathOf(request)));
+  }
+
+  private ObjectNode emptyTrash(String name, String path, String user) throws IOException {
+    log.info(
+        "Directory {}: user {} requested to empty the trash at {} on all members.",
+        name,
+        user,
+        UntrustedText.quote(path.isEmpty() ? "." : path));
+    return DirectoryJson.result(name, directories.emptyTrash(name, path));
   }
 
   private ObjectNode restore(String name, ObjectNode request) throws IOException {

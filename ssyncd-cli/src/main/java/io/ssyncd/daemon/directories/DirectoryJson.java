@@ -47,6 +47,7 @@ final class DirectoryJson {
               .put("entries", status.entries())
               .put("trashFiles", status.trashFiles())
               .put("trashBytes", status.trashBytes())
+              .put("trashDropped", status.trashDropped())
               .put("watches", status.watches())
               .put("unwatched", status.unwatched())
               .put("open", status.open())

@@ -54,7 +54,7 @@ public final class DirectoryMetricsCollector implements MultiCollector {
             points(now, DirectoryStatus::toFetch))
         .gauge(
             "ssyncd_directory_lag_seconds",
-            "The age of the oldest unprocessed change, except for big files and failed entries.",
+            "The age of the oldest change that is unpublished, or not installed here.",
             points(now, s -> s.lag().toMillis() / 1e3))
         .gauge(
             "ssyncd_directory_scanning",
@@ -112,6 +112,10 @@ public final class DirectoryMetricsCollector implements MultiCollector {
             "ssyncd_directory_fetched_bytes",
             "Contents received from other members.",
             points(now, DirectoryStatus::fetchedBytes))
+        .counter(
+            "ssyncd_directory_trash_dropped",
+            "Files that the trash dropped early for lack of space.",
+            points(now, DirectoryStatus::trashDropped))
         .build();
   }
 

@@ -85,7 +85,7 @@ final class DirectoriesSection {
             path,
             members,
             receiveOnly,
-            readExcludePatterns(set, path),
+            readPatterns(set, "exclude", "exclude", path),
             settle,
             set.readSizeInBytes("big-file", defaults.bigFileBytes(), 1L << 20, 1L << 40),
             set.duration("big-settle", defaults.bigSettle(), DirectoryConfig.MIN_SETTLE, DAY),
@@ -93,7 +93,7 @@ final class DirectoriesSection {
             set.duration("rescan", defaults.rescan(), SECOND, Duration.ofDays(30)),
             set.duration("trash", defaults.trash(), SECOND, Duration.ofDays(365)),
             set.percent("max-delete", defaults.maxDeletePercent(), 100),
-            set.strings("max-delete-exempt", List.of()),
+            readPatterns(set, "max-delete-exempt", "exempt", path),
             set.percent("min-free", defaults.minFreePercent(), 99),
             set.duration("max-lag", defaults.maxLag(), SECOND, DAY));
     set.reportUnknownKeys();
@@ -101,16 +101,15 @@ final class DirectoriesSection {
   }
 
   /** Also refuses patterns in a shell's syntax, which would silently match nothing. */
-  private static List<String> readExcludePatterns(ConfigSection set, Path path) {
-    List<String> patterns = FilesSection.readExcludePatterns(set, path, "shared directory");
+  private static List<String> readPatterns(ConfigSection set, String key, String verb, Path path) {
+    List<String> patterns = FilesSection.readPatterns(set, key, verb, path, "shared directory");
     for (String each : patterns) {
       if (each.startsWith("./")) {
         set.wrong(
-            "exclude",
-            "has \"" + each + "\": start it with / to match only at the top of the directory");
+            key, "has \"" + each + "\": start it with / to match only at the top of the directory");
       } else if (each.contains("[") || each.contains("{")) {
         set.wrong(
-            "exclude",
+            key,
             "has \""
                 + each
                 + "\": the only wildcards are * and ?. List each alternative, or match a bracket"

@@ -99,7 +99,7 @@ final class FilesSection {
       fileSetSection.wrong("collect", "must be one of [auto, by-hand], not \"" + collect + "\"");
     }
     List<String> only = readIncludePatterns(fileSetSection);
-    List<String> exclude = readExcludePatterns(fileSetSection, path, "file set");
+    List<String> exclude = readPatterns(fileSetSection, "exclude", "exclude", path, "file set");
     Duration settle =
         fileSetSection.duration(
             "settle", Duration.ofSeconds(1), Duration.ofMillis(100), Duration.ofMinutes(10));
@@ -214,40 +214,43 @@ final class FilesSection {
   }
 
   /**
-   * Reads the exclude patterns. Rejects patterns that would match nothing or everything, because
+   * Reads a list of path patterns. Rejects patterns that would match nothing or everything, because
    * such mistakes would go unnoticed.
    *
+   * @param verb what the setting does to a matching path, for error messages
    * @param noun what error messages call the replicated directory
    */
-  static List<String> readExcludePatterns(ConfigSection section, Path path, String noun) {
-    List<String> exclude = section.strings("exclude", List.of());
-    if (exclude.size() > MAX_PATTERNS) {
-      section.wrong("exclude", "has more than " + MAX_PATTERNS + " patterns");
+  static List<String> readPatterns(
+      ConfigSection section, String key, String verb, Path path, String noun) {
+    List<String> patterns = section.strings(key, List.of());
+    if (patterns.size() > MAX_PATTERNS) {
+      section.wrong(key, "has more than " + MAX_PATTERNS + " patterns");
     }
-    for (String each : exclude) {
+    for (String each : patterns) {
       String what = "has \"" + each + "\"";
       if (each.matches("[*/]*")) {
-        section.wrong("exclude", what + ", which would exclude the whole " + noun);
+        section.wrong(key, what + ", which would " + verb + " the whole " + noun);
       } else if (each.contains("**")) {
         section.wrong(
-            "exclude",
+            key,
             what
-                + ": ** is not supported; to exclude a directory and all its contents, write the"
+                + ": ** is not supported; to "
+                + verb
+                + " a directory and all its contents, write the"
                 + " directory's name");
       } else if (path.isAbsolute() && each.startsWith(path + "/")
           || List.of(each.split("/")).contains("..")) {
         section.wrong(
-            "exclude",
+            key,
             what
                 + ": write the pattern relative to the "
                 + noun
                 + "'s path, such as \"cache/\" or"
                 + " \"*.state\"");
       } else if (each.length() > MAX_PATTERN_LENGTH) {
-        section.wrong(
-            "exclude", "has a pattern of more than " + MAX_PATTERN_LENGTH + " characters");
+        section.wrong(key, "has a pattern of more than " + MAX_PATTERN_LENGTH + " characters");
       }
     }
-    return exclude;
+    return patterns;
   }
 }

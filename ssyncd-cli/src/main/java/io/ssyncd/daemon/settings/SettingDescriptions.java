@@ -388,7 +388,7 @@ final class SettingDescriptions {
         "Names the shared directory, which must exist. It must not be a system directory, contain"
             + " ssyncd's own files, or overlap with another replicated directory. ssyncd keeps its"
             + " own files in the subdirectory .ssyncd. The path may differ between members, and its"
-            + " own owner and mode are not replicated.");
+            + " own owner, mode and ACLs are not replicated.");
     describeKey(
         "directories.sets.NAME.members",
         "Lists the members that hold the directory. A witness holds it only if it is listed"
@@ -421,20 +421,30 @@ final class SettingDescriptions {
             + " report.");
     describeKey(
         "directories.sets.NAME.trash",
-        "Sets how long a member keeps the files that other members deleted or replaced. The"
-            + " losers of conflicts never expire.");
+        "Sets how long a member keeps the files that other members deleted or replaced."
+            + " They are dropped earlier if current files need the space. The losers of"
+            + " conflicts never expire.");
     describeKey(
         "directories.sets.NAME.max-delete",
         "Sets the share of the files that a member may delete within an hour. Beyond this"
-            + " share and 100 files, the member holds its deletions until you run ssyncdctl"
-            + " directories confirm or restore. The value 100 % disables this check.");
+            + " share and 100 files, or if the directory is emptied, the member holds its"
+            + " deletions until you run ssyncdctl directories confirm or restore. Files that"
+            + " were created and deleted within ten minutes do not count towards the share. The"
+            + " value 100 % disables both checks.");
+    describeKey(
+        "directories.sets.NAME.max-delete-exempt",
+        "Lists patterns, written as in exclude, for replicated paths that max-delete does"
+            + " not count, such as /cache. Emptying the whole directory is still held. The list"
+            + " may differ between members.");
     describeKey(
         "directories.sets.NAME.min-free",
-        "Sets the minimum free space in the directory's file system. If less space is free,"
-            + " the member fetches no files.");
+        "Sets the minimum free space in the directory's file system. To keep it free, the"
+            + " member drops files from its trash. If that would not suffice, it keeps the trash"
+            + " and pauses fetching.");
     describeKey(
         "directories.sets.NAME.max-lag",
-        "Sets how far a member may lag behind the others before it counts as catching up.");
+        "Sets how long a change may wait to be scanned, published or fetched before"
+            + " ssyncdctl status exits with 1. Open and settling files do not count.");
   }
 
   private static void describeMiscellaneousKeys() {

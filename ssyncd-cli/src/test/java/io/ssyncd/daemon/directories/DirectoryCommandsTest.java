@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.prometheus.metrics.model.snapshots.CounterSnapshot.CounterDataPointSnapshot;
 import io.prometheus.metrics.model.snapshots.GaugeSnapshot.GaugeDataPointSnapshot;
 import io.ssyncd.ctl.view.DirectoryText;
 import io.ssyncd.daemon.control.RecordingReply;
@@ -58,7 +59,7 @@ class DirectoryCommandsTest {
         0,
         7,
         800,
-        0,
+        3,
         false,
         9,
         0,
@@ -96,7 +97,7 @@ class DirectoryCommandsTest {
               Path       /srv/private
               Local      4 changes to publish
               Received   2.0 KiB since the daemon started
-              Trash      7 files, 800 B
+              Trash      7 files, 800 B; 3 files dropped for lack of space
               Member     b: 11 changes to read
             """);
   }
@@ -144,6 +145,7 @@ class DirectoryCommandsTest {
   void passesArgumentsToTheService() throws Exception {
     send("conflicts", "{'path': './a'}");
     send("trash", "{'path': '.hidden'}");
+    send("empty-trash", "{'path': './cache'}");
     send("dismiss", "{'path': 'a'}");
     send("restore", "{'path': '.', 'sinceSeconds': 7200}");
     send("restore", "{'path': 'a', 'id': 'b:1'}");
@@ -153,6 +155,7 @@ class DirectoryCommandsTest {
         .containsExactly(
             "list up a true",
             "list up .hidden false",
+            "empty up cache",
             "dismiss up a",
             "restore up   2 h",
             "restore up a b:1 always",
@@ -164,7 +167,7 @@ class DirectoryCommandsTest {
   void incompleteResultsNeverExitWithZero() throws Exception {
     assertThat(send("verify", "{}").exit).isEqualTo(ExitCode.OK);
     problems = List.of("c did not respond.");
-    for (String verb : List.of("restore", "trash", "dismiss", "verify")) {
+    for (String verb : List.of("restore", "trash", "empty-trash", "dismiss", "verify")) {
       assertThat(send(verb, "{}").exit).as(verb).isEqualTo(ExitCode.TRY_AGAIN);
     }
     assertThat(DirectoryText.formatComparison(send("verify", "{}").result))
@@ -210,6 +213,8 @@ class DirectoryCommandsTest {
       for (var point : metric.getDataPoints()) {
         if (point instanceof GaugeDataPointSnapshot gauge) {
           values.put(metric.getMetadata().getName() + point.getLabels(), gauge.getValue());
+        } else if (point instanceof CounterDataPointSnapshot counter) {
+          values.put(metric.getMetadata().getName() + point.getLabels(), counter.getValue());
         }
       }
     }
@@ -217,6 +222,7 @@ class DirectoryCommandsTest {
         .containsEntry("ssyncd_directory_state{set=\"up\",state=\"current\"}", 1.0)
         .containsEntry("ssyncd_directory_state{set=\"up\",state=\"first-copy\"}", 0.0)
         .containsEntry("ssyncd_directory_lag_seconds{set=\"up\"}", 6.0)
+        .containsEntry("ssyncd_directory_trash_dropped{set=\"up\"}", 3.0)
         .containsEntry("ssyncd_directory_peer_to_fetch{member=\"b\",set=\"up\"}", 11.0);
   }
 
@@ -249,8 +255,8 @@ class DirectoryCommandsTest {
     }
 
     @Override
-    public Result emptyTrash(String name, String path) {
-      return new Result(0, List.of());
+    public Result emptyTrash(String name, String path) throws IOException {
+      return record("empty", name, path);
     }
 
     @Override

@@ -66,7 +66,7 @@ class DirectoriesSectionTest {
         """
         members = [a, w], receive-only = [w], exclude = ["*.part"], settle = 2 s, big-file = 3 MiB
         big-settle = 4 s, copy-open-after = 5 m, rescan = 6 h, trash = 8 d, max-delete = 100 %
-        min-free = 0 %, max-lag = 9 s
+        min-free = 0 %, max-lag = 9 s, max-delete-exempt = ["/cache"]
         """;
     assertThat(read("a", keys, "").directories())
         .containsExactly(
@@ -83,7 +83,7 @@ class DirectoriesSectionTest {
                 Duration.ofHours(6),
                 Duration.ofDays(8),
                 100,
-                List.of(),
+                List.of("/cache"),
                 0,
                 Duration.ofSeconds(9)));
   }
@@ -135,6 +135,9 @@ class DirectoriesSectionTest {
           | cluster.members.a.address = "127.0.0.1:7778" | data.port is 7778, which is already
           | cluster.tls = null, cluster.tls.enabled = false | directories.sets requires TLS
           exclude = ["*"] | | would exclude the whole shared directory
+          max-delete-exempt = ["*"] | | would exempt the whole shared directory
+          max-delete-exempt = ["./a"] | | max-delete-exempt has "./a": start it with /
+          max-delete-exempt = ["/srv/up/a"] | | max-delete-exempt has "/srv/up/a": write the
           settle = 1 ms | | settle must be between 50 ms and 1 h
           copy-open-after = 0 | | copy-open-after must be between 1 s
           max-delete = 101 % | | max-delete must be between 0 % and 100 %

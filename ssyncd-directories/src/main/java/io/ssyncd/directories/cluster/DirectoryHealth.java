@@ -11,6 +11,7 @@ import static io.ssyncd.node.warning.DirectoryWarning.DIRECTORY_MARKER_MISSING;
 import static io.ssyncd.node.warning.DirectoryWarning.DIRECTORY_OPEN_FILES;
 import static io.ssyncd.node.warning.DirectoryWarning.DIRECTORY_PEER_FAILING;
 import static io.ssyncd.node.warning.DirectoryWarning.DIRECTORY_STOPPED;
+import static io.ssyncd.node.warning.DirectoryWarning.DIRECTORY_TRASH_DROPPED;
 import static io.ssyncd.node.warning.DirectoryWarning.DIRECTORY_UNKNOWN_MEMBER;
 import static io.ssyncd.node.warning.DirectoryWarning.DIRECTORY_WATCHES;
 
@@ -124,7 +125,7 @@ record DirectoryHealth(String self, DirectoryConfig config, List<Member> others)
               warning(
                   DIRECTORY_BEHIND,
                   describeBacklog(status)
-                      + ", so this member may lack files. Follow the progress with "
+                      + ", so the members' files may differ. Follow the progress with "
                       + command("status")
                       + "."));
       case FULL ->
@@ -136,7 +137,9 @@ record DirectoryHealth(String self, DirectoryConfig config, List<Member> others)
                       + ". Free up space there."
                       + (status.trashFiles() == 0
                           ? ""
-                          : " Deleted files still use space; see " + command("trash") + ".")));
+                          : " Dropping the trash would not make enough room; see "
+                              + command("trash")
+                              + ".")));
       case MARKER_MISSING ->
           Optional.of(
               warning(
@@ -218,6 +221,17 @@ record DirectoryHealth(String self, DirectoryConfig config, List<Member> others)
                   + " that lost a conflict, outside the served tree. Run "
                   + command("conflicts")
                   + " to review conflicts, and add --dismiss to clear this notice."));
+    }
+    if (status.trashDroppedRecently()) {
+      all.add(
+          warning(
+              DIRECTORY_TRASH_DROPPED,
+              "the trash has dropped files early in the last 24 hours ("
+                  + status.trashDropped()
+                  + " in total), because current files needed the space. To see what can still be"
+                  + " restored, run "
+                  + command("trash")
+                  + "."));
     }
     if (status.open() > 0) {
       all.add(

@@ -34,6 +34,7 @@ class DirectoryHealthTest {
   private long unwatched;
   private long failed;
   private long open;
+  private boolean droppedRecently;
   private Peer peer = new Peer("b", "", Duration.ZERO, 0, false);
   private Member other = member(/* configured= */ true, LONG);
   private List<String> members = List.of();
@@ -76,6 +77,15 @@ class DirectoryHealthTest {
 
     assertThat(faults()).containsExactly("directory-full", "directory-local-changes");
     assertThat(warnings().get(1).text()).doesNotContain("confirm");
+  }
+
+  @Test
+  void recentlyDroppedTrashIsOnlyANotice() {
+    droppedRecently = true;
+
+    assertThat(warnings()).extracting(Warning::code).containsExactly("directory-trash-dropped");
+    assertThat(faults()).isEmpty();
+    assertThat(readiness()).isEqualTo(Readiness.READY);
   }
 
   @Test
@@ -215,8 +225,8 @@ class DirectoryHealthTest {
         conflicts,
         10,
         10,
-        0,
-        false,
+        /* trashDropped= */ 12,
+        droppedRecently,
         10,
         unwatched,
         failed,

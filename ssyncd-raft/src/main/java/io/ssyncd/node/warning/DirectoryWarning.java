@@ -27,22 +27,25 @@ public enum DirectoryWarning implements WarningType {
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "A shared directory has too little free space",
-      "Free up space. ssyncdctl directories trash NAME lists deleted files.",
+      "Enlarge the file system, or free up space on it.",
       "This member has paused fetching files, because the file system of a shared directory has"
           + " less free space than `min-free`, or than twice `cluster.min-free` if it also holds"
           + " the Raft log. If `data-dir`, which holds the index, has less than `cluster.min-free`,"
           + " this member also stops publishing. The other members continue.",
-      "Enlarge the file system or free up space; fetching then resumes. Deleted files still use"
-          + " space for the time set in `trash`. `ssyncdctl directories trash NAME` lists them."),
+      "Enlarge the file system or free up space; fetching then resumes. The trash is"
+          + " dropped automatically only if that makes enough room. `ssyncdctl directories"
+          + " trash NAME --empty` deletes it on all members. The losers of conflicts and file"
+          + " system snapshots also use space."),
   DIRECTORY_BEHIND(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "A shared directory is catching up",
       "Wait, and follow the progress with ssyncdctl directories status NAME.",
-      "This member is opening a shared directory, is making its first copy, or lags by more than"
-          + " `max-lag`. It may lack files that the other members have.",
+      "This member is opening a shared directory or making its first copy, or a change"
+          + " has waited longer than `max-lag`. That includes changes that any member has yet"
+          + " to scan or publish, and big files in transfer. The members' files may differ.",
       "Follow the progress with `ssyncdctl directories status NAME`. If the lag keeps growing,"
-          + " check the load on this member's disk and network."),
+          + " check the load on the members' disks and network."),
   DIRECTORY_DELETIONS_HELD(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
@@ -51,8 +54,9 @@ public enum DirectoryWarning implements WarningType {
       "A shared directory was emptied on this member, or more files than `max-delete` allows were"
           + " deleted or replaced by older ones. The other members keep their copies of the files"
           + " whose changes are held.",
-      "On this member, `ssyncdctl directories confirm NAME` replicates the changes, and `ssyncdctl"
-          + " directories restore NAME` undoes them."),
+      "On this member, `ssyncdctl directories confirm NAME` replicates the changes, and"
+          + " `ssyncdctl directories restore NAME` undoes them. List paths that are cleared"
+          + " routinely, such as caches, in `max-delete-exempt`."),
   DIRECTORY_LOCAL_CHANGES(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
@@ -67,9 +71,11 @@ public enum DirectoryWarning implements WarningType {
       WarningPrivacy.PRIVATE,
       "Some entries of a shared directory are not replicated",
       "Fix or exclude the entries in ssyncdctl directories status NAME.",
-      "This member cannot publish or install some entries of a shared directory, such as setuid"
-          + " files, devices, links that point out of the tree, or files whose owner is unknown"
-          + " here. All other entries are replicated.",
+      "This member cannot publish or install some entries of a shared directory, such"
+          + " as devices, links that point out of the tree, or files whose owner is unknown"
+          + " here or whose ACL cannot be applied. If a file was renamed to a path that cannot"
+          + " be published, the other members keep it under its old name. All other entries"
+          + " are replicated.",
       "`ssyncdctl directories status NAME` lists up to ten entries with their causes. Fix them, or"
           + " add them to `exclude` on all members. The daemon retries."),
   DIRECTORY_PEER_FAILING(
@@ -134,11 +140,23 @@ public enum DirectoryWarning implements WarningType {
       WarningPrivacy.PUBLIC,
       "This member keeps files that lost a conflict",
       "Review them with ssyncdctl directories conflicts NAME; then use --dismiss.",
-      "A file of a shared directory was changed on two members concurrently. One version won on all"
-          + " members. This member keeps the other in `.ssyncd/aside`, where it never expires.",
+      "A file of a shared directory was changed on two members concurrently, or"
+          + " differed from the cluster's when this member joined or was restored. One version"
+          + " won on all members. This member keeps the other in `.ssyncd/aside`, where it"
+          + " never expires.",
       "`ssyncdctl directories conflicts NAME` lists the files. Bring one back with `ssyncdctl"
           + " directories restore NAME PATH`. `ssyncdctl directories conflicts NAME --dismiss`"
           + " moves the rest to the trash."),
+  DIRECTORY_TRASH_DROPPED(
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "The trash of a shared directory has dropped files early",
+      "To keep deleted files for the whole trash time, enlarge the file system.",
+      "In the last 24 hours, this member dropped files from its trash before they"
+          + " expired, because current files needed the space. Other members may still keep"
+          + " copies.",
+      "Replication needs no action. To keep deleted files for the whole `trash` time,"
+          + " enlarge the file system, or exclude large files that change often."),
   DIRECTORY_OPEN_FILES(
       Severity.NOTICE,
       WarningPrivacy.PRIVATE,
