@@ -25,13 +25,17 @@ public record UnpackedDistribution(Path home) {
 
   /**
    * Returns the release that the property {@code ssyncd.release} names, or else the current build.
-   * A release is built on first use. The working directory must be that of a module.
    */
   public static UnpackedDistribution selectedRelease() {
     String release = System.getProperty("ssyncd.release");
-    if (release == null) {
-      return currentBuild();
-    }
+    return release == null ? currentBuild() : release(release);
+  }
+
+  /**
+   * Returns an earlier release, which is built on first use. The working directory must be that of
+   * a module.
+   */
+  public static UnpackedDistribution release(String release) {
     List<String> build = List.of("../scripts/build-release", release);
     String home =
         ExternalCommand.run(Path.of("."), build, Duration.ofMinutes(20)).assertSuccess().stdout();

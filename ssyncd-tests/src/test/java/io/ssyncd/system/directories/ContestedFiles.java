@@ -47,12 +47,18 @@ final class ContestedFiles {
     editorOfRemoved.put(directory, member);
   }
 
+  /** Accepts conflict copies that no concurrent edit has caused. */
+  synchronized void accept(List<Path> copies) {
+    earlierCopies.addAll(copies);
+  }
+
   /**
    * Checks equal trees, and starts the next round if they are correct.
    *
    * @return the number of new conflict copies
    */
-  synchronized int checkAndReset(List<Path> roots) throws IOException {
+  synchronized int checkAndReset(SharedTrees trees) throws IOException {
+    Path root = trees.root("lb1");
     // These are read late, because a daemon may finish an installation in a directory that has
     // moved.
     for (Map.Entry<Path, String> removed : editorOfRemoved.entrySet()) {
@@ -61,9 +67,9 @@ final class ContestedFiles {
       }
     }
     Set<Long> inTree = new HashSet<>();
-    for (Path file : UploadFiles.listFiles(roots.get(0).resolve(DIRECTORY))) {
+    for (Path file : UploadFiles.listFiles(root.resolve(DIRECTORY))) {
       long upload = UploadFiles.idOf(file);
-      assertThat(roots.get(0).relativize(file)).hasToString(pathOfUpload.get(upload));
+      assertThat(root.relativize(file)).hasToString(pathOfUpload.get(upload));
       assertThat(lastWrites.contains(upload) || hadSeveralEditors(upload))
           .as("upload %d has returned to %s without a concurrent edit", upload, file)
           .isTrue();
@@ -71,8 +77,8 @@ final class ContestedFiles {
     }
     Set<Long> surviving = new HashSet<>(inTree);
     Set<Path> copies = new HashSet<>();
-    roots.forEach(root -> copies.addAll(UploadFiles.listFiles(root.resolve(".ssyncd/aside"))));
-    copies.removeIf(copy -> copy.endsWith("catalogue") || earlierCopies.contains(copy));
+    SharedTrees.MEMBERS.forEach(member -> copies.addAll(trees.conflictCopies(member)));
+    copies.removeAll(earlierCopies);
     for (Path copy : copies) {
       long upload = UploadFiles.idOf(copy);
       assertThat(hadSeveralEditors(upload))

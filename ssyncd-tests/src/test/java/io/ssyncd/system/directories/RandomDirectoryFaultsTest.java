@@ -1,16 +1,13 @@
 package io.ssyncd.system.directories;
 
+import static io.ssyncd.system.directories.SharedTrees.MEMBERS;
+import static io.ssyncd.system.directories.UploadFiles.names;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.system.ShowsLogsOnFailure;
-import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.ControlSocketClient;
+import io.ssyncd.system.directories.RandomAbsences.Kind;
 import io.ssyncd.testkit.DaemonCluster;
-import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.TestClusterMember;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -19,10 +16,8 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.Optional;
 import java.util.Random;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -31,6 +26,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -44,7 +40,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Users edit a shared directory on three members at once, while daemons are killed with SIGKILL.
  * After each round, all trees must equal a reference tree that received the same edits. {@link
- * ContestedFiles} judges the paths that several users edited.
+ * ContestedFiles} judges the paths that several users edited. Each round ends with one of the
+ * {@link RandomAbsences}, which {@code -Dssyncd.absences} can limit to a comma-separated list.
  *
  * <p>{@code -Dssyncd.rounds} and {@code -Dssyncd.seed} select the run. A seed repeats the edits and
  * the faults, but not the timing of the daemons. The directory has default settings, except that
@@ -55,8 +52,11 @@ import org.slf4j.LoggerFactory;
 class RandomDirectoryFaultsTest {
   private static final Logger log = LoggerFactory.getLogger(RandomDirectoryFaultsTest.class);
   private static final long SEED = Long.getLong("ssyncd.seed", System.nanoTime());
-  private static final int ROUNDS = Integer.getInteger("ssyncd.rounds", 6);
-  private static final List<String> MEMBERS = List.of("lb1", "lb2", "lb3");
+  private static final int ROUNDS = Integer.getInteger("ssyncd.rounds", 5);
+  private static final List<Kind> ABSENCES =
+      Optional.ofNullable(System.getProperty("ssyncd.absences"))
+          .map(names -> Stream.of(names.split(",")).map(Kind::valueOf).toList())
+          .orElseGet(() -> List.of(Kind.values()));
   private static final int MIB = 1 << 20;
 
   /**
@@ -76,6 +76,8 @@ class RandomDirectoryFaultsTest {
   }
 
   @TempDir Path dir;
+  private SharedTrees trees;
+  private RandomAbsences absences;
   private DaemonCluster cluster;
   private Path reference;
   private final Random random = new Random(SEED);
@@ -87,19 +89,11 @@ class RandomDirectoryFaultsTest {
   private final Map<String, Long> counts = new ConcurrentSkipListMap<>();
 
   @BeforeEach
-  void startCluster() throws IOException {
-    assumeTrue(NetworkNamespace.isRunningAsRoot(), "changing owners needs root");
+  void startCluster() throws Exception {
+    SharedTrees.assumeRootAnd("rsync", "setfacl");
     reference = Files.createDirectory(dir.resolve("reference"));
-    ClusterSpec spec = ClusterSpec.inDirectory(dir).enableTls().addConfigLine("data.port = 7778");
+    trees = new SharedTrees(dir, "big-file = 4 MiB, big-settle = 1 s, max-delete = 100 %");
     for (String member : MEMBERS) {
-      spec.addMemberConfigLine(
-          member,
-          """
-          directories.sets.uploads {
-            path = "%s", big-file = 4 MiB, big-settle = 1 s, max-delete = 100 %%
-          }\
-          """
-              .formatted(Files.createDirectory(root(member))));
       long firstId = (users.size() + 1) * 1_000_000L;
       users.add(
           new RandomUploader(
@@ -113,7 +107,10 @@ class RandomDirectoryFaultsTest {
               random.nextLong(),
               firstId));
     }
-    cluster = spec.build().start();
+    absences =
+        new RandomAbsences(trees, reference, users, detector, this::logEvent, random.nextLong());
+    absences.writeArchive(ROUNDS);
+    cluster = trees.cluster.start();
   }
 
   @AfterEach
@@ -139,10 +136,23 @@ class RandomDirectoryFaultsTest {
             TimeUnit.MILLISECONDS);
     awaitCorrectTrees();
     long start = System.nanoTime();
+    List<Kind> kinds = new ArrayList<>();
     for (int round = 1; round <= ROUNDS; round++) {
       history.clear();
       try {
         editAndKill(round);
+        awaitCorrectTrees();
+        if (kinds.isEmpty()) {
+          kinds.addAll(ABSENCES);
+          Collections.shuffle(kinds, random);
+          absences.backUp();
+        }
+        Kind kind = kinds.remove(0);
+        String absent = absences.perform(kind, round);
+        if (kind != Kind.ATTRIBUTES) {
+          contested.accept(trees.conflictCopies(absent));
+        }
+        count("absences for " + kind, 1);
         awaitCorrectTrees();
         assertThat(reader).as("the reader").isNotDone();
         assertThat(detector.partialFiles()).as("partial files that a reader saw").isEmpty();
@@ -158,7 +168,7 @@ class RandomDirectoryFaultsTest {
         log.info("Seed {}, {} rounds in {} s: {}", SEED, round, seconds, counts);
       }
     }
-    cluster.member(MEMBERS.get(0)).runCtl("directories", "verify").assertSuccess();
+    trees.verify();
   }
 
   private void editAndKill(int round) throws Exception {
@@ -236,75 +246,21 @@ class RandomDirectoryFaultsTest {
     count("kills that left staged entries", staged > 0 ? 1 : 0);
   }
 
-  /** Retries the checks until they hold. A starting daemon causes an {@link IOException}. */
   private void awaitCorrectTrees() throws Exception {
-    long deadline = System.nanoTime() + DaemonCluster.TIMEOUT.toNanos();
-    while (true) {
-      try {
-        assertIdleAndHealthy();
-        assertTreesAreEqual();
-        assertIdleAndHealthy();
-        List<Path> roots = MEMBERS.stream().map(this::root).toList();
-        count("conflict copies", contested.checkAndReset(roots));
-        return;
-      } catch (AssertionError | IOException e) {
-        if (System.nanoTime() - deadline > 0) {
-          throw e;
-        }
-      }
-      Thread.sleep(100);
-    }
-  }
-
-  /** Changes that are still in transit would conflict with the edits of the next round. */
-  private void assertIdleAndHealthy() throws IOException {
-    for (TestClusterMember member : cluster.members()) {
-      JsonNode set = assertSucceeds(member, "directories-status").path("sets").path(0);
-      assertThat(set.path("scanning").asBoolean() || set.path("unpublished").asLong() > 0)
-          .as("%s has local changes: %s", member.name(), set)
-          .isFalse();
-      assertThat(set.findValuesAsText("toFetch"))
-          .as("%s: %s", member.name(), set)
-          .containsOnly("0");
-    }
-    for (TestClusterMember member : cluster.members()) {
-      assertSucceeds(member, "status");
-    }
-  }
-
-  private static JsonNode assertSucceeds(TestClusterMember member, String verb) throws IOException {
-    ControlSocketClient.Reply reply = member.sendRequest(ControlSocketClient.newRequest(verb));
-    assertThat(reply.exitCode()).as("%s on %s: %s", verb, member.name(), reply).isZero();
-    return reply.result();
-  }
-
-  private void assertTreesAreEqual() throws IOException {
-    Map<String, String> expected = UploadFiles.describe(reference);
-    for (String member : MEMBERS) {
-      Map<String, String> actual = UploadFiles.describe(root(member));
-      if (member.equals(MEMBERS.get(0))) {
-        actual.keySet().stream()
-            .filter(path -> path.startsWith(ContestedFiles.DIRECTORY))
-            .forEach(path -> expected.put(path, actual.get(path)));
-      }
-      Set<String> paths = new TreeSet<>(expected.keySet());
-      paths.addAll(actual.keySet());
-      assertThat(
-              paths.stream()
-                  .filter(path -> !Objects.equals(actual.get(path), expected.get(path)))
-                  .map(path -> path + " is " + actual.get(path) + ", not " + expected.get(path)))
-          .as("the wrong entries of %s", member)
-          .isEmpty();
-    }
+    SharedTrees.await(
+        () -> {
+          trees.assertIdleAndHealthy();
+          Map<String, String> expected = UploadFiles.describe(root("lb1"));
+          expected.keySet().removeIf(path -> !path.startsWith(ContestedFiles.DIRECTORY));
+          expected.putAll(UploadFiles.describe(reference));
+          trees.assertTreesAre(expected);
+          trees.assertIdleAndHealthy();
+          count("conflict copies", contested.checkAndReset(trees));
+        });
   }
 
   private Path root(String member) {
-    return dir.resolve("uploads-" + member);
-  }
-
-  private static List<String> names(Path directory) {
-    String[] names = directory.toFile().list();
-    return names == null ? List.of() : List.of(names);
+    return trees.root(member);
   }
 
   private void logEvent(String event) {

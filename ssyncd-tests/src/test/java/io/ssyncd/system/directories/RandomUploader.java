@@ -88,6 +88,33 @@ final class RandomUploader {
     }
   }
 
+  /**
+   * Deletes, renames or overwrites most entries of the directories, and returns the untouched
+   * paths.
+   */
+  List<String> reorganize(List<String> directories) throws IOException, InterruptedException {
+    List<String> untouched = new ArrayList<>(directories);
+    for (String directory : directories) {
+      for (Path entry : UploadFiles.list(reference.resolve(directory))) {
+        if (!Files.exists(entry)) {
+          continue;
+        }
+        String path = reference.relativize(entry).toString();
+        int kind = random.nextInt(4);
+        if (kind == 0) {
+          delete(path);
+        } else if (kind == 1) {
+          rename(path, directory + "/" + newName());
+        } else if (kind == 2 && UploadFiles.isFile(entry)) {
+          write(path, smallSize(), false);
+        } else {
+          untouched.add(path);
+        }
+      }
+    }
+    return untouched;
+  }
+
   private void editArea(String area) throws IOException, InterruptedException {
     List<String> entries = new ArrayList<>();
     List<String> directories = new ArrayList<>(List.of(area));

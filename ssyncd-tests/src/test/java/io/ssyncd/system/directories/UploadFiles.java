@@ -71,6 +71,11 @@ final class UploadFiles {
     return list(directory).stream().filter(UploadFiles::isFile).toList();
   }
 
+  static List<String> names(Path directory) {
+    String[] names = directory.toFile().list();
+    return names == null ? List.of() : List.of(names);
+  }
+
   static boolean isFile(Path path) {
     return Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS);
   }
