@@ -42,14 +42,14 @@ public record Author(long writer, long joinId, boolean upgraded, boolean joining
     Dot dot = new Dot(asJoiner ? joinId : writer, counter);
     Version next = Version.after(previous, origin, content, dot);
     if (previous == null || previous.isTombstone()) {
-      return next.withExtension(
-          next.history(), createdMs, createdMs != 0 && (previous == null || previous.temporary()));
+      boolean temporary = createdMs != 0 && (previous == null || previous.temporary());
+      return next.withExtension(next.history(), createdMs, temporary ? Version.MAX_HOPS : 0);
     }
     if (upgraded && previous.content().hasSameData(content)) {
       return Version.after(previous, previous.origin(), content, dot)
-          .withExtension(previous.edits(), previous.createdMs(), previous.temporary());
+          .withExtension(previous.edits(), previous.createdMs(), previous.hops());
     }
-    return next.withExtension(next.history(), previous.createdMs(), previous.temporary());
+    return next.withExtension(next.history(), previous.createdMs(), previous.hops());
   }
 
   /** Returns the tombstone of a deleted or renamed entry. */
@@ -60,8 +60,8 @@ public record Author(long writer, long joinId, boolean upgraded, boolean joining
             origin,
             previous.content(),
             new Dot(continuesJoin(previous) ? joinId : writer, counter));
-    return next.withExtension(
-        next.history(), 0, upgraded && previous.temporary() && previous.isShortLivedAt(nowMs));
+    boolean temporary = upgraded && previous.temporary() && previous.isShortLivedAt(nowMs);
+    return next.withExtension(next.history(), 0, temporary ? Version.MAX_HOPS : 0);
   }
 
   private boolean continuesJoin(Version previous) {

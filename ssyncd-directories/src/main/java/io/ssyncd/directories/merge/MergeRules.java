@@ -34,6 +34,9 @@ public final class MergeRules {
    * @param upgraded see {@link Author#upgraded}
    */
   public static Version merge(@Nullable Version local, Version remote, boolean upgraded) {
+    if (local == null && remote.isTombstone() && remote.temporary()) {
+      return remote.withExtension(remote.edits(), remote.createdMs(), remote.hops() - 1);
+    }
     if (local == null || local.equals(remote)) {
       return remote;
     }
@@ -43,9 +46,9 @@ public final class MergeRules {
         local.isTombstone() == remote.isTombstone()
             && (local.isTombstone() || local.content().hasSameData(remote.content()));
     boolean sameWrite = local.dot().equals(remote.dot());
-    // A joining member's copy of the same data is no edit.
-    boolean sameEdit =
-        sameWrite || (sameData && (!upgraded || local.seniority() == remote.seniority()));
+    // A joining member's copy of the same data is no edit, and neither is a kept directory.
+    boolean sameRank = local.seniority() == remote.seniority() && !winner.isKeptDirectory();
+    boolean sameEdit = sameWrite || (sameData && (!upgraded || sameRank));
     return new Version(
         winner.origin(),
         winner.content(),
@@ -54,7 +57,7 @@ public final class MergeRules {
         local.seen().join(remote.seen()),
         sameEdit ? local.edits().join(remote.edits()) : winner.edits(),
         sameWrite ? Math.max(local.createdMs(), remote.createdMs()) : winner.createdMs(),
-        local.temporary() && remote.temporary());
+        remote.temporary() ? local.hops() : 0);
   }
 
   private static boolean remoteWins(Version local, Version remote, boolean upgraded) {
@@ -80,6 +83,12 @@ public final class MergeRules {
       }
       if (addsOnlyAttributes(local, remote) != addsOnlyAttributes(remote, local)) {
         return addsOnlyAttributes(local, remote);
+      }
+      // If an entry still needs the directory, the member that has it keeps the directory again.
+      if (local.isKeptDirectory() != remote.isKeptDirectory()
+          && !local.isTombstone()
+          && !remote.isTombstone()) {
+        return local.isKeptDirectory();
       }
     }
     return PREFERENCE.compare(remote, local) > 0;
@@ -130,15 +139,27 @@ public final class MergeRules {
         directory.content(),
         dot,
         VersionVector.EMPTY,
-        directory.seen().join(overruled.seen()).with(dot));
+        directory.seen().join(overruled.seen()).with(dot),
+        // What joining members decide among themselves must not outrank an earlier member.
+        overruled.isTombstone() && overruled.isFromJoin() ? overruled.edits() : VersionVector.EMPTY,
+        0,
+        0);
   }
 
   /**
-   * Returns a tombstone that sets an entry {@linkplain Version#isFromJoin from a join} aside,
-   * because the cluster has a file or link in the place of its directory. Such an entry must not
-   * {@linkplain #keepDirectory keep the directory}.
+   * Returns a tombstone that sets an entry aside, because it {@linkplain Version#yieldsToFile
+   * yields to the file} or link in the place of its directory. The tombstone has the entry's rank,
+   * so it does not remove an earlier member's entry at the same path.
    */
   public static Version reject(Version entry, Content directory, Dot dot) {
-    return new Version(Origin.DELETED, directory, dot, VersionVector.EMPTY, entry.seen().with(dot));
+    return new Version(
+        Origin.DELETED,
+        directory,
+        dot,
+        VersionVector.EMPTY,
+        entry.seen().with(dot),
+        entry.edits(),
+        0,
+        0);
   }
 }

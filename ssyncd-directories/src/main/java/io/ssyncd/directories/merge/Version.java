@@ -20,8 +20,9 @@ import org.jspecify.annotations.Nullable;
  * @param edits {@code history} as of the last change of the contents
  * @param createdMs when a user created the entry, in milliseconds since the epoch; 0 if that is
  *     unknown or was before the setup
- * @param temporary whether all entries that were deleted at this path were {@linkplain
- *     #isShortLivedAt short-lived}
+ * @param hops positive if the version is {@link #temporary}. A tombstone loses one hop at each
+ *     member that has no row for its path, so it cannot circulate forever among members that sweep
+ *     it.
  */
 public record Version(
     Origin origin,
@@ -31,7 +32,7 @@ public record Version(
     VersionVector seen,
     VersionVector edits,
     long createdMs,
-    boolean temporary) {
+    int hops) {
 
   /** In a conflict, a later constant wins. The ordinals are stored and sent. */
   public enum Origin {
@@ -47,6 +48,9 @@ public record Version(
     WRITTEN
   }
 
+  /** More than a tombstone needs to reach every member once. */
+  static final int MAX_HOPS = 16;
+
   private static final Origin[] ORIGINS = Origin.values();
   private static final long SHORT_LIFE_MS = TimeUnit.MINUTES.toMillis(10);
   private static final int HAS_EXTENSION = 0x20;
@@ -55,7 +59,7 @@ public record Version(
 
   public Version(
       Origin origin, Content content, Dot dot, VersionVector history, VersionVector seen) {
-    this(origin, content, dot, history, seen, history, 0, false);
+    this(origin, content, dot, history, seen, history, 0, 0);
   }
 
   /** Returns the version that a local change produces from the previous one, if there is one. */
@@ -83,6 +87,27 @@ public record Version(
     return createdMs != 0 && Math.abs(nowMs - createdMs) <= SHORT_LIFE_MS;
   }
 
+  /**
+   * Returns whether all entries that were deleted at this path were {@linkplain #isShortLivedAt
+   * short-lived}.
+   */
+  public boolean temporary() {
+    return hops > 0;
+  }
+
+  /** Returns whether this entry is no reason to keep a directory in the place of a file or link. */
+  public boolean yieldsToFile() {
+    return isFromJoin() || isKeptDirectory();
+  }
+
+  /**
+   * Returns whether the directory exists only {@linkplain MergeRules#keepDirectory for its
+   * entries}.
+   */
+  boolean isKeptDirectory() {
+    return isLiveDirectory() && edits.equals(VersionVector.EMPTY);
+  }
+
   /** Returns whether only joining members have written the contents. */
   public boolean isFromJoin() {
     return seniority() < 0;
@@ -97,8 +122,8 @@ public record Version(
     return history.contains(dot) && !edits.contains(dot);
   }
 
-  Version withExtension(VersionVector newEdits, long newCreatedMs, boolean newTemporary) {
-    return new Version(origin, content, dot, history, seen, newEdits, newCreatedMs, newTemporary);
+  Version withExtension(VersionVector newEdits, long newCreatedMs, int newHops) {
+    return new Version(origin, content, dot, history, seen, newEdits, newCreatedMs, newHops);
   }
 
   /** Returns what release 1.2.0 can read. */
@@ -107,7 +132,7 @@ public record Version(
   }
 
   private boolean hasExtension() {
-    return createdMs != 0 || temporary || !edits.equals(history);
+    return createdMs != 0 || temporary() || !edits.equals(history);
   }
 
   /**
@@ -131,13 +156,15 @@ public record Version(
         edits.writeTo(out);
       }
       out.writeLong(createdMs);
-      out.writeBoolean(temporary);
+      out.writeByte(hops);
     }
   }
 
   private Version readExtension(DataInput in) throws IOException {
     return withExtension(
-        in.readBoolean() ? VersionVector.readFrom(in) : history, in.readLong(), in.readBoolean());
+        in.readBoolean() ? VersionVector.readFrom(in) : history,
+        in.readLong(),
+        in.readUnsignedByte());
   }
 
   /** Omits the vectors that follow from the dot, as they do for a file that was written once. */

@@ -14,6 +14,8 @@ class MergeRulesTest {
   private static final long A = 1;
   private static final long B = 2;
   private static final long C = 3;
+  private static final Content DIRECTORY =
+      new Content(Type.DIRECTORY, Bytes.EMPTY, 0, 10, 0755, "www", "www");
 
   private long counter;
 
@@ -44,8 +46,7 @@ class MergeRulesTest {
 
   @Test
   void aDirectoryBeatsALaterFile() {
-    Content directory = new Content(Type.DIRECTORY, Bytes.EMPTY, 0, 10, 0755, "www", "www");
-    Version winner = Version.after(null, Origin.WRITTEN, directory, dot(A));
+    Version winner = Version.after(null, Origin.WRITTEN, DIRECTORY, dot(A));
     assertWins(winner, write(null, B, "two", 20), Reason.CONFLICT);
   }
 
@@ -76,6 +77,38 @@ class MergeRulesTest {
     Version stale = merge(merge(file, unrelated), found("three", 30));
 
     assertWins(deleted, stale, Reason.DELETED);
+  }
+
+  @Test
+  void aSweptTombstoneStopsCirculating() {
+    Author author = new Author(A, -1, /* upgraded= */ true, /* joining= */ false);
+    Version file = author.write(null, file("one", 10), /* found= */ false, 1000, 1);
+    Version tombstone = author.delete(file, Origin.DELETED, 2000, 2);
+    assertThat(merge(tombstone, merge(null, tombstone))).isEqualTo(tombstone);
+
+    for (int hop = 0; hop < Version.MAX_HOPS; hop++) {
+      assertThat(tombstone.temporary()).isTrue();
+      tombstone = merge(null, tombstone);
+    }
+    assertThat(tombstone.temporary()).isFalse();
+  }
+
+  @Test
+  void aKeptDirectoryLosesAgainstAConcurrentFile() {
+    Version directory = Version.after(null, Origin.WRITTEN, DIRECTORY, dot(A));
+    Version deleted = delete(directory, A);
+    assertWins(
+        write(deleted, A, "one", 5), MergeRules.keepDirectory(directory, deleted, dot(B)), null);
+  }
+
+  @Test
+  void aRejectionSparesTheFileOfAnEarlierMember() {
+    Version earlier = Version.after(null, Origin.FOUND, file("one", 10), dot(-1));
+    Version later = Version.after(null, Origin.FOUND, DIRECTORY, dot(-2));
+    Version rejected = MergeRules.reject(later, DIRECTORY, dot(B));
+
+    assertWins(earlier, rejected, null);
+    assertWins(earlier, MergeRules.keepDirectory(later, rejected, dot(C)), null);
   }
 
   private static void assertWins(Version winner, Version loser, Reason reason) {

@@ -68,7 +68,7 @@ class MergeSimulationTest {
             Guarantee.CONVERGENCE,
             new SimulatedRules() {
               @Override
-              Version merge(Version local, Version remote) {
+              Version merge(Version local, Version remote, boolean upgraded) {
                 return local == null || remote.seen().contains(local.dot()) ? remote : local;
               }
             }),
@@ -118,8 +118,8 @@ class MergeSimulationTest {
             Guarantee.NO_RETURN,
             new SimulatedRules() {
               @Override
-              Version merge(Version local, Version remote) {
-                Version merged = super.merge(local, remote);
+              Version merge(Version local, Version remote, boolean upgraded) {
+                Version merged = super.merge(local, remote, upgraded);
                 return local != null && !local.isTombstone() && remote.isTombstone()
                     ? new Version(
                         local.origin(),
@@ -141,22 +141,107 @@ class MergeSimulationTest {
             }),
         fault(
             "a restored backup counts as new writes",
-            Guarantee.HARMLESS_REJOIN,
+            Guarantee.HARMLESS_JOIN,
             new SimulatedRules() {
               @Override
-              Origin originInFirstScan() {
-                return Origin.WRITTEN;
+              Version write(
+                  Author author,
+                  Version previous,
+                  Content content,
+                  boolean found,
+                  long createdMs,
+                  long counter) {
+                return oldRules(author)
+                    .write(previous, content, /* found= */ false, createdMs, counter);
+              }
+            }),
+        fault(
+            "a member joins by the rules of 1.2.0",
+            Guarantee.HARMLESS_JOIN,
+            new SimulatedRules() {
+              @Override
+              Version write(
+                  Author author,
+                  Version previous,
+                  Content content,
+                  boolean found,
+                  long createdMs,
+                  long counter) {
+                return (previous == null ? oldRules(author) : author)
+                    .write(previous, content, found, createdMs, counter);
+              }
+            }),
+        fault(
+            "attributes change by the rules of 1.2.0",
+            Guarantee.NO_RETURN,
+            new SimulatedRules() {
+              @Override
+              Version write(
+                  Author author,
+                  Version previous,
+                  Content content,
+                  boolean found,
+                  long createdMs,
+                  long counter) {
+                boolean sameData =
+                    previous != null
+                        && !previous.isTombstone()
+                        && previous.content().hasSameData(content);
+                return (sameData ? oldRules(author) : author)
+                    .write(previous, content, found, createdMs, counter);
+              }
+            }),
+        fault(
+            "a change of attributes hides the edit before it",
+            Guarantee.EDIT_WINS,
+            new SimulatedRules() {
+              @Override
+              Version write(
+                  Author author,
+                  Version previous,
+                  Content content,
+                  boolean found,
+                  long createdMs,
+                  long counter) {
+                Version next = author.write(previous, content, found, createdMs, counter);
+                return next.changesOnlyAttributes() && !next.isFromJoin()
+                    ? next.withExtension(VersionVector.EMPTY, next.createdMs(), next.hops())
+                    : next;
+              }
+            }),
+        fault(
+            "a joining member's differing files go to the trash",
+            Guarantee.JOIN_CONFLICTS_KEPT,
+            new SimulatedRules() {
+              @Override
+              Reason reasonToKeep(Version local, Version next) {
+                return local != null && local.isFromJoin()
+                    ? Reason.REPLACED
+                    : super.reasonToKeep(local, next);
+              }
+            }),
+        fault(
+            "a tombstone is swept before all members have it",
+            Guarantee.CONVERGENCE,
+            new SimulatedRules() {
+              @Override
+              long sweepLimit(long installed) {
+                return Long.MAX_VALUE;
               }
             }),
         fault(
             "a directory is kept before the deletions of its children have arrived",
-            Guarantee.HARMLESS_REJOIN,
+            Guarantee.HARMLESS_JOIN,
             new SimulatedRules() {
               @Override
               boolean awaitsDeletionsOfChildren() {
                 return false;
               }
             }));
+  }
+
+  private static Author oldRules(Author author) {
+    return new Author(author.writer(), 0, /* upgraded= */ false, author.joining());
   }
 
   private static Arguments fault(String name, Guarantee violated, SimulatedRules rules) {

@@ -4,19 +4,21 @@ import static io.ssyncd.directories.merge.SimulatedMember.below;
 
 import io.ssyncd.directories.RawPaths;
 import io.ssyncd.directories.merge.Content.Type;
-import io.ssyncd.directories.merge.SimulatedMember.Row;
 import io.ssyncd.directories.merge.SimulationOracle.Data;
 import io.ssyncd.directories.merge.SimulationOracle.Guarantee;
-import io.ssyncd.directories.merge.Version.Origin;
 import io.ssyncd.session.Bytes;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /** One random history of edits, faults and exchanges. The seed determines all of it. */
 final class SimulatedHistory {
@@ -31,7 +33,15 @@ final class SimulatedHistory {
   /** An exchange needs few passes. More than this many mean that it never ends. */
   private static final int MAX_PASSES = 60;
 
+  private enum Fill {
+    CP_R,
+    RSYNC_A,
+    INTERRUPTED_COPY,
+    OLD_BACKUP
+  }
+
   private final SplittableRandom random;
+  private final SimulatedRules rules;
   private final SimulationOracle oracle;
   private final List<SimulatedMember> members = new ArrayList<>();
   private final List<SimulatedMember> writers = new ArrayList<>();
@@ -42,11 +52,23 @@ final class SimulatedHistory {
   private final int clockSkew;
 
   /** Whether the writers reach each other only through the receive-only member. */
-  private final boolean relayed;
+  private boolean relayed;
 
   /** One bit for each member, which says on which side of the partition it is. */
   private int partition;
 
+  /** Ten minutes pass before one in this many actions of the users. */
+  private final int actionsPerPause;
+
+  /** The paths whose attributes lagging members have changed in this turn. */
+  private final Set<String> touched = new HashSet<>();
+
+  /** The trees with which members have joined in this turn. */
+  private final Map<SimulatedMember, NavigableMap<String, Content>> joined = new LinkedHashMap<>();
+
+  private final List<NavigableMap<String, Content>> copies = new ArrayList<>();
+
+  private boolean joinsOldRelease = true;
   private int clock;
 
   SimulatedHistory(long seed, SimulatedRules rules, Map<String, Long> counts) {
@@ -57,41 +79,115 @@ final class SimulatedHistory {
     clockSkew = pick(List.of(0, 3, 100));
     boolean hasRelay = oneIn(3);
     relayed = hasRelay && random.nextBoolean();
-    for (int i = 0, size = random.nextInt(2, 6); i < size; i++) {
-      boolean receiveOnly = hasRelay && i == size - 1;
-      members.add(new SimulatedMember("m" + i, receiveOnly, newWriterId(), rules, oracle));
+    actionsPerPause = pick(List.of(1, 5, 1000));
+    this.rules = rules;
+    oracle.mixed = oneIn(4);
+    for (int i = 0, size = random.nextInt(2, 5); i < size; i++) {
+      createIndex(addMember(hasRelay && i == size - 1));
     }
-    members.stream().filter(member -> !member.receiveOnly).forEach(writers::add);
     backups.add(new TreeMap<>());
   }
 
   void run() {
-    if (oneIn(5)) {
-      takeTurns();
-    } else {
+    if (oracle.mixed) {
+      oracle.event("the cluster", "mixes releases", "");
       editConcurrently();
+      // The new rules apply once every member has answered.
+      relayed = false;
+      joinsOldRelease = false;
+      members.stream().filter(member -> member.oldRelease).forEach(this::switchRelease);
+      settle();
+    } else {
+      if (oneIn(3)) {
+        setUp();
+      }
+      if (oneIn(3)) {
+        takeTurns();
+      } else {
+        editConcurrently();
+      }
     }
-    rejoinSettledCluster();
+    joinCluster();
+    if (!relayed && oneIn(10)) {
+      useTemporaryFile();
+    }
   }
 
-  /** Each member edits only after it has all earlier changes, so there is no conflict. */
+  /** The member that starts first is authoritative, even if it is the last to scan or connect. */
+  private void setUp() {
+    SimulatedMember first = writers.get(0);
+    oracle.event(first.name, "is authoritative", "");
+    for (SimulatedMember member : writers) {
+      if (!member.equals(first)) {
+        fill(member);
+      }
+      for (int step = random.nextInt(5); step > 0; step--) {
+        edit(member);
+      }
+      createIndex(member);
+    }
+    checkJoin(
+        first, new TreeMap<>(first.tree), Set.copyOf(first.tree.keySet()), /* lagging= */ true);
+  }
+
+  /** One member edits at a time, while others may change attributes. That is no conflict. */
   private void takeTurns() {
     settle();
     for (int turn = 0; turn < 3; turn++) {
       SimulatedMember author = pick(writers);
-      for (int step = random.nextInt(30); step >= 0; step--) {
-        if (oneIn(3)) {
-          edit(author);
-        } else {
-          communicate();
-        }
-      }
-      Map<String, Content> expected = new TreeMap<>(author.tree);
+      List<Integer> conflicts = countConflicts();
+      NavigableMap<String, Content> expected = editAlone(author);
       settle();
-      if (!author.tree.equals(expected) || members.stream().anyMatch(m -> !m.aside.isEmpty())) {
+      if ((oracle.keptTooEarly.isEmpty() && !conflicts.equals(countConflicts()))
+          || !Stream.concat(expected.keySet().stream(), author.tree.keySet().stream())
+              .distinct()
+              .allMatch(path -> isUnchanged(author, path, expected.get(path)))) {
         throw oracle.violation(Guarantee.NO_FALSE_CONFLICT, "the only writer had a conflict");
       }
     }
+  }
+
+  private List<Integer> countConflicts() {
+    return members.stream().map(member -> member.aside.size()).toList();
+  }
+
+  /** Returns the tree as the author's last edit has left it. */
+  private NavigableMap<String, Content> editAlone(SimulatedMember author) {
+    touched.clear();
+    oracle.keptTooEarly.clear();
+    boolean attributes = random.nextBoolean();
+    NavigableMap<String, Content> expected = new TreeMap<>(author.tree);
+    for (int step = random.nextInt(30); step >= 0; step--) {
+      if (oneIn(3)) {
+        edit(author);
+        expected = new TreeMap<>(author.tree);
+      } else if (attributes && oneIn(4)) {
+        String path = pick(paths);
+        touched.add(path);
+        changeAttributes(pick(writers), path);
+      } else {
+        communicate();
+      }
+    }
+    return expected;
+  }
+
+  private boolean isUnchanged(SimulatedMember member, String path, Content expected) {
+    Content now = member.tree.get(path);
+    if (oracle.keptTooEarly.contains(path)
+        && member.hasDirectory(path)
+        && (expected == null || !expected.isDirectory())) {
+      oracle.event(
+          member.name,
+          "has a directory that was kept too early"
+              + (expected == null ? "" : ", in place of a file"),
+          path);
+      return true;
+    }
+    if (expected == null || now == null) {
+      return expected == null && now == null;
+    }
+    return touched.contains(path) ? now.hasSameData(expected) : now.isEquivalentTo(expected);
   }
 
   private void editConcurrently() {
@@ -105,7 +201,9 @@ final class SimulatedHistory {
       if (oneIn(stepsPerEdit)) {
         edit(pick(writers));
       } else if (rejoins && oneIn(25)) {
-        rejoin(pick(members));
+        join(pick(members));
+      } else if (oracle.mixed && oneIn(12)) {
+        switchRelease(pick(members));
       } else {
         communicate();
       }
@@ -113,68 +211,194 @@ final class SimulatedHistory {
     settle();
   }
 
-  /** A rejoin must leave every entry in place, and must not undo any deletion. */
-  private void rejoinSettledCluster() {
-    SimulatedMember member = pick(members);
-    Map<String, Row> before = new TreeMap<>(member.index);
-    rejoin(member);
-    NavigableMap<String, Content> found = new TreeMap<>(member.tree);
-    for (int step = random.nextInt(40); step > 0; step--) {
-      communicate();
+  /** Members join while one member has everything, and the others may lag behind it. */
+  private void joinCluster() {
+    SimulatedMember author = pick(writers);
+    touched.clear();
+    oracle.keptTooEarly.clear();
+    joined.clear();
+    copies.clear();
+    boolean lagging = random.nextBoolean();
+    NavigableMap<String, Content> expected =
+        lagging ? editAlone(author) : new TreeMap<>(author.tree);
+    author.scan();
+    Set<String> known = Set.copyOf(author.index.keySet());
+    for (int count = random.nextInt(1, 4); count > 0; count--) {
+      join(pick(members.stream().filter(member -> !member.equals(author)).toList()));
+      communicate(15);
     }
+    checkJoin(author, expected, known, lagging);
+  }
+
+  /**
+   * @param known the paths that the cluster had, or had deleted, before the join
+   */
+  private void checkJoin(
+      SimulatedMember author, Map<String, Content> expected, Set<String> known, boolean lagging) {
+    communicate(40);
     settle();
-    for (Row row : before.values()) {
-      String path = row.path();
-      Version old = row.version();
-      Content now = member.tree.get(path);
-      if (old.isTombstone() ? now == null : now != null && now.isEquivalentTo(old.content())) {
-        continue;
+    Predicate<String> unknown =
+        path -> !known.contains(path) || (!expected.containsKey(path) && oracle.wasSwept(path));
+    for (String path : new TreeSet<>(known)) {
+      // An entry that the cluster does not know brings back its deleted directory.
+      boolean needed =
+          !expected.containsKey(path)
+              && author.hasDirectory(path)
+              && copies.stream()
+                  .anyMatch(copy -> below(copy, path).keySet().stream().anyMatch(unknown));
+      if (!unknown.test(path) && !needed && !isUnchanged(author, path, expected.get(path))) {
+        throw oracle.violation(Guarantee.HARMLESS_JOIN, "the join changed " + path);
       }
-      // Two conflicts are real: an unknown entry needs its directory, and of two entries that were
-      // both found in a first scan, neither is known to be older.
-      boolean conflict =
-          !before.keySet().containsAll(below(found, path).keySet())
-              || (old.origin() == Origin.FOUND && found.containsKey(path));
-      Data data = new Data(path, old.content().data());
-      boolean survives =
-          old.isTombstone()
-              || member.holds(path, old.content())
-              || members.stream().anyMatch(each -> each.aside.contains(data));
-      if (!conflict || !survives) {
-        throw oracle.violation(Guarantee.HARMLESS_REJOIN, "the rejoin changed " + path);
-      }
+    }
+    joined.forEach(
+        (member, copy) ->
+            copy.forEach(
+                (path, file) -> {
+                  boolean belowFile =
+                      Stream.concat(copies.stream(), Stream.of(expected))
+                          .anyMatch(tree -> isBelowFile(tree, path));
+                  if (!known.contains(path)
+                      && !belowFile
+                      && !lagging
+                      && !author.tree.containsKey(path)) {
+                    throw oracle.violation(
+                        Guarantee.NO_LOSS, "the unknown path " + path + " was not published");
+                  }
+                  // A lagging or joining peer may have the removed data, and then the copy does not
+                  // differ.
+                  boolean obsolete =
+                      lagging || copies.size() > 1
+                          ? oracle.wasRemoved(path, file)
+                          : oracle.wasDeleted(path, file);
+                  if (!file.isDirectory()
+                      && !obsolete
+                      && !member.holds(path, file)
+                      && !member.aside.contains(new Data(path, file.data()))) {
+                    throw oracle.violation(
+                        Guarantee.JOIN_CONFLICTS_KEPT, member.name + " has not kept its " + path);
+                  }
+                }));
+  }
+
+  private static boolean isBelowFile(Map<String, Content> tree, String path) {
+    return tree.keySet().stream()
+        .anyMatch(each -> path.startsWith(each + "/") && !tree.get(each).isDirectory());
+  }
+
+  private void useTemporaryFile() {
+    SimulatedMember member = pick(writers);
+    oracle.event(member.name, "uses a temporary file", "");
+    write(member, "tmp", content(Type.FILE, Bytes.utf8("tmp"), now(), 0644));
+    member.scan();
+    communicate(20);
+    remove(member, "tmp");
+    communicate(40);
+    settle();
+    if (members.stream().anyMatch(each -> each.index.containsKey("tmp"))) {
+      throw oracle.violation(Guarantee.SWEEP, "a temporary file has left a row");
     }
   }
 
-  private void rejoin(SimulatedMember member) {
-    if (member.receiveOnly || random.nextBoolean()) {
-      Map<String, Content> backup = member.receiveOnly ? Map.of() : pick(backups);
-      oracle.event(member.name, "restores a backup", backup.keySet());
-      member.tree.forEach(
-          (path, content) -> {
-            // Overwriting the tree with a backup is a user's change.
-            if (!member.receiveOnly && !content.equals(backup.get(path))) {
-              oracle.userRemoved(path, content);
-            }
-          });
-      member.tree.clear();
-      member.tree.putAll(backup);
+  private SimulatedMember addMember(boolean receiveOnly) {
+    SimulatedMember member =
+        new SimulatedMember("m" + members.size(), receiveOnly, members, rules, oracle);
+    members.add(member);
+    if (!receiveOnly) {
+      writers.add(member);
     }
+    if (oracle.mixed && joinsOldRelease && random.nextBoolean()) {
+      switchRelease(member);
+    }
+    return member;
+  }
+
+  private void switchRelease(SimulatedMember member) {
+    oracle.event(member.name, member.oldRelease ? "is upgraded" : "runs 1.2.0", "");
+    member.switchRelease();
+  }
+
+  /** Lets a new member join, or the given one with a new index. */
+  private void join(SimulatedMember existing) {
+    boolean isNew = members.size() < 5 && oneIn(3);
+    SimulatedMember member = isNew ? addMember(/* receiveOnly= */ false) : existing;
+    oracle.event(member.name, isNew ? "joins" : "rejoins", "");
+    if (member.receiveOnly) {
+      member.tree.clear();
+    } else if (!oneIn(4)) {
+      fill(member);
+    }
+    createIndex(member);
+  }
+
+  private void createIndex(SimulatedMember member) {
     long writer = newWriterId();
-    oracle.event(member.name, "loses its index", "and becomes writer " + writer);
-    member.loseIndex(writer);
+    long joinId = -writerIds.size();
+    oracle.event(member.name, "creates an index", "with the IDs " + writer + " and " + joinId);
+    member.createIndex(writer, joinId);
+    member.tree.forEach(oracle::userCopied);
+    joined.put(member, new TreeMap<>(member.tree));
+    copies.add(joined.get(member));
+  }
+
+  private void fill(SimulatedMember member) {
+    Fill how = pick(List.of(Fill.values()));
+    NavigableMap<String, Content> copy =
+        new TreeMap<>(how == Fill.OLD_BACKUP || oneIn(4) ? pick(backups) : pick(members).tree);
+    if (how == Fill.CP_R) {
+      copy.replaceAll((path, old) -> content(old.type(), old.data(), now() + 1, old.mode() & 0755));
+    } else if (how == Fill.INTERRUPTED_COPY && !copy.isEmpty()) {
+      String last = pick(List.copyOf(copy.keySet()));
+      copy.tailMap(last, false).clear();
+      if (copy.get(last).isFile()) {
+        copy.put(last, content(Type.FILE, Bytes.utf8("part" + clock), now() + 1, 0600));
+      }
+    }
+    oracle.event(member.name, "is filled by " + how, copy.keySet());
+    // Overwriting the tree is a user's change.
+    member.tree.forEach(
+        (path, content) -> {
+          if (!content.equals(copy.get(path))) {
+            oracle.userRemoved(path, content);
+          }
+        });
+    member.tree.clear();
+    member.tree.putAll(copy);
+  }
+
+  private void changeAttributes(SimulatedMember member, String path) {
+    Content old = member.tree.get(path);
+    if (old == null) {
+      return;
+    }
+    // Release 1.2.0 refuses an entry with an ACL.
+    int kind = old.type() == Type.LINK ? 0 : random.nextInt(oracle.mixed ? 3 : 4);
+    oracle.event(
+        member.name, "changes the " + List.of("owner", "mode", "time", "ACL").get(kind), path);
+    member.userPuts(
+        path,
+        new Content(
+            old.type(),
+            old.data(),
+            old.size(),
+            kind == 2 ? now() : old.modifiedNanos(),
+            kind == 1 ? old.mode() ^ 020 : old.mode(),
+            kind == 0 ? "user" + clock++ : old.owner(),
+            old.group(),
+            kind == 3 ? "user:" + clock++ + ":rwx" : old.acl()));
   }
 
   private void edit(SimulatedMember member) {
     String path = pick(paths);
     Content old = member.tree.get(path);
-    int kind = random.nextInt(10);
+    int kind = random.nextInt(12);
+    if (oneIn(actionsPerPause)) {
+      oracle.nowMs += SimulationOracle.SHORT_LIFE_MS + 1;
+    }
     if (old != null && kind < 3) {
       oracle.event(member.name, "deletes", path);
       remove(member, path);
-    } else if (old != null && kind == 3 && old.type() != Type.LINK) {
-      oracle.event(member.name, "changes the mode of", path);
-      member.tree.put(path, content(old.type(), old.data(), old.modifiedNanos(), old.mode() ^ 020));
+    } else if (old != null && (kind == 3 || kind > 9)) {
+      changeAttributes(member, path);
     } else if (old != null && kind == 4) {
       rename(member, path, pick(paths));
     } else if (kind == 5) {
@@ -208,9 +432,11 @@ final class SimulatedHistory {
   private void write(SimulatedMember member, String path, Content content) {
     makeDirectory(member, RawPaths.parent(path));
     remove(member, path);
-    member.tree.put(path, content);
-    // A write that restores the indexed contents and attributes is no change.
-    if (!content.isDirectory() && !member.hasIndexed(path, content)) {
+    member.userPuts(path, content);
+    oracle.userCreated(path);
+    // A write that restores the indexed contents changes at most attributes.
+    Content indexed = member.live(path);
+    if (!content.isDirectory() && (indexed == null || !indexed.hasSameData(content))) {
       oracle.userWrote(path, content);
     }
   }
@@ -229,6 +455,12 @@ final class SimulatedHistory {
     }
   }
 
+  private void communicate(int maxSteps) {
+    for (int step = random.nextInt(maxSteps); step > 0; step--) {
+      communicate();
+    }
+  }
+
   private void communicate() {
     SimulatedMember member = pick(members);
     SimulatedMember peer = pick(members);
@@ -239,35 +471,49 @@ final class SimulatedHistory {
       member.scan();
     } else if (kind < 5) {
       member.publish(pick(paths));
-    } else if (arePeers(member, peer)) {
-      int sides = partition >> members.indexOf(member) ^ partition >> members.indexOf(peer);
-      boolean reachable = (sides & 1) == 0;
+    } else if (kind == 5 && oneIn(2)) {
+      exchange();
+    } else {
+      boolean reachable = reaches(member, peer);
       if (reachable && kind < 18) {
         member.poll(peer, random.nextInt(1, 6));
       }
       if (kind > 7) {
-        member.process(peer, random.nextInt(1, 6), reachable);
+        member.receive(peer, reachable && !oneIn(4));
       }
+      if (reachable && kind > 11) {
+        member.retry(peer, () -> !oneIn(4));
+      }
+      member.supervise(each -> reaches(member, each));
+    }
+  }
+
+  /** Lets each member read once from all peers on its side of the partition. */
+  private void exchange() {
+    for (SimulatedMember member : members) {
+      for (SimulatedMember peer : members) {
+        if (reaches(member, peer)) {
+          member.poll(peer, Integer.MAX_VALUE);
+          member.receive(peer, /* fetch= */ true);
+          member.retry(peer, () -> true);
+        }
+      }
+      member.supervise(peer -> reaches(member, peer));
     }
   }
 
   /** Heals the partition, exchanges rows until nothing changes, and checks the outcome. */
   private void settle() {
+    oracle.event("the cluster", "settles", "");
     partition = 0;
     members.forEach(SimulatedMember::scan);
-    for (int pass = 0; pass < MAX_PASSES; pass++) {
+    for (int pass = 0, quiet = 0; pass < MAX_PASSES; pass++) {
       long before = members.stream().mapToLong(SimulatedMember::sequence).sum();
-      boolean pending = false;
-      for (SimulatedMember member : members) {
-        for (SimulatedMember peer : members) {
-          if (arePeers(member, peer)) {
-            member.poll(peer, Integer.MAX_VALUE);
-            member.process(peer, Integer.MAX_VALUE, true);
-            pending |= member.hasPendingOffersFrom(peer);
-          }
-        }
-      }
-      if (!pending && before == members.stream().mapToLong(SimulatedMember::sequence).sum()) {
+      exchange();
+      boolean changed = before != members.stream().mapToLong(SimulatedMember::sequence).sum();
+      quiet = changed || members.stream().anyMatch(SimulatedMember::isBusy) ? 0 : quiet + 1;
+      // Pages that were in flight, the rows and their acknowledgements each take a pass.
+      if (quiet >= 2 && pass >= 2) {
         oracle.checkSettled(members);
         return;
       }
@@ -275,8 +521,11 @@ final class SimulatedHistory {
     throw oracle.violation(Guarantee.TERMINATION, "the exchange does not end");
   }
 
-  private boolean arePeers(SimulatedMember member, SimulatedMember peer) {
-    return !member.equals(peer) && (!relayed || member.receiveOnly || peer.receiveOnly);
+  private boolean reaches(SimulatedMember member, SimulatedMember peer) {
+    int sides = partition >> members.indexOf(member) ^ partition >> members.indexOf(peer);
+    return (sides & 1) == 0
+        && !member.equals(peer)
+        && (!relayed || member.receiveOnly || peer.receiveOnly);
   }
 
   private static Content content(Type type, Bytes data, long modifiedNanos, int mode) {
@@ -292,7 +541,7 @@ final class SimulatedHistory {
   private long newWriterId() {
     long id;
     do {
-      id = random.nextLong(-99, 100);
+      id = random.nextLong(1, 100);
     } while (!writerIds.add(id));
     return id;
   }

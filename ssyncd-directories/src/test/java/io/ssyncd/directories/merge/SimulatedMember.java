@@ -2,8 +2,10 @@ package io.ssyncd.directories.merge;
 
 import io.ssyncd.directories.KeptFile.Reason;
 import io.ssyncd.directories.RawPaths;
+import io.ssyncd.directories.merge.SimulationOracle.Action;
 import io.ssyncd.directories.merge.Version.Origin;
 import io.ssyncd.directories.merge.VersionVector.Dot;
+import io.ssyncd.session.Bytes;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
@@ -15,25 +17,49 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
-/** A member's tree, index and feed in memory. It uses the merge rules as the daemon does. */
+/**
+ * A member's tree, index and feed in memory. Comments name the daemon's code that a method follows.
+ */
 final class SimulatedMember {
   /**
    * @param past the published changes that have reached this row, as numbered by the oracle
    */
   record Row(String path, Version version, long sequence, BitSet past) {}
 
-  /**
-   * @param ancestors the sender's rows of a live entry's directories, outermost first
-   */
-  private record Offer(Row row, List<Row> ancestors) {}
+  private record Offer(Row row, int attempts) {}
+
+  private record Page(
+      List<Row> rows,
+      long writer,
+      long next,
+      boolean more,
+      boolean indexed,
+      boolean extended,
+      long installed) {}
 
   /** How far this member has read one peer's feed. */
   private static final class Subscription {
     final Map<String, Offer> pending = new LinkedHashMap<>();
+    Page inFlight;
+
+    /** The last page since this member started, or null. */
+    Page last;
+
+    long writer;
     long cursor;
-    boolean atEnd;
+    long installed;
+
+    boolean isCaughtUp() {
+      return last != null && !last.more && last.indexed;
+    }
   }
+
+  private static final Content TOP =
+      new Content(Content.Type.DIRECTORY, Bytes.EMPTY, 0, 0, 0755, "www", "www");
 
   final String name;
   final boolean receiveOnly;
@@ -44,25 +70,39 @@ final class SimulatedMember {
   /** The paths whose unpublished deletion is a rename. */
   final Set<String> moved = new HashSet<>();
 
+  /** Whether the member runs release 1.2.0. */
+  boolean oldRelease;
+
   private final SimulatedRules rules;
   private final SimulationOracle oracle;
+  private final List<SimulatedMember> cluster;
+  private final Map<SimulatedMember, Subscription> subscriptions = new LinkedHashMap<>();
 
-  /** By the peer's writer ID, so that the feed of a new index is read from its start. */
-  private final Map<Long, Subscription> subscriptions = new HashMap<>();
+  /** The oracle's view of each path, which outlasts a swept row. */
+  private final Map<String, BitSet> pasts = new HashMap<>();
+
+  /** The birth times of the entries that users have written since the index was created. */
+  private final Map<String, Long> born = new HashMap<>();
+
+  /** The paths that were last changed before the first copy ended. */
+  private final Set<String> found = new HashSet<>();
 
   private long writer;
+  private long joinId;
   private long sequence;
-  private boolean inFirstScan = true;
+  private boolean indexed;
+  private boolean joining;
+  private boolean upgraded;
 
   SimulatedMember(
       String name,
       boolean receiveOnly,
-      long writer,
+      List<SimulatedMember> cluster,
       SimulatedRules rules,
       SimulationOracle oracle) {
     this.name = name;
     this.receiveOnly = receiveOnly;
-    this.writer = writer;
+    this.cluster = cluster;
     this.rules = rules;
     this.oracle = oracle;
   }
@@ -79,23 +119,51 @@ final class SimulatedMember {
     return sequence;
   }
 
-  boolean hasPendingOffersFrom(SimulatedMember peer) {
-    return !subscription(peer).pending.isEmpty();
+  boolean isBusy() {
+    return joining || offers().findAny().isPresent();
   }
 
-  void loseIndex(long newWriter) {
+  void createIndex(long newWriter, long newJoinId) {
     writer = newWriter;
+    joinId = oldRelease ? 0 : newJoinId;
+    upgraded = !oldRelease;
     sequence = 0;
-    inFirstScan = true;
+    indexed = false;
+    joining = true;
     index.clear();
+    pasts.clear();
+    born.clear();
     moved.clear();
     subscriptions.clear();
+    found.addAll(tree.keySet());
+  }
+
+  /** Restarts with the other release. Rows keep their extension until 1.2.0 rewrites them. */
+  void switchRelease() {
+    oldRelease = !oldRelease;
+    upgraded = false;
+    for (Subscription each : subscriptions.values()) {
+      each.inFlight = null;
+      each.last = null;
+      each.installed = 0;
+    }
+  }
+
+  void userPuts(String path, Content content) {
+    if (tree.put(path, content) == null) {
+      born.put(path, oracle.nowMs);
+    }
+    if (joining && joinId != 0 && !oldRelease) {
+      found.add(path);
+    } else {
+      found.remove(path);
+    }
   }
 
   void scan() {
     List.copyOf(index.keySet()).forEach(this::publish);
     tree.keySet().forEach(this::publish);
-    inFirstScan = false;
+    indexed = true;
   }
 
   /** Publishes the changes of a path: parents first, and deletions children first. */
@@ -112,121 +180,280 @@ final class SimulatedMember {
 
   /** Returns whether the index already describes this content, so that a scan would skip it. */
   boolean hasIndexed(String path, Content content) {
-    Content indexed = index.containsKey(path) ? index.get(path).version().live() : null;
-    return content == null ? indexed == null : indexed != null && indexed.isEquivalentTo(content);
+    Content live = live(path);
+    return content == null ? live == null : live != null && live.isEquivalentTo(content);
   }
 
+  /** Follows {@code Publisher.publish} and {@code HeldChanges.publishOne}. */
   private void publishEntry(String path) {
     Content content = tree.get(path);
-    boolean renamed = moved.remove(path);
+    Origin removal = moved.remove(path) ? Origin.MOVED : Origin.DELETED;
     if (hasIndexed(path, content)) {
       return;
     }
     Version previous = version(path);
-    Version next;
-    if (content == null) {
-      Origin origin = renamed ? Origin.MOVED : Origin.DELETED;
-      next = Version.after(previous, origin, previous.content(), newDot());
+    Content before = live(path);
+    boolean wasFound = previous == null && found.contains(path);
+    boolean inJoin =
+        joining || (previous != null && previous.seen().hasOnlyWriter(joinId) && isPending(path));
+    Author author = new Author(writer, joinId, upgraded, inJoin);
+    long createdMs = wasFound ? 0 : born.getOrDefault(path, 0L);
+    Version next =
+        content == null
+            ? author.delete(previous, removal, oracle.nowMs, ++sequence)
+            : rules.write(author, previous, content, wasFound, createdMs, ++sequence);
+    Action action;
+    if (before != null && holds(path, before)) {
+      action = Action.ATTRIBUTES;
+    } else if (wasFound) {
+      action = Action.COPY;
+    } else if (inJoin) {
+      action = Action.OTHER;
     } else {
-      Origin origin = inFirstScan && previous == null ? rules.originInFirstScan() : Origin.WRITTEN;
-      next = Version.after(previous, origin, content, newDot());
+      action = content == null ? Action.DELETION : Action.EDIT;
     }
-    store(path, next, oracle.published(path, next, past(path)));
+    store(path, next, oracle.published(path, action, before, content, past(path)));
   }
 
-  /** Reads a page of the peer's feed. A newer row replaces a pending offer of the same path. */
-  void poll(SimulatedMember peer, int pageSize) {
-    Subscription subscription = subscription(peer);
-    List<Row> rows = new ArrayList<>(peer.index.values());
-    rows.removeIf(row -> row.sequence() <= subscription.cursor);
-    rows.sort(Comparator.comparingLong(Row::sequence));
-    subscription.atEnd = rows.size() <= pageSize;
-    for (Row row : rows.subList(0, Math.min(pageSize, rows.size()))) {
-      List<Row> ancestors = new ArrayList<>();
-      String parent = row.version().isTombstone() ? "" : RawPaths.parent(row.path());
-      for (; !parent.isEmpty(); parent = RawPaths.parent(parent)) {
-        Row ancestor = peer.index.get(parent);
-        oracle.checkParent(row, ancestor);
-        ancestors.add(0, ancestor);
-      }
-      oracle.checkRoundTrip(row.version());
-      subscription.pending.remove(row.path());
-      subscription.pending.put(row.path(), new Offer(row, ancestors));
-      subscription.cursor = row.sequence();
+  /** Follows {@code Replica.supervise}: ends the first copy, and sweeps tombstones. */
+  void supervise(Predicate<SimulatedMember> reachable) {
+    if (joining
+        && indexed
+        && offers().allMatch(offer -> offer.attempts >= 2)
+        && peers().anyMatch(peer -> subscription(peer).isCaughtUp())
+        && peers().filter(reachable).allMatch(peer -> subscription(peer).isCaughtUp())) {
+      oracle.event(name, "ends its first copy", "");
+      joining = false;
     }
+    long installed = Long.MAX_VALUE;
+    for (SimulatedMember peer : cluster) {
+      if (!peer.equals(this)) {
+        installed = Math.min(installed, subscription(peer).installed);
+      }
+    }
+    long limit = rules.sweepLimit(installed);
+    for (Row row : List.copyOf(index.values())) {
+      if (row.sequence <= limit && row.version.isTombstone() && row.version.temporary()) {
+        oracle.swept(name, row.path);
+        index.remove(row.path);
+      }
+    }
+  }
+
+  /** Requests a page of the peer's feed, unless one is on its way. */
+  void poll(SimulatedMember peer, int pageSize) {
+    Subscription from = subscription(peer);
+    if (from.inFlight == null) {
+      from.inFlight = peer.page(this, from.writer == peer.writer ? from.cursor : 0, pageSize);
+    }
+  }
+
+  /** Follows {@code Feed.page} and {@code Feed.trailer}. */
+  private Page page(SimulatedMember reader, long cursor, int size) {
+    boolean extended = !oldRelease && !reader.oldRelease;
+    List<Row> rows = new ArrayList<>(cursor == sequence ? List.of() : index.values());
+    rows.removeIf(
+        row ->
+            row.sequence <= cursor
+                || row.version.seen().hasOnlyWriter(reader.writer)
+                || (extended && row.version.seen().hasOnlyWriter(reader.joinId)));
+    rows.sort(Comparator.comparingLong(Row::sequence));
+    boolean more = rows.size() > size;
+    Map<String, Row> page = new LinkedHashMap<>();
+    (more ? rows.subList(0, size) : rows).forEach(row -> addToPage(row, extended, page));
+    Subscription read = subscription(reader);
+    long installed = extended && read.writer == reader.writer ? read.cursor : 0;
+    for (Offer offer : read.pending.values()) {
+      if (offer.row.version.isTombstone()) {
+        installed = Math.min(installed, offer.row.sequence - 1);
+      }
+    }
+    long next = more ? rows.get(size - 1).sequence : sequence;
+    return new Page(List.copyOf(page.values()), writer, next, more, indexed, extended, installed);
+  }
+
+  private void addToPage(Row row, boolean extended, Map<String, Row> page) {
+    String parent = RawPaths.parent(row.path);
+    if (!row.version.isTombstone() && !parent.isEmpty()) {
+      oracle.checkParent(row, index.get(parent));
+      addToPage(index.get(parent), extended, page);
+    }
+    Version sent = extended ? row.version : row.version.withoutExtension();
+    page.putIfAbsent(row.path, new Row(row.path, sent, row.sequence, past(row.path)));
   }
 
   /**
-   * Processes pending offers in order, until {@code limit} of them are done.
+   * Follows {@code PeerReader.poll} from the arrival of the page.
    *
-   * @param reachable whether contents can be fetched from the peer
+   * @param fetch false leaves files pending, as if they were large
    */
-  void process(SimulatedMember peer, int limit, boolean reachable) {
+  void receive(SimulatedMember peer, boolean fetch) {
+    Subscription from = subscription(peer);
+    Page page = from.inFlight;
+    if (page == null) {
+      return;
+    }
+    from.inFlight = null;
+    from.last = page;
+    if (!oldRelease && upgraded != page.extended) {
+      upgraded =
+          peers()
+              .map(each -> subscription(each).last)
+              .allMatch(last -> last == null ? upgraded : last.extended);
+    }
+    if (from.writer != page.writer) {
+      from.pending.clear();
+    }
+    from.writer = page.writer;
+    page.rows.forEach(row -> process(peer, new Offer(row, 0), fetch));
+    from.cursor = page.next;
+    if (!page.more) {
+      from.installed = page.installed;
+    }
+  }
+
+  /** Follows {@code Receiver.retry}. */
+  void retry(SimulatedMember peer, BooleanSupplier due) {
     Map<String, Offer> pending = subscription(peer).pending;
-    int done = 0;
-    for (Offer offer : List.copyOf(pending.values())) {
-      if (done < limit
-          && offer.ancestors().stream().allMatch(row -> merge(peer, row, offer, reachable))
-          && merge(peer, offer.row(), offer, reachable)) {
-        pending.remove(offer.row().path());
-        done++;
+    for (String path : List.copyOf(pending.keySet())) {
+      if (pending.containsKey(path) && due.getAsBoolean()) {
+        process(peer, pending.get(path), /* fetch= */ true);
       }
     }
   }
 
-  /** Returns false if the row must be retried. */
-  private boolean merge(SimulatedMember peer, Row offered, Offer offer, boolean reachable) {
-    String path = offered.path();
+  private void process(SimulatedMember peer, Offer offer, boolean fetch) {
+    Map<String, Offer> pending = subscription(peer).pending;
+    if (merge(peer, offer, fetch)) {
+      pending.remove(offer.row.path);
+    } else {
+      pending.put(offer.row.path, new Offer(offer.row, offer.attempts + 1));
+    }
+  }
+
+  /** Follows {@code Installer}. Returns false if the offer must be retried. */
+  private boolean merge(SimulatedMember peer, Offer offer, boolean fetch) {
+    String path = offer.row.path;
     publish(path);
     Version local = version(path);
-    Version merged = rules.merge(local, offered.version());
+    Version merged = readable(rules.merge(local, readable(offer.row.version), upgraded));
     Content next = merged.live();
-    BitSet past = union(past(path), offered.past());
+    BitSet past = union(past(path), offer.row.past);
     if (merged.equals(local)) {
-      index.put(path, new Row(path, local, index.get(path).sequence(), past));
+      pasts.put(path, past);
       return true;
     }
-    if (next != null && next.isFile() && !holds(path, next)) {
-      if (!reachable || !peer.holds(path, next)) {
+    if (local != null && merged.dot().equals(local.dot())) {
+      store(path, merged, past);
+      return true;
+    }
+    if (next != null && upgraded && merged.yieldsToFile() && isBelowFile(path)) {
+      if (receiveOnly
+          || !isOverdue(peer, offer)
+          || RawPaths.withAncestors(RawPaths.parent(path)).anyMatch(this::isPending)) {
         return false;
       }
+      Row rejected = reject(path, merged, past);
+      store(path, rejected.version, rejected.past);
+      return true;
+    }
+    if (next != null && next.isFile() && !holds(path, next) && !(fetch && peer.holds(path, next))) {
+      // The peer withdraws an offer whose row it no longer has.
+      Row current = peer.index.get(path);
+      return fetch && (current == null || current.sequence != offer.row.sequence);
     }
     if (!merged.isLiveDirectory()) {
       // A child's row must not stay live below a directory that is gone.
       List.copyOf(below(index, path).keySet()).forEach(this::publish);
     }
     if (!merged.isLiveDirectory() && !below(tree, path).isEmpty()) {
-      if (receiveOnly || (rules.awaitsDeletionsOfChildren() && mayDeleteBelow(peer, path))) {
+      if (receiveOnly
+          || (rules.awaitsDeletionsOfChildren() && mayDeleteBelow(peer, offer))
+          || (upgraded && next != null && rejectJoinedEntries(path, peer))) {
         return false;
       }
       keepDirectory(path, local, merged, past);
       return true;
     }
     if (next != null && !hasDirectory(RawPaths.parent(path))) {
-      if (receiveOnly) {
+      if (!ensureDirectory(RawPaths.parent(path))) {
         return false;
       }
-      for (Row ancestor : offer.ancestors()) {
-        String parent = ancestor.path();
-        if (path.startsWith(parent + "/") && !hasDirectory(parent)) {
-          keepDirectory(parent, ancestor.version(), version(parent), past(parent));
-        }
-      }
+      oracle.keptDirectoriesFor(path, past);
     }
     install(path, merged, past);
     return true;
   }
 
-  private boolean mayDeleteBelow(SimulatedMember peer, String path) {
-    Subscription subscription = subscription(peer);
-    return !subscription.atEnd
-        || subscription.pending.keySet().stream().anyMatch(each -> each.startsWith(path + "/"));
+  private boolean isBelowFile(String path) {
+    String parent = RawPaths.parent(path);
+    return !parent.isEmpty()
+        && (live(parent) == null ? isBelowFile(parent) : !live(parent).isDirectory());
+  }
+
+  private boolean mayDeleteBelow(SimulatedMember peer, Offer offer) {
+    String prefix = offer.row.path + "/";
+    return !indexed
+        || !isOverdue(peer, offer)
+        || offers().anyMatch(each -> each.attempts < 5 && each.row.path.startsWith(prefix));
+  }
+
+  /** Follows {@code Incoming.mayKeepDirectory}. */
+  private boolean isOverdue(SimulatedMember peer, Offer offer) {
+    return offer.attempts >= 2 && subscription(peer).isCaughtUp();
+  }
+
+  private boolean rejectJoinedEntries(String directory, SimulatedMember peer) {
+    List<Row> rows =
+        below(index, directory).values().stream()
+            .filter(row -> !row.version.isTombstone())
+            .toList();
+    if (!rows.stream().allMatch(row -> row.version.yieldsToFile())) {
+      return false;
+    }
+    for (Row row : rows) {
+      if (!isPending(row.path)) {
+        subscription(peer)
+            .pending
+            .put(row.path, new Offer(reject(row.path, row.version, past(row.path)), 0));
+      }
+    }
+    return !rows.isEmpty();
+  }
+
+  private Row reject(String path, Version entry, BitSet past) {
+    oracle.event(name, "rejects", path);
+    return new Row(
+        path,
+        MergeRules.reject(entry, TOP, newDot()),
+        Long.MAX_VALUE,
+        oracle.published(path, Action.OTHER, null, null, past));
+  }
+
+  /** Follows {@code Installer.ensureParent}. */
+  private boolean ensureDirectory(String path) {
+    if (hasDirectory(path)) {
+      return true;
+    }
+    Version overruled = version(path);
+    if (overruled == null
+        || receiveOnly
+        || isPending(path)
+        || !ensureDirectory(RawPaths.parent(path))) {
+      return false;
+    }
+    Content content = overruled.content().isDirectory() ? overruled.content() : TOP;
+    Version directory =
+        new Version(
+            overruled.origin(), content, overruled.dot(), overruled.history(), overruled.seen());
+    keepDirectory(path, directory, overruled, past(path));
+    return true;
   }
 
   private void keepDirectory(String path, Version directory, Version overruled, BitSet past) {
-    Version kept = rules.keepDirectory(directory, overruled, newDot());
+    Version kept = readable(rules.keepDirectory(directory, overruled, newDot()));
     oracle.event(name, "keeps the directory", path);
-    install(path, kept, oracle.published(path, kept, past));
+    install(path, kept, oracle.published(path, Action.OTHER, null, kept.content(), past));
   }
 
   private void install(String path, Version next, BitSet past) {
@@ -244,8 +471,18 @@ final class SimulatedMember {
   }
 
   private void store(String path, Version version, BitSet past) {
-    index.put(path, new Row(path, version, ++sequence, past));
-    oracle.stored(name, path, version);
+    Version stored = readable(version);
+    index.put(path, new Row(path, stored, ++sequence, past));
+    pasts.put(path, past);
+    oracle.stored(name, path, stored);
+    // Follows PendingTable.pathChanged.
+    for (Subscription each : subscriptions.values()) {
+      Offer offer = each.pending.get(path);
+      if (offer != null
+          && rules.merge(stored, readable(offer.row.version), !oldRelease).equals(stored)) {
+        each.pending.remove(path);
+      }
+    }
   }
 
   boolean holds(String path, Content content) {
@@ -253,20 +490,39 @@ final class SimulatedMember {
   }
 
   Version version(String path) {
-    return index.containsKey(path) ? index.get(path).version() : null;
+    return index.containsKey(path) ? readable(index.get(path).version) : null;
   }
 
-  private BitSet past(String path) {
-    return index.containsKey(path) ? index.get(path).past() : new BitSet();
+  BitSet past(String path) {
+    return pasts.computeIfAbsent(path, unused -> new BitSet());
   }
 
-  /** The counter is the sequence number under which the new version will be stored. */
+  Content live(String path) {
+    return index.containsKey(path) ? index.get(path).version.live() : null;
+  }
+
+  private Version readable(Version version) {
+    return oldRelease ? version.withoutExtension() : version;
+  }
+
   private Dot newDot() {
-    return new Dot(writer, sequence + 1);
+    return new Dot(writer, ++sequence);
+  }
+
+  private Stream<SimulatedMember> peers() {
+    return cluster.stream().filter(each -> !each.equals(this));
+  }
+
+  private Stream<Offer> offers() {
+    return subscriptions.values().stream().flatMap(each -> each.pending.values().stream());
+  }
+
+  private boolean isPending(String path) {
+    return offers().anyMatch(offer -> offer.row.path.equals(path));
   }
 
   private Subscription subscription(SimulatedMember peer) {
-    return subscriptions.computeIfAbsent(peer.writer, unused -> new Subscription());
+    return subscriptions.computeIfAbsent(peer, unused -> new Subscription());
   }
 
   private static BitSet union(BitSet first, BitSet second) {

@@ -1,13 +1,22 @@
 package io.ssyncd.directories.merge;
 
 import io.ssyncd.directories.KeptFile.Reason;
-import io.ssyncd.directories.merge.Version.Origin;
 import io.ssyncd.directories.merge.VersionVector.Dot;
 
 /** The product's rules, as the simulation calls them. A subclass plants a fault. */
 class SimulatedRules {
-  Version merge(Version local, Version remote) {
-    return MergeRules.merge(local, remote, /* upgraded= */ true);
+  Version write(
+      Author author,
+      Version previous,
+      Content content,
+      boolean found,
+      long createdMs,
+      long counter) {
+    return author.write(previous, content, found, createdMs, counter);
+  }
+
+  Version merge(Version local, Version remote, boolean upgraded) {
+    return MergeRules.merge(local, remote, upgraded);
   }
 
   Reason reasonToKeep(Version local, Version next) {
@@ -18,9 +27,9 @@ class SimulatedRules {
     return MergeRules.keepDirectory(directory, overruled, dot);
   }
 
-  /** Returns the origin of the entries that a new index finds in its first scan. */
-  Origin originInFirstScan() {
-    return Origin.FOUND;
+  /** Returns the sequence number up to which a member sweeps, given what all peers have. */
+  long sweepLimit(long installed) {
+    return installed;
   }
 
   /** Returns whether a member reads a peer's feed to the end before it keeps a directory. */

@@ -1,7 +1,7 @@
 package io.ssyncd.directories.merge;
 
+import io.ssyncd.directories.RawPaths;
 import io.ssyncd.directories.merge.SimulatedMember.Row;
-import io.ssyncd.directories.merge.Version.Origin;
 import io.ssyncd.session.Bytes;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -18,10 +19,11 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Records one simulated history and checks the guarantees. It tracks causality with explicit sets
- * of changes, and never reads a version vector.
+ * of changes, and derives no expectation from a version's origin or vectors.
  */
 final class SimulationOracle {
   enum Guarantee {
@@ -30,8 +32,22 @@ final class SimulationOracle {
     NO_LOSS,
     NO_RETURN,
     NO_FALSE_CONFLICT,
-    HARMLESS_REJOIN,
+    EDIT_WINS,
+    HARMLESS_JOIN,
+    JOIN_CONFLICTS_KEPT,
+    SWEEP,
     SERIALIZATION
+  }
+
+  /** What happened to a path in a member's tree since its last publication. */
+  enum Action {
+    EDIT,
+    ATTRIBUTES,
+    DELETION,
+    /** The entry was in the tree before the member joined. */
+    COPY,
+    /** A change with no promised rank: a user's during the first copy, or the daemon's own. */
+    OTHER
   }
 
   static final class Violation extends AssertionError {
@@ -52,7 +68,14 @@ final class SimulationOracle {
   /**
    * @param past the earlier changes of the path that had reached the author
    */
-  private record Change(Version version, BitSet past) {}
+  private record Change(int number, Action action, Content content, BitSet past) {}
+
+  static final long SHORT_LIFE_MS = 600_000;
+
+  long nowMs = 1;
+
+  /** Whether members may run release 1.2.0, whose rules promise less. */
+  boolean mixed;
 
   private final long seed;
   private final Map<String, Long> counts;
@@ -62,8 +85,21 @@ final class SimulationOracle {
   /** The writes that no user has changed or deleted since. */
   private final Set<Data> lastWrites = new LinkedHashSet<>();
 
-  private final Set<Stamp> found = new HashSet<>();
+  private final Set<Data> copied = new HashSet<>();
+  private final Set<Data> removed = new HashSet<>();
   private final Set<Stamp> deleted = new HashSet<>();
+  private final Map<String, Long> lastCreated = new HashMap<>();
+  private final Set<String> shortLived = new HashSet<>();
+  private final Set<String> swept = new HashSet<>();
+
+  /** The number of each path's last deletion since the cluster last settled. */
+  private final Map<String, Integer> spreadingDeletions = new HashMap<>();
+
+  /**
+   * The directories that a member brought back for an entry whose deletion had not reached it yet.
+   * It cannot tell such an entry from a concurrent upload.
+   */
+  final Set<String> keptTooEarly = new HashSet<>();
 
   SimulationOracle(long seed, Map<String, Long> counts) {
     this.seed = seed;
@@ -76,6 +112,7 @@ final class SimulationOracle {
   }
 
   void stored(String member, String path, Version version) {
+    checkRoundTrip(version);
     events.add(() -> "    " + member + " stores " + path + ": " + describe(version));
   }
 
@@ -83,20 +120,64 @@ final class SimulationOracle {
     lastWrites.add(new Data(path, content.data()));
   }
 
-  void userRemoved(String path, Content content) {
-    lastWrites.remove(new Data(path, content.data()));
+  void userCreated(String path) {
+    lastCreated.put(path, nowMs);
   }
 
-  /** Numbers a new version, and returns {@code past} with that number. */
-  BitSet published(String path, Version version, BitSet past) {
-    Content content = version.content();
-    if (version.origin() != Origin.WRITTEN) {
-      Stamp stamp = new Stamp(new Data(path, content.data()), content.modifiedNanos());
-      (version.isTombstone() ? deleted : found).add(stamp);
+  /** A member joins with this entry. */
+  void userCopied(String path, Content content) {
+    if (!content.isDirectory()) {
+      userWrote(path, content);
+    }
+  }
+
+  void userRemoved(String path, Content content) {
+    Data data = new Data(path, content.data());
+    lastWrites.remove(data);
+    removed.add(data);
+    if (lastCreated.containsKey(path) && nowMs - lastCreated.get(path) <= SHORT_LIFE_MS) {
+      shortLived.add(path);
+    }
+  }
+
+  void swept(String member, String path) {
+    event(member, "sweeps", path);
+    swept.add(path);
+    if (!shortLived.contains(path)) {
+      throw violation(Guarantee.SWEEP, path + " was never short-lived");
+    }
+  }
+
+  void keptDirectoriesFor(String path, BitSet past) {
+    if (spreadingDeletions.containsKey(path) && !past.get(spreadingDeletions.get(path))) {
+      RawPaths.withAncestors(RawPaths.parent(path)).forEach(keptTooEarly::add);
+    }
+  }
+
+  boolean wasSwept(String path) {
+    return swept.contains(path);
+  }
+
+  boolean wasRemoved(String path, Content content) {
+    return removed.contains(new Data(path, content.data()));
+  }
+
+  /** Returns whether a file with this data and modification time was deleted. */
+  boolean wasDeleted(String path, Content content) {
+    return deleted.contains(new Stamp(new Data(path, content.data()), content.modifiedNanos()));
+  }
+
+  /** Numbers a change, and returns {@code past} with that number. Null stands for no entry. */
+  BitSet published(String path, Action action, Content before, Content after, BitSet past) {
+    if (action == Action.COPY || (action == Action.OTHER && after != null)) {
+      copied.add(new Data(path, after.data()));
+    } else if (before != null && after == null) {
+      spreadingDeletions.put(path, changes.size());
+      deleted.add(new Stamp(new Data(path, before.data()), before.modifiedNanos()));
     }
     BitSet next = (BitSet) past.clone();
     next.set(changes.size());
-    changes.add(new Change(version, past));
+    changes.add(new Change(changes.size(), action, after, past));
     return next;
   }
 
@@ -106,7 +187,7 @@ final class SimulationOracle {
     }
   }
 
-  void checkRoundTrip(Version version) {
+  private void checkRoundTrip(Version version) {
     try {
       ByteArrayOutputStream out = new ByteArrayOutputStream(128);
       version.writeTo(new DataOutputStream(out));
@@ -121,6 +202,7 @@ final class SimulationOracle {
 
   /** Checks the members after their exchange has ended. */
   void checkSettled(List<SimulatedMember> members) {
+    spreadingDeletions.clear();
     SimulatedMember first = members.get(0);
     Set<Data> surviving = new HashSet<>();
     for (SimulatedMember member : members) {
@@ -136,15 +218,25 @@ final class SimulationOracle {
             write.data().text() + " of " + write.path() + " is neither in the tree nor aside");
       }
     }
-    for (SimulatedMember member : members) {
-      member.index.values().forEach(this::checkNotReturned);
+    for (String path : first.index.keySet()) {
+      BitSet all = new BitSet();
+      members.forEach(member -> all.or(member.past(path)));
+      if (!mixed) {
+        checkNotReturned(path, first.tree.get(path), all);
+        checkEditWon(path, first, all);
+      }
     }
   }
 
   private void checkEqual(SimulatedMember member, SimulatedMember other) {
     for (String path : member.index.keySet()) {
-      if (!member.version(path).equals(other.version(path))
-          || !other.hasIndexed(path, member.tree.get(path))) {
+      Version ours = member.version(path);
+      Version theirs = other.version(path);
+      boolean same =
+          theirs == null
+              ? wasSwept(path)
+              : theirs.dot().equals(ours.dot()) && theirs.seen().equals(ours.seen());
+      if (!same || !other.hasIndexed(path, member.tree.get(path))) {
         throw violation(
             Guarantee.CONVERGENCE, path + " differs on " + member.name + " and " + other.name);
       }
@@ -155,29 +247,57 @@ final class SimulationOracle {
   }
 
   /**
-   * A new index cannot tell a backup of a deleted file from a new file with the same path, contents
-   * and modification time. Such a file goes to the trash.
+   * A joining member's file may go to the trash if a user has removed the same data at its path.
    */
   private boolean looksRestored(Data write) {
-    return found.stream().anyMatch(stamp -> stamp.data().equals(write) && deleted.contains(stamp));
+    return copied.contains(write) && removed.contains(write);
+  }
+
+  /** Each deletion of a live file's path must have missed a change of the contents. */
+  private void checkNotReturned(String path, Content now, BitSet all) {
+    if (now == null || now.isDirectory()) {
+      return;
+    }
+    for (int number : all.stream().toArray()) {
+      Change deletion = changes.get(number);
+      if (deletion.action == Action.DELETION
+          && unknownTo(deletion, all).noneMatch(other -> maySurviveDeletion(path, other))) {
+        throw violation(Guarantee.NO_RETURN, path + " returned without a concurrent edit");
+      }
+    }
+  }
+
+  private boolean maySurviveDeletion(String path, Change change) {
+    return switch (change.action) {
+      case EDIT, OTHER -> change.content != null;
+      case COPY -> wasSwept(path);
+      case ATTRIBUTES, DELETION -> false;
+    };
   }
 
   /**
-   * For each deletion of a live file's path, there must be a write that its author did not know.
+   * An edit that has only attributes, copies and concurrent deletions against it is in the tree.
    */
-  private void checkNotReturned(Row row) {
-    if (row.version().isTombstone() || row.version().isLiveDirectory()) {
-      return;
-    }
-    for (int number : row.past().stream().toArray()) {
-      Change deletion = changes.get(number);
-      if (deletion.version().isTombstone()
-          && row.past().stream()
-              .filter(other -> !deletion.past().get(other))
-              .noneMatch(other -> changes.get(other).version().origin() == Origin.WRITTEN)) {
-        throw violation(Guarantee.NO_RETURN, row.path() + " returned without a concurrent edit");
+  private void checkEditWon(String path, SimulatedMember member, BitSet all) {
+    for (int number : all.stream().toArray()) {
+      Change edit = changes.get(number);
+      if (edit.action == Action.EDIT
+          && !member.holds(path, edit.content)
+          && unknownTo(edit, all)
+              .noneMatch(
+                  other ->
+                      switch (other.action) {
+                        case EDIT, OTHER -> other.number != number;
+                        case DELETION -> other.past.get(number);
+                        case ATTRIBUTES, COPY -> false;
+                      })) {
+        throw violation(Guarantee.EDIT_WINS, "the only last edit of " + path + " has lost");
       }
     }
+  }
+
+  private Stream<Change> unknownTo(Change change, BitSet all) {
+    return all.stream().filter(number -> !change.past.get(number)).mapToObj(changes::get);
   }
 
   Violation violation(Guarantee guarantee, String problem) {
@@ -188,7 +308,7 @@ final class SimulationOracle {
 
   private static String describe(Version version) {
     Content content = version.content();
-    return "%s %s '%s' at %d, dot %d:%d, history %s, seen %s"
+    return "%s %s '%s' at %d, dot %d:%d, history %s, seen %s, edits %s%s"
         .formatted(
             version.origin(),
             content.type(),
@@ -197,6 +317,8 @@ final class SimulationOracle {
             version.dot().writer(),
             version.dot().counter(),
             version.history(),
-            version.seen());
+            version.seen(),
+            version.edits(),
+            version.temporary() ? ", temporary" : "");
   }
 }
