@@ -41,7 +41,7 @@ public final class Acls {
   private static final Pattern ENTRY =
       Pattern.compile("\\G(default:)?(user|group|mask|other):([^:]*):([r-][w-][x-])(?:,|$)");
 
-  private record Entry(boolean inherited, int tag, String name, int permissions) {
+  private record Entry(boolean isDefault, int tag, String name, int permissions) {
     Accounts accounts() {
       return tag == USER ? Accounts.USERS : Accounts.GROUPS;
     }
@@ -100,17 +100,17 @@ public final class Acls {
 
   /** Returns whether the text has more than a default ACL. */
   static boolean controlsAccess(String text) throws IOException {
-    return parse(text).stream().anyMatch(each -> !each.inherited);
+    return parse(text).stream().anyMatch(each -> !each.isDefault);
   }
 
   /** Replaces the ACLs, including inherited ones. The access ACL and the mode change together. */
   static void write(Descriptor entry, Content content) throws IOException {
     List<Entry> access = new ArrayList<>();
-    List<Entry> inherited = new ArrayList<>();
-    parse(content.acl()).forEach(each -> (each.inherited ? inherited : access).add(each));
-    if (!inherited.isEmpty()
+    List<Entry> defaults = new ArrayList<>();
+    parse(content.acl()).forEach(each -> (each.isDefault ? defaults : access).add(each));
+    if (!defaults.isEmpty()
         || (content.isDirectory() && entry.getAcl(PosixAcls.DEFAULT).length > 0)) {
-      entry.setAcl(PosixAcls.DEFAULT, encode(inherited));
+      entry.setAcl(PosixAcls.DEFAULT, encode(defaults));
     }
     if (!access.isEmpty() || entry.getAcl(PosixAcls.ACCESS).length > 0) {
       // The kernel stores no ACL that has only these three entries.

@@ -8,6 +8,7 @@ import io.ssyncd.files.Hash;
 import io.ssyncd.session.Bytes;
 import java.io.IOException;
 import java.security.MessageDigest;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,7 +20,7 @@ public final class ContentReader {
 
   private final Tree tree;
   private final Progress progress;
-  private final boolean replicatesAcls;
+  private final BooleanSupplier replicatesAcls;
   private final MessageDigest digest = Hash.newDigest();
   private byte[] buffer = new byte[0];
 
@@ -33,7 +34,7 @@ public final class ContentReader {
     void accept(byte[] data, int length) throws IOException;
   }
 
-  public ContentReader(Tree tree, Progress progress, boolean replicatesAcls) {
+  public ContentReader(Tree tree, Progress progress, BooleanSupplier replicatesAcls) {
     this.replicatesAcls = replicatesAcls;
     this.tree = tree;
     this.progress = progress;
@@ -50,9 +51,7 @@ public final class ContentReader {
    */
   public @Nullable Content read(
       String path, EntryStat stat, @Nullable Content known, boolean evenIfOpen) throws IOException {
-    if (!RawPaths.isValid(path)) {
-      throw new IOException("its path is longer than " + RawPaths.MAX_PATH_BYTES + " bytes");
-    }
+    requireValidPath(path);
     if (tree.isMountPoint(stat)) {
       throw new IOException("it is a mount point or a btrfs subvolume");
     }
@@ -90,17 +89,24 @@ public final class ContentReader {
     }
   }
 
+  public static void requireValidPath(String path) throws IOException {
+    if (!RawPaths.isValid(path)) {
+      throw new IOException("its path is longer than " + RawPaths.MAX_PATH_BYTES + " bytes");
+    }
+  }
+
   private String readAcl(Descriptor entry, EntryStat stat, String known) throws IOException {
     String acl = Acls.read(entry, stat.isDirectory(), known);
-    if (replicatesAcls || acl.equals(known)) {
+    if (acl.isEmpty() || acl.equals(known) || replicatesAcls.getAsBoolean()) {
       return acl;
     }
     if (Acls.controlsAccess(acl)) {
       throw new IOException(
-          "it has an ACL, which is replicated only when all members run release 1.3.0 or later");
+          "it has an ACL, which is replicated only once the other members have responded, and all"
+              + " run release 1.3.0 or later");
     }
     // As in release 1.2.0, a default ACL stays on its member.
-    return acl.isEmpty() || Acls.controlsAccess(known) ? "" : known;
+    return Acls.controlsAccess(known) ? "" : known;
   }
 
   /** Returns the SHA-256 hash of the first bytes of a file, or null if the file is shorter. */

@@ -39,7 +39,7 @@ public record Marker(long writer, long generation) {
   }
 
   /**
-   * Returns when the marker's file was created, which tells it from a copy, or 0 if that is
+   * Returns when the marker's file was created, which distinguishes it from a copy, or 0 if that is
    * unknown.
    */
   public static long createdNanos(Tree tree) throws IOException {

@@ -1,5 +1,6 @@
 package io.ssyncd.directories.index;
 
+import io.ssyncd.directories.index.EntryTable.Row;
 import io.ssyncd.directories.merge.Author;
 import io.ssyncd.directories.merge.Version;
 import io.ssyncd.directories.merge.Version.Origin;
@@ -13,6 +14,7 @@ import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -61,11 +63,12 @@ public final class DirectoryIndex implements AutoCloseable {
     JOIN_ID,
     /** When the first copy ended, in milliseconds since the epoch. */
     JOINED,
-    /**
-     * 1 from when all peers ran release 1.3.0 or later until one does not. A new index starts with
-     * 1.
-     */
+    /** 1 while the merge rules of release 1.3.0 apply. A new index starts with 1. */
     UPGRADED,
+    /** 1 once the peers have confirmed {@link #UPGRADED}, so that ACLs are replicated. */
+    ACLS,
+    /** The rows of the table gap after the last start with release 1.3.0 or later. */
+    STARTS,
     /** See {@code Marker.createdNanos}. */
     MARKER_CREATED,
     /** The generation of the marker. */
@@ -80,17 +83,16 @@ public final class DirectoryIndex implements AutoCloseable {
     TRASH_BYTES,
     /** The files that the trash has dropped for lack of space. */
     TRASH_DROPPED,
-    /** When that last happened, in milliseconds since the epoch. */
+    /** When the trash last dropped a file, in milliseconds since the epoch. */
     TRASH_DROPPED_AT,
     /** The files that {@code max-delete-exempt} selects. */
     EXEMPT_FILES,
-    /** A hash of that setting. */
+    /** A hash of {@code max-delete-exempt}. */
     EXEMPTIONS,
     /**
-     * Until when all changes were published at the last clean stop, in milliseconds since the
-     * epoch.
+     * No unpublished or pending change is older than this time, in milliseconds since the epoch.
      */
-    PUBLISHED_UNTIL,
+    CAUGHT_UP,
     /** The sequence number up to which the tombstones of short-lived entries have been removed. */
     SWEPT,
     /**
@@ -148,6 +150,17 @@ public final class DirectoryIndex implements AutoCloseable {
         db.update("PRAGMA user_version = " + FORMAT);
       }
       variables = new Variables(db);
+      if (get(Variable.STARTS) != db.number("SELECT count(*) FROM gap")) {
+        // Release 1.2.0 has used the index, and has not maintained these.
+        Stream.of(
+                Variable.UPGRADED,
+                Variable.ACLS,
+                Variable.EXEMPTIONS,
+                Variable.EXEMPT_FILES,
+                Variable.MARKER_CREATED)
+            .forEach(each -> set(each, 0));
+        set(Variable.CAUGHT_UP, get(Variable.CHANGED));
+      }
     } catch (IOException | RuntimeException e) {
       db.close();
       throw e;
@@ -174,11 +187,12 @@ public final class DirectoryIndex implements AutoCloseable {
   }
 
   /**
-   * Selects the paths whose deletion does not count towards {@code max-delete}. Call this first.
+   * Selects the paths whose deletion does not count towards {@code max-delete}. Call this before
+   * any row changes.
    */
   public void setExemptions(long settingHash, Predicate<String> exempt) {
     entries.exempt = exempt;
-    db.definePredicate("is_protected", this::isProtected);
+    db.definePredicate("deletion_counts", this::countsTowardsMaxDelete);
     if (settingHash != get(Variable.EXEMPTIONS)) {
       db.definePredicate("is_exempt", (path, version) -> exempt.test(path));
       set(
@@ -190,21 +204,29 @@ public final class DirectoryIndex implements AutoCloseable {
   }
 
   /** Returns whether a file's deletion would now count towards {@code max-delete}. */
-  public boolean isProtected(String path, Version version) {
+  public boolean countsTowardsMaxDelete(String path, Version version) {
     return !version.isShortLivedAt(System.currentTimeMillis()) && !entries.exempt.test(path);
   }
 
-  public Author author() {
-    return new Author(
-        get(Variable.WRITER),
-        get(Variable.JOIN_ID),
-        get(Variable.UPGRADED) != 0,
-        get(Variable.FIRST_COPY) != 0 && get(Variable.JOINED) == 0);
+  public boolean isJoining() {
+    return get(Variable.FIRST_COPY) != 0 && get(Variable.JOINED) == 0;
+  }
+
+  /** For a found entry whose replacement has not been installed yet, the join continues. */
+  public Author authorOf(@Nullable Row row) {
+    long joinId = get(Variable.JOIN_ID);
+    boolean joining =
+        isJoining()
+            || (row != null
+                && row.version().seen().hasOnlyWriter(joinId)
+                && pending.contains(row.path()));
+    return new Author(get(Variable.WRITER), joinId, get(Variable.UPGRADED) != 0, joining);
   }
 
   /** Returns the tombstone for a local deletion or rename. */
-  public Version tombstoneOf(Version previous, Origin origin) {
-    return author().delete(previous, origin, System.currentTimeMillis(), nextDot().counter());
+  public Version tombstoneOf(Row row, Origin origin) {
+    return authorOf(row)
+        .delete(row.version(), origin, System.currentTimeMillis(), nextDot().counter());
   }
 
   /** Returns the identity of a new local write. */
@@ -220,6 +242,7 @@ public final class DirectoryIndex implements AutoCloseable {
     long last = get(Variable.SEQUENCE);
     long next = variables.add(Variable.SEQUENCE, 1 + random.nextLong(MAX_SEQUENCE_GAP));
     db.update("INSERT INTO gap VALUES(?, ?)", last, next);
+    set(Variable.STARTS, db.number("SELECT count(*) FROM gap"));
   }
 
   public boolean hasIssued(long sequence) {

@@ -23,7 +23,7 @@ public final class HeldTable {
   private static final String READY = "(wait = 0 OR (wait = 1 AND since < ?1))";
   private static final String HOLD_ENTRIES =
       "INSERT OR IGNORE INTO held SELECT parent, name, 0, NULL, rename_key, kind = 1 AND"
-          + " is_protected(parent, name, version), ?4, ?5 FROM entry WHERE kind <> 0 AND ";
+          + " deletion_counts(parent, name, version), ?4, ?5 FROM entry WHERE kind <> 0 AND ";
 
   private final Database db;
 
@@ -36,13 +36,14 @@ public final class HeldTable {
     /** The inspection of everything that was queued at about the same time. */
     QUEUED_WORK,
     END_OF_SCAN,
-    /** The entry's new path, which cannot be published. */
+    /** The entry's new path, which cannot be published. The queries use its ordinal, 3. */
     REFUSED_TARGET
   }
 
   /**
    * @param content what is on disk, or null if the entry is absent
    * @param counts whether the change counts towards {@code max-delete}
+   * @param mayBeRenamed whether a scan or the event of a rename found the entry absent
    * @param removesFile whether it deletes a file, or replaces it by an older one
    */
   public record Held(

@@ -61,6 +61,13 @@ public final class PendingTable {
     return db.number("SELECT 1 FROM pending WHERE path = ? LIMIT 1", path) != 0;
   }
 
+  public boolean hasRefusedAcl(String directory) {
+    return mayHaveRows
+        && select("WHERE path = ? AND error IS NOT NULL", directory).stream()
+            .map(Offer::version)
+            .anyMatch(each -> each.isLiveDirectory() && !each.content().acl().isEmpty());
+  }
+
   /** Returns whether an offer below a directory may still succeed soon. */
   public boolean hasRecentOfferBelow(String directory) {
     return db.number(

@@ -106,11 +106,17 @@ final class ContentFetcher {
   private Map<Incoming, Source> findSources(List<Incoming> items) {
     Map<Incoming, Source> sources = new HashMap<>();
     boolean nothingKept = store.index.kept.isEmpty();
+    boolean lacksSpace =
+        !nothingKept
+            && items.stream().mapToLong(each -> each.content().size()).sum() > store.spareBytes();
     for (Incoming item : items) {
       List<Kept> kept = nothingKept ? List.of() : store.index.kept.withData(item.content(), 4);
       try {
         for (Kept each : kept) {
-          if (each.reason() == Reason.MOVED && item.staged == null) {
+          // Making room for a copy could drop the files that the same restore needs next.
+          boolean returns =
+              lacksSpace && each.reason() != Reason.CONFLICT && each.path().equals(item.path());
+          if ((each.reason() == Reason.MOVED || returns) && item.staged == null) {
             item.staged =
                 staging.take(
                     KeptFiles.directory(tree, each),

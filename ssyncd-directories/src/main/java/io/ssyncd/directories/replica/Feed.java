@@ -45,10 +45,11 @@ final class Feed {
   /**
    * What release 1.3.0 appends to a page if the request has its fields.
    *
+   * @param upgraded whether the sender knows of no member that may run release 1.2.0
    * @param unpublishedMs how long the sender's oldest unpublished change has waited
    * @param installed the sender has stored all of the reader's tombstones up to here
    */
-  record Trailer(long unpublishedMs, Cursor installed) {}
+  record Trailer(boolean upgraded, long unpublishedMs, Cursor installed) {}
 
   /** The IDs of a reader, which needs no version that it has written alone. */
   private record OwnIds(long writer, long joinId) {}
@@ -87,7 +88,7 @@ final class Feed {
         (trailer == null ? row.version().withoutExtension() : row.version()).writeTo(out);
       }
       if (trailer != null) {
-        out.writeBoolean(true);
+        out.writeBoolean(trailer.upgraded);
         out.writeLong(trailer.unpublishedMs);
         out.writeLong(trailer.installed.writer());
         out.writeLong(trailer.installed.sequence());
@@ -109,10 +110,11 @@ final class Feed {
       for (int i = 0; i < count; i++) {
         rows.add(new Row(in.readLong(), in.readUTF(), 0, 0, Version.readFrom(in)));
       }
+      int upgraded = in.read();
       Trailer trailer =
-          in.read() < 0
+          upgraded < 0
               ? null
-              : new Trailer(in.readLong(), new Cursor(in.readLong(), in.readLong()));
+              : new Trailer(upgraded != 0, in.readLong(), new Cursor(in.readLong(), in.readLong()));
       return new Page(next, settings, mustRejoin, firstScan, remaining, ageMs, rows, trailer);
     }
   }
@@ -166,6 +168,7 @@ final class Feed {
   private Trailer trailer(String peer) {
     Cursor read = index.cursor(peer);
     return new Trailer(
+        store.isUpgraded(),
         Math.max(0, Store.now() - reporter.unpublishedSince()),
         new Cursor(
             read.writer(), Math.min(read.sequence(), index.pending.firstTombstoneFrom(peer) - 1)));

@@ -30,8 +30,8 @@ import org.slf4j.LoggerFactory;
  * Publishes the changes in the {@link HeldTable} unless the {@link DeletionBrake} holds them, and
  * lets an operator confirm or revert them. Thread-safe.
  *
- * <p>If an outdated marker appears under a running daemon, every deletion is held for an hour,
- * because the restore of a backup may still be running.
+ * <p>If an outdated marker appears under a running daemon, every deletion and replacement is held
+ * for an hour, because the restore of a backup may still be running.
  */
 final class HeldChanges {
   private static final Logger log = LoggerFactory.getLogger(HeldChanges.class);
@@ -83,7 +83,7 @@ final class HeldChanges {
     if (!store.receiveOnly) {
       long evaluated = Store.now();
       long inspectedUntil = publisher.inspectedUntil();
-      if (publisher.failures.takeShrunk()) {
+      if (publisher.failures.getAndClearPathRemoved()) {
         // The refused path may have been renamed again.
         store.runLocked(
             () -> index.held.retryRefusedTargets(Store.now() + store.config.settle().toMillis()));
@@ -92,9 +92,14 @@ final class HeldChanges {
       Ready ready = store.locked(() -> readyUnlessBraked(inspectedUntil));
       // Counting takes time in proportion to the table, which a large rename fills.
       long countingMs = Store.now() - evaluated;
+      // Files that do not count may still be the start of an emptying, but must not wait for ever.
+      boolean mayWait =
+          massDeletionRunning
+              && Store.now() - store.locked(index.held::oldestDeletion)
+                  < store.config.maxLag().toMillis() / 2;
       boolean moreMayFollow =
           ((massDeletionRunning && ready.counting() > DeletionBrake.ALWAYS_ALLOWED)
-                  || (publisher.mayBeMissingChanges()
+                  || ((mayWait || publisher.mayBeMissingChanges())
                       && ready.files() > DeletionBrake.ALWAYS_ALLOWED))
               && store.config.maxDeletePercent() < 100;
       if (ready.changes() > 0 && !moreMayFollow) {
@@ -232,9 +237,9 @@ final class HeldChanges {
     Content content = held.content();
     Version next =
         content == null
-            ? index.tombstoneOf(row.version(), Origin.DELETED)
+            ? index.tombstoneOf(row, Origin.DELETED)
             : index
-                .author()
+                .authorOf(row)
                 .write(
                     row.version(),
                     content,

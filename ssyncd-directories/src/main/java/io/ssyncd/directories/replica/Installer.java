@@ -2,6 +2,7 @@ package io.ssyncd.directories.replica;
 
 import io.ssyncd.directories.KeptFile.Reason;
 import io.ssyncd.directories.RawPaths;
+import io.ssyncd.directories.disk.Acls;
 import io.ssyncd.directories.disk.ContentReader;
 import io.ssyncd.directories.disk.Descriptor;
 import io.ssyncd.directories.disk.EntryStat;
@@ -27,8 +28,11 @@ import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -49,6 +53,8 @@ final class Installer {
 
   /** The paths that are directories once {@link #steps} have run. */
   private final Set<String> directories = new HashSet<>();
+
+  private final Map<String, Boolean> refusedAcls = new HashMap<>();
 
   private record Step(Incoming item, @Nullable Row row, Intent intent) {}
 
@@ -108,8 +114,23 @@ final class Installer {
       index.pending.pathChanged(item.path(), next);
       return Outcome.DONE;
     }
+    if (row != null && !item.restored && losesToLocalDeletion(row, next)) {
+      index.entries.put(item.path(), row, next, EntryStat.UNKNOWN);
+      index.pending.pathChanged(item.path(), next);
+      return Outcome.DONE;
+    }
     store.requireRoomFor(row);
     return plan(item, row, next);
+  }
+
+  /** New attributes must not bring back an entry whose deletion or rename is not published yet. */
+  private boolean losesToLocalDeletion(Row row, Version next) throws IOException {
+    return store.isUpgraded()
+        && !store.receiveOnly
+        && !row.version().isTombstone()
+        && !next.isTombstone()
+        && row.version().content().hasSameData(next.content())
+        && tree.stat(row.path()) == null;
   }
 
   /** Plans the change that makes the path hold {@code next}. Running a step sets its outcome. */
@@ -118,10 +139,10 @@ final class Installer {
     Content target = next.live();
     if (target != null) {
       ContentReader.requireSafe(tree, path, target);
-      staging.requireApplicable(target);
+      requireApplicable(path, target);
       if (store.isUpgraded() && next.isFromJoin() && isBelowFile(path)) {
         // The member that has the entry will set it aside.
-        item.obstacle = "a file has the place of its directory";
+        item.obstacle = "its directory is a file or link on this member";
         return Outcome.RETRY;
       }
     }
@@ -203,6 +224,19 @@ final class Installer {
     return Outcome.RETRY;
   }
 
+  /**
+   * A directory whose ACL was refused may be open to more users here, so it gets no entries either.
+   */
+  private void requireApplicable(String path, Content target) throws IOException {
+    if (RawPaths.withAncestors(RawPaths.parent(path))
+        .anyMatch(each -> refusedAcls.computeIfAbsent(each, index.pending::hasRefusedAcl))) {
+      throw new IOException("the ACL of its directory cannot be applied");
+    }
+    refusedAcls.put(path, !target.acl().isEmpty());
+    staging.requireApplicable(target);
+    refusedAcls.put(path, false);
+  }
+
   private boolean isBelowFile(String path) {
     for (String at = RawPaths.parent(path);
         !at.isEmpty() && !directories.contains(at);
@@ -277,13 +311,18 @@ final class Installer {
   }
 
   /** Returns the attributes that a directory had last, or else those of its nearest ancestor. */
-  private Content directoryContent(String path, @Nullable Row row) {
+  private Content directoryContent(String path, @Nullable Row row) throws IOException {
     if (row != null && row.version().content().isDirectory()) {
       return row.version().content();
     }
     String parent = RawPaths.parent(path);
     return parent.isEmpty()
         ? ContentReader.describe(tree.rootStat(), Bytes.EMPTY, null)
+            .withAcl(
+                store.replicatesAcls()
+                    ? Acls.read(
+                        Objects.requireNonNull(tree.directory("")), /* directory= */ true, "")
+                    : "")
         : directoryContent(parent, index.entries.get(parent));
   }
 

@@ -186,7 +186,10 @@ final class IntentRunner {
     try (Descriptor file = stat.isFile() ? directory.open(name) : null) {
       return file == null ? content : content.withAcl(Acls.read(file, /* directory= */ false, ""));
     } catch (IOException e) {
-      log.warn("A kept file can be restored only for its owner, because {}.", e.getMessage());
+      log.warn(
+          "A file that lost a conflict will be restored with access for its owner only, because"
+              + " {}.",
+          e.getMessage());
       return new Content(
           content.type(),
           content.data(),

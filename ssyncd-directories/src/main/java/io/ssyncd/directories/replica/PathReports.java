@@ -18,7 +18,7 @@ final class PathReports {
 
   private final NavigableMap<String, String> reasons = new TreeMap<>();
   private boolean overflowed;
-  private boolean shrunk;
+  private boolean pathRemoved;
 
   synchronized void put(String path, String reason) {
     if (reasons.size() < MAX_PATHS || reasons.containsKey(path)) {
@@ -33,19 +33,19 @@ final class PathReports {
   }
 
   synchronized void remove(String path) {
-    shrunk |= reasons.remove(path) != null;
+    pathRemoved |= reasons.remove(path) != null;
   }
 
   synchronized void removeBelow(String path) {
     Map<String, String> below = reasons.subMap(path + "/", path + "0");
-    shrunk |= !below.isEmpty();
+    pathRemoved |= !below.isEmpty();
     below.clear();
   }
 
   /** Returns whether a path was removed since the last call. */
-  synchronized boolean takeShrunk() {
-    boolean result = shrunk;
-    shrunk = false;
+  synchronized boolean getAndClearPathRemoved() {
+    boolean result = pathRemoved;
+    pathRemoved = false;
     return result;
   }
 

@@ -9,7 +9,6 @@ import io.ssyncd.directories.index.PendingTable.Offer;
 import io.ssyncd.directories.replica.StopException.Cause;
 import java.io.IOException;
 import java.time.Duration;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -32,16 +31,25 @@ final class PeerReader {
   private final Store store;
   private final Receiver receiver;
   private final DirectoryNetwork network;
-  private final Runnable onRelease;
+  private final Runnable onReleaseKnown;
 
-  /** Whether the peer runs release 1.3.0 or later, or null before its first response. */
-  volatile @Nullable Boolean upgraded;
+  /** What a peer's last response showed about its release. */
+  enum Release {
+    UNKNOWN,
+    /** It runs release 1.2.0. */
+    OLD,
+    /** It runs a later release, but another member may not. */
+    UPGRADED,
+    ALL_UPGRADED
+  }
+
+  volatile Release release = Release.UNKNOWN;
 
   /**
    * The peer has this member's tombstones up to this sequence number. All rows that it had before
    * are processed, so it can no longer offer the deleted entries.
    */
-  volatile long installed;
+  volatile long tombstonesAcknowledged;
 
   private volatile Progress progress = new Progress(false, "", 0, 0, Long.MAX_VALUE, -1, false);
 
@@ -60,11 +68,15 @@ final class PeerReader {
       boolean settingsDiffer) {}
 
   /**
-   * @param onRelease is called when {@link #upgraded} is set, before the rows are merged
+   * @param onReleaseKnown is called when {@link #release} is set, before the rows are merged
    */
   PeerReader(
-      String peer, Store store, Receiver receiver, DirectoryNetwork network, Runnable onRelease) {
-    this.onRelease = onRelease;
+      String peer,
+      Store store,
+      Receiver receiver,
+      DirectoryNetwork network,
+      Runnable onReleaseKnown) {
+    this.onReleaseKnown = onReleaseKnown;
     this.peer = peer;
     this.store = store;
     this.receiver = receiver;
@@ -112,8 +124,11 @@ final class PeerReader {
           Cause.REJOIN, "this member has missed deletions that " + peer + " no longer remembers");
     }
     Feed.Trailer trailer = page.trailer();
-    upgraded = trailer != null;
-    onRelease.run();
+    release =
+        trailer == null
+            ? Release.OLD
+            : trailer.upgraded() ? Release.ALL_UPGRADED : Release.UPGRADED;
+    onReleaseKnown.run();
     long unpublishedSince =
         trailer == null || trailer.unpublishedMs() < SHORT_POLL_MS
             ? Long.MAX_VALUE
@@ -148,7 +163,7 @@ final class PeerReader {
         });
     boolean more = page.remaining() > 0;
     if (!more) {
-      installed =
+      tombstonesAcknowledged =
           trailer != null && trailer.installed().writer() == store.writer
               ? trailer.installed().sequence()
               : 0;

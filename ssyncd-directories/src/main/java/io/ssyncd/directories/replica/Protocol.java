@@ -11,7 +11,7 @@ import java.time.Duration;
 /**
  * The requests that the members of a directory exchange. A request starts with its type (u8). All
  * numbers are big-endian, and paths are raw. A later release only adds types, or appends fields to
- * a request.
+ * a request and its response.
  */
 final class Protocol {
   /** Asks for the rows after a cursor, and waits for some; see {@link Feed}. */

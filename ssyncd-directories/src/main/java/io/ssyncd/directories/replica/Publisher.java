@@ -57,8 +57,8 @@ final class Publisher {
   volatile boolean scanning = true;
 
   /**
-   * Since when events may have been lost, or {@code Long.MAX_VALUE}. The monitor guards both
-   * fields.
+   * Since when events may have been lost, or {@code Long.MAX_VALUE}. The monitor guards it and
+   * {@link #scanCoversSince}.
    */
   private long eventsLostSince;
 
@@ -97,13 +97,7 @@ final class Publisher {
     this.config = store.config;
     this.watcher = watcher;
     this.eventsLostSince =
-        Store.fromWallClock(
-            store.locked(
-                () ->
-                    Stream.of(Variable.CREATED, Variable.CHANGED, Variable.PUBLISHED_UNTIL)
-                        .mapToLong(store.index::get)
-                        .max()
-                        .orElseThrow()));
+        Store.fromWallClock(store.locked(() -> store.index.get(Variable.CAUGHT_UP)));
   }
 
   /** Asks for a full scan, because changes may have been missed. */
@@ -123,13 +117,11 @@ final class Publisher {
     scanCoversSince = Long.MAX_VALUE;
   }
 
-  private synchronized long unscannedSince() {
+  synchronized long unscannedSince() {
     return Math.min(eventsLostSince, scanCoversSince);
   }
 
-  /**
-   * Returns since when a settled change may have waited for its inspection, or else the present.
-   */
+  /** Returns the time of the oldest settled change that awaits inspection, or the current time. */
   long uninspectedSince() {
     long unscanned = Math.min(unscannedSince(), Store.now());
     return queues().mapToLong(ChangeQueue::oldestDue).reduce(unscanned, Math::min);
@@ -224,7 +216,7 @@ final class Publisher {
     Held held = known.held;
     long fingerprint = EntryStat.fingerprintOf(stat);
     Content previous = row == null ? null : row.version().content();
-    // The fingerprint of a directory covers neither its ACLs nor a mount, for which this throws.
+    // The fingerprint of a directory covers neither its ACLs nor a mount.
     Content directory =
         stat != null && stat.isDirectory() ? reader.read(change.path, stat, previous, false) : null;
     boolean matchesRow =
@@ -242,6 +234,8 @@ final class Publisher {
       boolean recorded = held == null ? matchesRow : matchesHeld;
       return recorded ? null : new Finding(known, stat, null, false);
     }
+    // The source of a rename does not wait for its target to settle.
+    ContentReader.requireValidPath(change.path);
     long waitMs = stat.isDirectory() ? 0 : remainingQuietMs(change, stat);
     long openMs = Store.now() - change.firstSeen;
     boolean overdue =
@@ -353,7 +347,7 @@ final class Publisher {
 
   private void holdDeletion(Change change, @Nullable Row row) {
     if (RawPaths.withAncestors(change.path).anyMatch(changes::isRenamed)) {
-      // An earlier event has led here. The entry must wait for the target of the rename.
+      // A rename of this path or an ancestor is still queued, so wait for its target.
       changed(change.path, change.scan, /* renamed= */ true);
       return;
     }
@@ -422,11 +416,11 @@ final class Publisher {
       if (source == null && isReversion(row, content)) {
         hold(path, stat, content, /* counts= */ true);
       } else {
-        boolean found = row == null && predatesJoin(stat);
+        boolean found = row == null && source == null && predatesJoin(stat);
         Version next =
             store
                 .index
-                .author()
+                .authorOf(row)
                 .write(
                     row == null ? null : row.version(),
                     content,
@@ -455,11 +449,7 @@ final class Publisher {
       if (source != null
           && source.version().content().hasSameData(content)
           && tree.stat(path) == null) {
-        store.put(
-            path,
-            source,
-            store.index.tombstoneOf(source.version(), Origin.MOVED),
-            EntryStat.ABSENT);
+        store.put(path, source, store.index.tombstoneOf(source, Origin.MOVED), EntryStat.ABSENT);
         return source.version();
       }
     }
@@ -472,16 +462,17 @@ final class Publisher {
       return false;
     }
     Content previous = row.version().content();
-    if (row.version().isTombstone()) {
-      return store.restoreMayBeRunning()
-          && previous.isFile()
-          && content.modifiedNanos() <= previous.modifiedNanos();
+    boolean changed = row.version().isTombstone() || !previous.hasSameData(content);
+    if (store.restoreMayBeRunning()) {
+      // A truncated file, or one from cp -r, has the current time.
+      return changed;
     }
     // Every edit is older than a file from a member whose clock is ahead.
-    return !previous.hasSameData(content)
+    return changed
+        && !row.version().isTombstone()
         && content.modifiedNanos() < previous.modifiedNanos()
         && previous.modifiedNanos() / NANOS_PER_MS <= System.currentTimeMillis()
-        && (store.restoreMayBeRunning() || store.index.isProtected(row.path(), row.version()));
+        && store.index.countsTowardsMaxDelete(row.path(), row.version());
   }
 
   /**

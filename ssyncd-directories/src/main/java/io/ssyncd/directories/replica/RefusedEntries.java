@@ -49,7 +49,7 @@ final class RefusedEntries {
     }
     return incomplete
         || keys.contains((long) RawPaths.name(absent.path()).hashCode())
-        || keys.contains(EntryStat.mix(last.size(), last.modifiedNanos()));
+        || keys.contains(key(last.size(), last.modifiedNanos()));
   }
 
   private void readAll() {
@@ -84,7 +84,12 @@ final class RefusedEntries {
       }
     } else if (stat.isFile() || stat.isLink()) {
       keys.add((long) name.hashCode());
-      keys.add(EntryStat.mix(stat.isFile() ? stat.size() : 0, stat.modifiedNanos()));
+      keys.add(key(stat.isFile() ? stat.size() : 0, stat.modifiedNanos()));
     }
+  }
+
+  /** A larger file also matches if it was touched after the rename. */
+  private static long key(long size, long modifiedNanos) {
+    return EntryStat.mix(size, size > Publisher.SMALL_FILE_BYTES ? 0 : modifiedNanos);
   }
 }

@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -176,7 +177,8 @@ final class Replica implements AutoCloseable {
   }
 
   private void scanPeriodically() {
-    try (Scanner scanner = new Scanner(store, publisher, watcher, Wait.END_OF_SCAN, Store.now())) {
+    try (Scanner scanner =
+        new Scanner(store, publisher, watcher, Wait.END_OF_SCAN, publisher.unscannedSince())) {
       scanner.resume();
     }
     long nextFullScan = 0;
@@ -189,25 +191,27 @@ final class Replica implements AutoCloseable {
           || Store.now() >= nextFullScan
           || publisher.failures.needsScan()
           || (unwatchedDue && watcher.hasRefusedDirectories())) {
+        boolean readsAcls = store.replicatesAcls();
+        long since = Math.min(Store.now(), publisher.unscannedSince());
         publisher.fullScanStarted();
-        scan(List.of(""), Depth.ALL_SUBDIRECTORIES);
+        scan(List.of(""), Depth.ALL_SUBDIRECTORIES, since);
         watcher.fullScanEnded();
         publisher.fullScanEnded();
-        if (nextFullScan == 0) {
-          firstScanEnded = Store.now();
+        // A first scan that had to skip entries with ACLs is complete only after its repetition.
+        if (readsAcls == store.replicatesAcls() || publisher.unscannedSince() == Long.MAX_VALUE) {
+          firstScanEnded = Math.min(firstScanEnded, Store.now());
         }
         nextFullScan = Store.now() + store.config.rescan().toMillis();
         nextUnwatchedScan = Store.now() + UNWATCHED_SCAN_MS;
       } else if (unwatchedDue) {
-        scan(watcher.unwatched(), Depth.CHANGED_ENTRIES);
+        scan(watcher.unwatched(), Depth.CHANGED_ENTRIES, Store.now());
         nextUnwatchedScan = Store.now() + UNWATCHED_SCAN_MS;
       }
     }
   }
 
-  private void scan(List<String> directories, Depth depth) {
-
-    try (Scanner scanner = new Scanner(store, publisher, watcher, Wait.END_OF_SCAN, Store.now())) {
+  private void scan(List<String> directories, Depth depth, long since) {
+    try (Scanner scanner = new Scanner(store, publisher, watcher, Wait.END_OF_SCAN, since)) {
       directories.forEach(each -> scanner.scan(each, depth));
     }
     store.runLocked(
@@ -276,7 +280,7 @@ final class Replica implements AutoCloseable {
     peers.keySet().retainAll(members);
     for (String member : members) {
       if (!peers.containsKey(member)) {
-        PeerReader reader = new PeerReader(member, store, receiver, network, this::followReleases);
+        PeerReader reader = new PeerReader(member, store, receiver, network, this::updateFeatures);
         peers.put(member, reader);
         run(
             "from-" + member,
@@ -290,9 +294,13 @@ final class Replica implements AutoCloseable {
     try (Tree tree = store.openTree()) {
       store.runLocked(
           () -> {
-            store.requireMarker(tree);
-            if (publisher.inspectedUntil() > firstScanEnded) {
+            store.requireOriginalMarker(tree);
+            if (!(store.aclWithheld && store.isUpgraded())
+                && publisher.inspectedUntil() > firstScanEnded) {
               store.index.set(Variable.INDEXED, 1);
+            }
+            if (store.index.get(Variable.CHANGED) > store.index.get(Variable.CAUGHT_UP)) {
+              store.setCaughtUp(reporter.waitingSince());
             }
             if (store.index.hasChanges() && Store.now() - lastCommit > LAZY_COMMIT_MS) {
               store.commit(tree);
@@ -304,7 +312,7 @@ final class Replica implements AutoCloseable {
     if (!publisher.scanning && !watcher.knows("")) {
       publisher.requestScan();
     }
-    followReleases();
+    updateFeatures();
     sweepTombstones();
     // The files that users write on this member need space too.
     reporter.belowMinFree = !keptFiles.evictor.makeRoom(1);
@@ -312,17 +320,31 @@ final class Replica implements AutoCloseable {
   }
 
   /** Uses the rules of release 1.3.0 once all peers run it, and until one is downgraded. */
-  private synchronized void followReleases() {
-    boolean anyOlder =
-        peers.values().stream().anyMatch(each -> Boolean.FALSE.equals(each.upgraded));
-    boolean upgraded =
-        !anyOlder
-            && (store.isUpgraded()
-                || network.peers().stream()
-                    .map(peers::get)
-                    .allMatch(each -> each != null && each.upgraded != null));
-    if (upgraded != store.isUpgraded()) {
-      store.runLocked(() -> store.setUpgraded(upgraded));
+  private synchronized void updateFeatures() {
+    Set<PeerReader.Release> releases =
+        network.peers().stream()
+            .map(peers::get)
+            .map(each -> each == null ? PeerReader.Release.UNKNOWN : each.release)
+            .collect(Collectors.toSet());
+    boolean allKnown = !releases.contains(PeerReader.Release.UNKNOWN);
+    boolean wasUpgraded = store.isUpgraded();
+    boolean upgraded = !releases.contains(PeerReader.Release.OLD) && (wasUpgraded || allKnown);
+    // A new index only assumes the upgrade. That is harmless, except that release 1.2.0 refuses
+    // ACLs.
+    boolean acls =
+        upgraded
+            && (store.replicatesAcls()
+                || allKnown
+                || releases.contains(PeerReader.Release.ALL_UPGRADED));
+    if (upgraded != wasUpgraded || acls != store.replicatesAcls()) {
+      store.runLocked(() -> store.setFeatures(upgraded, acls));
+    }
+    if (acls && store.aclWithheld) {
+      publisher.requestScan();
+      firstScanEnded = Long.MAX_VALUE;
+      store.aclWithheld = false;
+    }
+    if (upgraded != wasUpgraded) {
       log.info(
           upgraded
               ? "Directory {}: all members are upgraded, so ACLs and the merge rules of release"
@@ -330,16 +352,16 @@ final class Replica implements AutoCloseable {
               : "Directory {}: a member runs release 1.2.0, so its merge rules apply, and ACLs are"
                   + " not replicated.",
           store.config.name());
-      if (upgraded) {
-        publisher.requestScan();
-      }
     }
   }
 
   /** Removes the tombstones of short-lived entries that all peers have. */
   private void sweepTombstones() {
     long installed =
-        peers.values().stream().mapToLong(each -> each.installed).min().orElse(Long.MAX_VALUE);
+        peers.values().stream()
+            .mapToLong(each -> each.tombstonesAcknowledged)
+            .min()
+            .orElse(Long.MAX_VALUE);
     long end = Store.now() + SWEEP_MS;
     while (Store.now() < end
         && store.locked(
@@ -382,7 +404,7 @@ final class Replica implements AutoCloseable {
   @Override
   public void close() {
     try (network) {
-      store.close(reporter.unpublishedSince());
+      store.close(reporter.waitingSince());
     }
   }
 }

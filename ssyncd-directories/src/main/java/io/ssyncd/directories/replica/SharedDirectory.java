@@ -214,7 +214,9 @@ public final class SharedDirectory implements AutoCloseable {
     if (kind == Cause.REJOIN
         || kind == Cause.MARKER_DIFFERS
         || (failure instanceof IndexException index && index.isCorruption())) {
-      restoredWhileRunning = kind == Cause.MARKER_DIFFERS && replica != null;
+      restoredWhileRunning =
+          kind == Cause.MARKER_DIFFERS
+              && (replica != null || stopped.state == State.MARKER_MISSING);
       return rejoin(reason);
     }
     if (kind == Cause.CLOSED) {

@@ -29,7 +29,7 @@ final class StatusReporter {
 
   private volatile @Nullable Totals totals;
 
-  /** Whether the free space is below {@code min-free} although the trash gives way. */
+  /** Whether the free space is below {@code min-free} even after eviction. */
   volatile boolean belowMinFree;
 
   /** The store's lock guards the next two fields. */
@@ -104,7 +104,7 @@ final class StatusReporter {
           if (mayEndFirstCopy
               && index.changeCount() == countedChanges
               && (counts.pending.waiting() == 0 || counts.pending.oldest() > Store.now() - 2_000)) {
-            if (store.joinId != 0 && index.author().joining()) {
+            if (store.joinId != 0 && index.isJoining()) {
               index.set(Variable.JOINED, System.currentTimeMillis());
             }
             index.set(Variable.FIRST_COPY, 0);
@@ -144,13 +144,19 @@ final class StatusReporter {
     return counts;
   }
 
-  /** Returns since when a local change may have waited for its publication, or else the present. */
+  /** Returns the time of the oldest unpublished change, or the current time if there is none. */
   long unpublishedSince() {
     Totals now = totals;
     return store.receiveOnly
         ? Store.now()
         : Math.min(
             publisher.uninspectedSince(), now == null ? Long.MAX_VALUE : now.counts.oldestDeletion);
+  }
+
+  /** Returns the time of the oldest change that is unpublished or pending on this member. */
+  long waitingSince() {
+    Totals now = totals;
+    return Math.min(unpublishedSince(), now == null ? Long.MAX_VALUE : now.counts.pending.oldest());
   }
 
   /** Returns null until the first {@link #refresh}. */
@@ -163,9 +169,7 @@ final class StatusReporter {
     PendingTable.Summary pending = now.counts.pending;
     long sampled = Store.now();
     long behindSince =
-        peers.stream()
-            .mapToLong(PeerReader::behindSince)
-            .reduce(Math.min(pending.oldest(), unpublishedSince()), Math::min);
+        peers.stream().mapToLong(PeerReader::behindSince).reduce(waitingSince(), Math::min);
     Duration lag = Duration.ofMillis(Math.max(0, sampled - behindSince));
     List<DirectoryStatus.Peer> peerStates =
         peers.stream()

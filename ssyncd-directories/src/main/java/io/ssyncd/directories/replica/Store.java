@@ -54,6 +54,12 @@ final class Store implements AutoCloseable {
   /** Mirrors {@link Variable#UPGRADED}. */
   private volatile boolean upgraded;
 
+  /** Mirrors {@link Variable#ACLS}. */
+  private volatile boolean replicatesAcls;
+
+  /** Whether an ACL was found that could not be replicated yet. */
+  volatile boolean aclWithheld;
+
   private final boolean newIndex;
 
   /** When the index was created, on the clock of {@link #now}. */
@@ -120,6 +126,7 @@ final class Store implements AutoCloseable {
               Variable.JOIN_ID, Author.newJoinId(System.currentTimeMillis(), random.nextLong()));
         }
         index.set(Variable.UPGRADED, 1);
+        setCaughtUp(now());
         index.set(Variable.WRITER, random.nextLong(1, Long.MAX_VALUE));
         index.set(Variable.CREATED, System.currentTimeMillis());
         index.set(Variable.FIRST_COPY, 1);
@@ -130,11 +137,12 @@ final class Store implements AutoCloseable {
       writer = index.get(Variable.WRITER);
       joinId = index.get(Variable.JOIN_ID);
       upgraded = index.get(Variable.UPGRADED) != 0;
+      replicatesAcls = index.get(Variable.ACLS) != 0;
       created = fromWallClock(index.get(Variable.CREATED));
       index.skipSequenceNumbers(random);
       applySettings();
       index.held.waitForScan(now());
-      index.pending.restart(now());
+      index.pending.restart(fromWallClock(index.get(Variable.CAUGHT_UP)));
       commit(tree);
     }
   }
@@ -150,7 +158,7 @@ final class Store implements AutoCloseable {
   }
 
   /** The marker's contents do not reveal a restore if nothing has changed since the backup. */
-  private void requireOriginalMarker(Tree tree) throws IOException {
+  void requireOriginalMarker(Tree tree) throws IOException {
     requireMarker(tree);
     long actual = Marker.createdNanos(tree);
     long expected = index.get(Variable.MARKER_CREATED);
@@ -170,7 +178,7 @@ final class Store implements AutoCloseable {
    */
   void requireJoinOrder(String peer, long peersJoinId, long peersAgeMs) {
     if (newIndex
-        && index.author().joining()
+        && index.isJoining()
         && peersJoinId < joinId
         && peersAgeMs > indexAgeMs() + 1_000) {
       correctedJoinId = Author.newJoinId(Author.timeOfJoinId(peersJoinId) + peersAgeMs, writer);
@@ -183,9 +191,31 @@ final class Store implements AutoCloseable {
   }
 
   /** The caller holds the lock. */
-  void setUpgraded(boolean value) {
-    index.set(Variable.UPGRADED, value ? 1 : 0);
-    upgraded = value;
+  void setFeatures(boolean newRules, boolean acls) {
+    index.set(Variable.UPGRADED, newRules ? 1 : 0);
+    index.set(Variable.ACLS, acls ? 1 : 0);
+    upgraded = newRules;
+    replicatesAcls = acls;
+  }
+
+  boolean replicatesAcls() {
+    return replicatesAcls;
+  }
+
+  private boolean mayPublishAcl() {
+    if (replicatesAcls) {
+      return true;
+    }
+    aclWithheld = true;
+    return false;
+  }
+
+  /**
+   * Records the time of the oldest waiting change, so that the lag continues after a restart. The
+   * caller holds the lock.
+   */
+  void setCaughtUp(long time) {
+    index.set(Variable.CAUGHT_UP, System.currentTimeMillis() - (now() - time));
   }
 
   /**
@@ -278,7 +308,7 @@ final class Store implements AutoCloseable {
   }
 
   ContentReader newReader(Tree tree) {
-    return new ContentReader(tree, this::throttleOrStop, upgraded);
+    return new ContentReader(tree, this::throttleOrStop, this::mayPublishAcl);
   }
 
   /** Reads the index, or makes changes that a crash may lose. These must not add or change rows. */
@@ -437,15 +467,14 @@ final class Store implements AutoCloseable {
     close(now());
   }
 
-  /** Records since when changes are unpublished, so that the lag continues after a restart. */
-  void close(long unpublishedSince) {
+  /** Closes the store after {@link #setCaughtUp}. */
+  void close(long caughtUp) {
     lock.lock();
     try (index) {
       boolean wasRunning = failure == null;
       stop(new StopException(Cause.CLOSED, "the directory was closed"));
       if (wasRunning) {
-        index.set(
-            Variable.PUBLISHED_UNTIL, System.currentTimeMillis() - (now() - unpublishedSince));
+        setCaughtUp(caughtUp);
         index.commit();
       }
     } finally {

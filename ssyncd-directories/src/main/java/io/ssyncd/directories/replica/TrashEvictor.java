@@ -10,7 +10,9 @@ import io.ssyncd.directories.index.KeptTable.Kept;
 import io.ssyncd.files.tree.NativeFiles;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -33,13 +35,13 @@ final class TrashEvictor {
     /** The trash has a newer version of the same path. */
     REPEATED,
     /** The path has a current file. */
-    REPLACED,
+    HAS_CURRENT_FILE,
     LAST_COPY
   }
 
   private interface Visitor {
     /** Returns whether to continue. */
-    boolean visit(Kept kept, long allocatedBytes) throws IOException;
+    boolean visit(Group group, Kept kept, long allocatedBytes) throws IOException;
   }
 
   /** The paths that are being restored. Nothing at or below them is dropped. */
@@ -49,7 +51,7 @@ final class TrashEvictor {
   private final KeptFiles keptFiles;
 
   /** Until {@link #pausedUntil}, no attempt is made to free this many bytes or more. */
-  private long futileBytes;
+  private long minUnavailableBytes;
 
   private long pausedUntil;
   private long pauseMs = MIN_PAUSE_MS;
@@ -61,7 +63,7 @@ final class TrashEvictor {
   }
 
   /**
-   * Tries to have the given space above {@code min-free}, and returns false if the trash cannot
+   * Drops files until the bytes fit above {@code min-free}, and returns false if the trash cannot
    * provide it. The caller must not hold the store's lock.
    */
   boolean makeRoom(long bytes) {
@@ -72,7 +74,7 @@ final class TrashEvictor {
           "Directory {}: cannot drop files from the trash: {}",
           store.config.name(),
           e.getMessage());
-      pause();
+      backOff();
       return false;
     }
   }
@@ -82,28 +84,34 @@ final class TrashEvictor {
     KeptTable.Summary trash = store.locked(store.index.kept::summarize);
     if (missing <= 0
         || missing > trash.trashBytes() + BLOCK_BYTES * trash.trashFiles()
-        || (missing >= futileBytes && Store.now() < pausedUntil)) {
+        || (missing >= minUnavailableBytes && Store.now() < pausedUntil)) {
       return missing <= 0;
     }
     try (Tree tree = store.openTree()) {
       AtomicLong available = new AtomicLong();
-      visit(tree, (kept, size) -> available.addAndGet(size) < missing);
+      visit(tree, (group, kept, size) -> available.addAndGet(size) < missing);
       if (available.get() < missing) {
-        futileBytes = available.get() + 1;
+        minUnavailableBytes = available.get() + 1;
         pausedUntil = Store.now() + MIN_PAUSE_MS;
         return false;
       }
       long freeBefore = tree.path().toFile().getFreeSpace();
       AtomicLong freed = new AtomicLong();
       AtomicLong files = new AtomicLong();
+      Set<Group> needed = EnumSet.noneOf(Group.class);
       visit(
           tree,
-          (kept, size) -> {
+          (group, kept, size) -> {
+            if (freed.get() >= missing && !needed.contains(group)) {
+              return false;
+            }
+            needed.add(group);
             keptFiles.deleteFromTrash(tree, kept);
             files.incrementAndGet();
             // The search takes time in proportion to the trash, so it must not be repeated for each
             // file.
-            return freed.addAndGet(size) < missing || files.get() < trash.trashFiles() / 1000;
+            return freed.addAndGet(size) < missing
+                || files.get() < (trash.trashFiles() - Store.BATCH) / 100;
           });
       report(files.get());
       if (bytes > store.spareBytes()) {
@@ -113,7 +121,7 @@ final class TrashEvictor {
           && tree.path().toFile().getFreeSpace() <= freeBefore
           && LogReserveKeeper.copiesOnWrite(Files.getFileStore(tree.path()).type())) {
         // A snapshot may hold the blocks. Further attempts would then empty the trash for nothing.
-        pause();
+        backOff();
         return false;
       }
       pauseMs = MIN_PAUSE_MS;
@@ -121,13 +129,13 @@ final class TrashEvictor {
     }
   }
 
-  private synchronized void pause() {
-    // A shortage that ended long ago says nothing about this one.
+  private synchronized void backOff() {
+    // Reset the backoff after a quiet period.
     pauseMs =
         Store.now() > pausedUntil + pauseMs + 6 * MIN_PAUSE_MS
             ? MIN_PAUSE_MS
             : Math.min(2 * pauseMs, MAX_PAUSE_MS);
-    futileBytes = 0;
+    minUnavailableBytes = 0;
     pausedUntil = Store.now() + pauseMs;
   }
 
@@ -138,7 +146,7 @@ final class TrashEvictor {
           !page.isEmpty();
           page = page(group, page.get(page.size() - 1))) {
         for (Kept kept : page) {
-          if ((group != Group.REPEATED && hasCurrentFile(kept) != (group == Group.REPLACED))
+          if ((group != Group.REPEATED && hasCurrentFile(kept) != (group == Group.HAS_CURRENT_FILE))
               || restoring.stream()
                   .anyMatch(top -> top.isEmpty() || (kept.path() + "/").startsWith(top + "/"))) {
             continue;
@@ -148,7 +156,7 @@ final class TrashEvictor {
               && stat.isFile()
               && stat.links() == 1
               && stat.allocatedBytes() > 0
-              && !visitor.visit(kept, stat.allocatedBytes())) {
+              && !visitor.visit(group, kept, stat.allocatedBytes())) {
             return;
           }
         }

@@ -186,6 +186,12 @@ final class LocalCluster implements AutoCloseable {
       assertThat(process.waitFor()).as(output).isZero();
     }
 
+    /** Lists the ACLs as getfacl(1) sees them. */
+    String acls() throws IOException, InterruptedException {
+      shell("find * -print0 | sort -z | xargs -0 getfacl > ../acls");
+      return Files.readString(root.resolveSibling("acls"));
+    }
+
     /** Describes every entry outside {@code .ssyncd}. */
     Map<String, String> tree() throws IOException {
       Map<String, String> entries = new TreeMap<>();

@@ -1,0 +1,88 @@
+package io.ssyncd.directories.replica;
+
+import static io.ssyncd.directories.replica.LocalCluster.until;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.ssyncd.directories.disk.ContentReader;
+import io.ssyncd.directories.disk.Staging;
+import io.ssyncd.directories.disk.Tree;
+import io.ssyncd.directories.merge.Content;
+import io.ssyncd.files.tree.FileProcessingThrottle;
+import io.ssyncd.session.Bytes;
+import java.nio.file.Files;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("directories")
+class AclsTest extends ClusterFixture {
+  private void awaitEqualAcls() {
+    until(() -> a.acls().equals(b.acls()) && a.acls().equals(c.acls()));
+    cluster.awaitEqual();
+  }
+
+  @Test
+  void replicatesAccessAndDefaultAcls() throws Exception {
+    writeFiles(a, "var/cache", 2);
+    a.shell(
+        "setfacl -dR -m u:daemon:rwX -m g:54321:rX var; setfacl -R -m u:daemon:rwX -m u:bin:- var");
+    String before = a.acls();
+    cluster.start();
+    awaitEqualAcls();
+    assertThat(b.acls()).isEqualTo(before).contains("default:group:54321:r-x");
+
+    for (String change :
+        List.of(
+            "mkdir var/new; echo x > var/new/x",
+            "setfacl -d -m u:sys:r var",
+            "chmod 640 var/new/x",
+            "mv var/new moved",
+            "setfacl -Rb var")) {
+      b.shell(change);
+      String expected = b.acls();
+      awaitEqualAcls();
+      assertThat(a.acls()).as(change).isEqualTo(expected);
+    }
+
+    c.stop();
+    c.shell("setfacl -d -m u:games:r var");
+    c.start();
+    awaitEqualAcls();
+    assertThat(a.acls()).contains("default:user:games:r--");
+    assertThat(a.directory.verify(false).differences()).isEmpty();
+  }
+
+  @Test
+  void anArrivingEntryInheritsNoLocalAcl() throws Exception {
+    cluster.start();
+    b.shell("setfacl -dR -m u:daemon:rwx .");
+    a.write("d/private", "x");
+    cluster.awaitEqual();
+    assertThat(b.acls()).doesNotContain("daemon");
+  }
+
+  @Test
+  void setuidAndSetgidFilesArriveWithoutThoseBits() throws Exception {
+    writeFiles(a, "album", 2);
+    cluster.start();
+    a.shell("chmod -R 6775 album; mv album holiday");
+    until(() -> !b.has("album") && b.has("holiday/0") && b.has("holiday/1"));
+    assertThat(Files.getAttribute(b.root.resolve("holiday/0"), "unix:mode")).isEqualTo(0100775);
+    assertThat(Files.getAttribute(b.root.resolve("holiday"), "unix:mode")).isEqualTo(046775);
+    assertThat(a.status().failed()).isZero();
+  }
+
+  @Test
+  void refusesAnAclWithAnUnknownUser() throws Exception {
+    cluster.start();
+    try (Tree tree = new Tree(a.root)) {
+      Content content =
+          ContentReader.describe(tree.rootStat(), Bytes.EMPTY, null)
+              .withAcl("group::r-x,user:no-such-user:---");
+      assertThatThrownBy(
+              () -> new Staging(tree, new FileProcessingThrottle()).requireApplicable(content))
+          .hasMessageContaining("user no-such-user does not exist");
+    }
+  }
+}
