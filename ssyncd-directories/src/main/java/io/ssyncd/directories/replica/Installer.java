@@ -140,7 +140,19 @@ final class Installer {
     if (target != null) {
       ContentReader.requireSafe(tree, path, target);
       requireApplicable(path, target);
-      if (store.isUpgraded() && next.isFromJoin() && isBelowFile(path)) {
+      if (store.isUpgraded() && next.yieldsToFile() && isBelowFile(path)) {
+        if (item.mayKeepDirectory
+            && !store.receiveOnly
+            && RawPaths.withAncestors(RawPaths.parent(path)).noneMatch(index.pending::contains)) {
+          // The entry may be left only on a receive-only member, which cannot reject it.
+          store.put(
+              path,
+              row,
+              MergeRules.reject(next, directoryContent(path, row), index.nextDot()),
+              EntryStat.ABSENT);
+          return Outcome.DONE;
+        }
+
         // The member that has the entry will set it aside.
         item.obstacle = "its directory is a file or link on this member";
         return Outcome.RETRY;
@@ -401,11 +413,11 @@ final class Installer {
   }
 
   /**
-   * Queues {@link MergeRules#reject} for the entries below a directory, and returns whether it
-   * applies to any.
+   * Queues {@link MergeRules#reject} for the entries below a directory if all of them yield to a
+   * file, and returns whether it did.
    */
   private boolean rejectJoinedEntries(Row top, String peer) {
-    boolean any = false;
+    List<Row> rows = new ArrayList<>();
     Deque<String> unvisited = new ArrayDeque<>(List.of(top.path()));
     while (!unvisited.isEmpty()) {
       String directory = unvisited.pop();
@@ -414,26 +426,31 @@ final class Installer {
           page = index.entries.children(directory, page.get(page.size() - 1).name(), Store.BATCH)) {
         for (Child child : page) {
           Row row = index.entries.get(RawPaths.child(directory, child.name()));
-          if (row == null || row.version().isTombstone() || !row.version().isFromJoin()) {
+          if (row == null || row.version().isTombstone()) {
             continue;
           }
-          any = true;
-          if (!index.pending.contains(row.path())) {
-            Version rejected =
-                MergeRules.reject(row.version(), top.version().content(), index.nextDot());
-            index.pending.put(
-                new Offer(peer, Long.MAX_VALUE, row.path(), rejected, Store.now(), 0),
-                /* big= */ false,
-                Store.now(),
-                null);
+          if (!row.version().yieldsToFile()) {
+            return false;
           }
+          rows.add(row);
           if (row.version().isLiveDirectory()) {
             unvisited.push(row.path());
           }
         }
       }
     }
-    return any;
+    for (Row row : rows) {
+      if (!index.pending.contains(row.path())) {
+        Version rejected =
+            MergeRules.reject(row.version(), top.version().content(), index.nextDot());
+        index.pending.put(
+            new Offer(peer, Long.MAX_VALUE, row.path(), rejected, Store.now(), 0),
+            /* big= */ false,
+            Store.now(),
+            null);
+      }
+    }
+    return !rows.isEmpty();
   }
 
   /** Removes what was staged for an item but not installed. */

@@ -53,7 +53,7 @@ class DeletionsTest extends ClusterFixture {
   @ValueSource(booleans = {true, false})
   void aRenameToAPathThatIsTooLongDeletesNothing(boolean corrected) throws Exception {
     writeFiles(a, "album", 150);
-    writeFiles(a, "other", 3);
+    a.shell("mkdir other; cd other; touch x0 x1 x2");
     cluster.maxDeletePercent = 100;
     cluster.start();
     String descend =
@@ -62,7 +62,7 @@ class DeletionsTest extends ClusterFixture {
     a.shell(descend + "chmod -R g+w $top/album; mv $top/album $name");
     for (int i = 0; i < 2; i++) {
       until(() -> a.status().failed() > 0 && !a.status().scanning());
-      String later = "other/" + i;
+      String later = "other/x" + i;
       a.shell("mv " + later + " ..");
       until(() -> !b.has(later));
       assertThat(b.root.resolve("album").toFile().list()).hasSize(150);
