@@ -46,10 +46,11 @@ final class Feed {
    * What release 1.3.0 appends to a page if the request has its fields.
    *
    * @param upgraded whether the sender knows of no member that may run release 1.2.0
+   * @param incomplete whether the sender has read only a part of some peer's rows
    * @param unpublishedMs how long the sender's oldest unpublished change has waited
    * @param installed the sender has stored all of the reader's tombstones up to here
    */
-  record Trailer(boolean upgraded, long unpublishedMs, Cursor installed) {}
+  record Trailer(boolean upgraded, boolean incomplete, long unpublishedMs, Cursor installed) {}
 
   /** The IDs of a reader, which needs no version that it has written alone. */
   private record OwnIds(long writer, long joinId) {}
@@ -89,6 +90,7 @@ final class Feed {
       }
       if (trailer != null) {
         out.writeBoolean(trailer.upgraded);
+        out.writeBoolean(trailer.incomplete);
         out.writeLong(trailer.unpublishedMs);
         out.writeLong(trailer.installed.writer());
         out.writeLong(trailer.installed.sequence());
@@ -114,7 +116,11 @@ final class Feed {
       Trailer trailer =
           upgraded < 0
               ? null
-              : new Trailer(upgraded != 0, in.readLong(), new Cursor(in.readLong(), in.readLong()));
+              : new Trailer(
+                  upgraded != 0,
+                  in.readBoolean(),
+                  in.readLong(),
+                  new Cursor(in.readLong(), in.readLong()));
       return new Page(next, settings, mustRejoin, firstScan, remaining, ageMs, rows, trailer);
     }
   }
@@ -169,6 +175,7 @@ final class Feed {
     Cursor read = index.cursor(peer);
     return new Trailer(
         store.isUpgraded(),
+        !store.partlyReadPeers.isEmpty(),
         Math.max(0, Store.now() - reporter.unpublishedSince()),
         new Cursor(
             read.writer(), Math.min(read.sequence(), index.pending.firstTombstoneFrom(peer) - 1)));

@@ -296,7 +296,10 @@ final class Installer {
               Origin.WRITTEN,
               directoryContent(path, row),
               index.nextDot());
-    } else if (row == null || store.receiveOnly || index.pending.contains(path)) {
+    } else if (row == null
+        || store.receiveOnly
+        || index.pending.contains(path)
+        || store.mayLackTombstones()) {
       item.error = row == null ? "its directory cannot be installed" : null;
       return false;
     } else {
@@ -372,6 +375,7 @@ final class Installer {
         && item.mayKeepDirectory
         // Entries that are not indexed yet may have tombstones.
         && index.get(Variable.INDEXED) != 0
+        && !store.mayLackTombstones()
         && !index.pending.hasRecentOfferBelow(item.path())) {
       keepDirectory(step);
     }

@@ -138,6 +138,14 @@ final class PeerReader {
     if (page.next().writer() != cursor.writer()) {
       store.runLocked(() -> store.index.pending.removePeer(peer));
     }
+    boolean more = page.remaining() > 0;
+    if (more) {
+      store.partlyReadPeers.add(peer);
+    }
+    boolean incomplete = trailer != null && trailer.incomplete();
+    if (incomplete) {
+      store.incompleteRelays.add(peer);
+    }
     if (!page.rows().isEmpty()) {
       progress =
           new Progress(
@@ -161,8 +169,11 @@ final class PeerReader {
             store.index.setCursor(peer, page.next());
           }
         });
-    boolean more = page.remaining() > 0;
+    if (!incomplete) {
+      store.incompleteRelays.remove(peer);
+    }
     if (!more) {
+      store.partlyReadPeers.remove(peer);
       tombstonesAcknowledged =
           trailer != null && trailer.installed().writer() == store.writer
               ? trailer.installed().sequence()

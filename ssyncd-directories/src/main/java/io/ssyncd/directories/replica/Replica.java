@@ -278,6 +278,8 @@ final class Replica implements AutoCloseable {
     inspectChangedMounts();
     List<String> members = network.peers();
     peers.keySet().retainAll(members);
+    store.partlyReadPeers.retainAll(members);
+    store.incompleteRelays.retainAll(members);
     for (String member : members) {
       if (!peers.containsKey(member)) {
         PeerReader reader = new PeerReader(member, store, receiver, network, this::updateFeatures);

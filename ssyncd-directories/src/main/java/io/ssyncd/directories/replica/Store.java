@@ -18,6 +18,8 @@ import java.io.IOException;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
@@ -59,6 +61,17 @@ final class Store implements AutoCloseable {
 
   /** Whether an ACL was found that could not be replicated yet. */
   volatile boolean aclWithheld;
+
+  /**
+   * The peers whose rows this member has read only in part. The rest may delete the entries of a
+   * directory whose removal is already known, so no directory is brought back meanwhile.
+   */
+  final Set<String> partlyReadPeers = ConcurrentHashMap.newKeySet();
+
+  /**
+   * The peers that have {@link #partlyReadPeers} themselves, and so relay such an incomplete state.
+   */
+  final Set<String> incompleteRelays = ConcurrentHashMap.newKeySet();
 
   private final boolean newIndex;
 
@@ -184,6 +197,10 @@ final class Store implements AutoCloseable {
       correctedJoinId = Author.newJoinId(Author.timeOfJoinId(peersJoinId) + peersAgeMs, writer);
       throw new StopException(Cause.REJOIN, "this host's clock was behind that of " + peer);
     }
+  }
+
+  boolean mayLackTombstones() {
+    return !partlyReadPeers.isEmpty() || !incompleteRelays.isEmpty();
   }
 
   boolean isUpgraded() {

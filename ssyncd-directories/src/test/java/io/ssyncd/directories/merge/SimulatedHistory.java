@@ -138,7 +138,7 @@ final class SimulatedHistory {
       List<Integer> conflicts = countConflicts();
       NavigableMap<String, Content> expected = editAlone(author);
       settle();
-      if ((oracle.keptTooEarly.isEmpty() && !conflicts.equals(countConflicts()))
+      if (!conflicts.equals(countConflicts())
           || !Stream.concat(expected.keySet().stream(), author.tree.keySet().stream())
               .distinct()
               .allMatch(path -> isUnchanged(author, path, expected.get(path)))) {
@@ -154,7 +154,7 @@ final class SimulatedHistory {
   /** Returns the tree as the author's last edit has left it. */
   private NavigableMap<String, Content> editAlone(SimulatedMember author) {
     touched.clear();
-    oracle.keptTooEarly.clear();
+
     boolean attributes = random.nextBoolean();
     NavigableMap<String, Content> expected = new TreeMap<>(author.tree);
     for (int step = random.nextInt(30); step >= 0; step--) {
@@ -174,16 +174,7 @@ final class SimulatedHistory {
 
   private boolean isUnchanged(SimulatedMember member, String path, Content expected) {
     Content now = member.tree.get(path);
-    if (oracle.keptTooEarly.contains(path)
-        && member.hasDirectory(path)
-        && (expected == null || !expected.isDirectory())) {
-      oracle.event(
-          member.name,
-          "has a directory that was kept too early"
-              + (expected == null ? "" : ", in place of a file"),
-          path);
-      return true;
-    }
+
     if (expected == null || now == null) {
       return expected == null && now == null;
     }
@@ -215,7 +206,7 @@ final class SimulatedHistory {
   private void joinCluster() {
     SimulatedMember author = pick(writers);
     touched.clear();
-    oracle.keptTooEarly.clear();
+
     joined.clear();
     copies.clear();
     boolean lagging = random.nextBoolean();

@@ -39,7 +39,8 @@ final class SimulatedMember {
       boolean more,
       boolean indexed,
       boolean extended,
-      long installed) {}
+      long installed,
+      boolean incomplete) {}
 
   /** How far this member has read one peer's feed. */
   private static final class Subscription {
@@ -51,6 +52,8 @@ final class SimulatedMember {
 
     long writer;
     long cursor;
+    boolean partlyRead;
+    boolean incompleteRelay;
     long installed;
 
     boolean isCaughtUp() {
@@ -269,7 +272,15 @@ final class SimulatedMember {
       }
     }
     long next = more ? rows.get(size - 1).sequence : sequence;
-    return new Page(List.copyOf(page.values()), writer, next, more, indexed, extended, installed);
+    return new Page(
+        List.copyOf(page.values()),
+        writer,
+        next,
+        more,
+        indexed,
+        extended,
+        installed,
+        extended && peers().anyMatch(each -> subscription(each).partlyRead));
   }
 
   private void addToPage(Row row, boolean extended, Map<String, Row> page) {
@@ -295,6 +306,8 @@ final class SimulatedMember {
     }
     from.inFlight = null;
     from.last = page;
+    from.partlyRead |= page.more;
+    from.incompleteRelay |= page.incomplete;
     if (!oldRelease && upgraded != page.extended) {
       upgraded =
           peers()
@@ -307,6 +320,8 @@ final class SimulatedMember {
     from.writer = page.writer;
     page.rows.forEach(row -> process(peer, new Offer(row, 0), fetch));
     from.cursor = page.next;
+    from.partlyRead = page.more;
+    from.incompleteRelay = page.incomplete;
     if (!page.more) {
       from.installed = page.installed;
     }
@@ -375,14 +390,17 @@ final class SimulatedMember {
       keepDirectory(path, local, merged, past);
       return true;
     }
-    if (next != null && !hasDirectory(RawPaths.parent(path))) {
-      if (!ensureDirectory(RawPaths.parent(path))) {
-        return false;
-      }
-      oracle.keptDirectoriesFor(path, past);
+    if (next != null && !ensureDirectory(RawPaths.parent(path))) {
+      return false;
     }
     install(path, merged, past);
     return true;
+  }
+
+  private boolean mayLackTombstones() {
+    return peers()
+        .map(this::subscription)
+        .anyMatch(each -> each.partlyRead || each.incompleteRelay);
   }
 
   private boolean isBelowFile(String path) {
@@ -394,6 +412,7 @@ final class SimulatedMember {
   private boolean mayDeleteBelow(SimulatedMember peer, Offer offer) {
     String prefix = offer.row.path + "/";
     return !indexed
+        || mayLackTombstones()
         || !isOverdue(peer, offer)
         || offers().anyMatch(each -> each.attempts < 5 && each.row.path.startsWith(prefix));
   }
@@ -439,6 +458,7 @@ final class SimulatedMember {
     if (overruled == null
         || receiveOnly
         || isPending(path)
+        || mayLackTombstones()
         || !ensureDirectory(RawPaths.parent(path))) {
       return false;
     }

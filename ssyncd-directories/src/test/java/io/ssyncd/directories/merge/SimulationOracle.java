@@ -1,6 +1,5 @@
 package io.ssyncd.directories.merge;
 
-import io.ssyncd.directories.RawPaths;
 import io.ssyncd.directories.merge.SimulatedMember.Row;
 import io.ssyncd.session.Bytes;
 import java.io.ByteArrayInputStream;
@@ -92,15 +91,6 @@ final class SimulationOracle {
   private final Set<String> shortLived = new HashSet<>();
   private final Set<String> swept = new HashSet<>();
 
-  /** The number of each path's last deletion since the cluster last settled. */
-  private final Map<String, Integer> spreadingDeletions = new HashMap<>();
-
-  /**
-   * The directories that a member brought back for an entry whose deletion had not reached it yet.
-   * It cannot tell such an entry from a concurrent upload.
-   */
-  final Set<String> keptTooEarly = new HashSet<>();
-
   SimulationOracle(long seed, Map<String, Long> counts) {
     this.seed = seed;
     this.counts = counts;
@@ -148,12 +138,6 @@ final class SimulationOracle {
     }
   }
 
-  void keptDirectoriesFor(String path, BitSet past) {
-    if (spreadingDeletions.containsKey(path) && !past.get(spreadingDeletions.get(path))) {
-      RawPaths.withAncestors(RawPaths.parent(path)).forEach(keptTooEarly::add);
-    }
-  }
-
   boolean wasSwept(String path) {
     return swept.contains(path);
   }
@@ -172,7 +156,7 @@ final class SimulationOracle {
     if (action == Action.COPY || (action == Action.OTHER && after != null)) {
       copied.add(new Data(path, after.data()));
     } else if (before != null && after == null) {
-      spreadingDeletions.put(path, changes.size());
+
       deleted.add(new Stamp(new Data(path, before.data()), before.modifiedNanos()));
     }
     BitSet next = (BitSet) past.clone();
@@ -202,7 +186,7 @@ final class SimulationOracle {
 
   /** Checks the members after their exchange has ended. */
   void checkSettled(List<SimulatedMember> members) {
-    spreadingDeletions.clear();
+
     SimulatedMember first = members.get(0);
     Set<Data> surviving = new HashSet<>();
     for (SimulatedMember member : members) {
