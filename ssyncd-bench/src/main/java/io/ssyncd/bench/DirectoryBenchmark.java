@@ -28,10 +28,16 @@ final class DirectoryBenchmark {
 
   /**
    * Lets each product copy its own tree of files of 1 to 4 KiB to two empty members. The fields
-   * {@code toSyncthing.*} and {@code toLsyncd.*} divide ssyncd's result by the other product's.
+   * {@code toSyncthing.*} and {@code toLsyncd.*} divide ssyncd's result by the other product's. If
+   * the property {@code ssyncd.bench.from} names an earlier release, that release replaces the
+   * other products as {@code baseline}.
    */
   boolean runFirstCopy(int rounds, ObjectNode out) throws IOException, InterruptedException {
-    List<String> products = selectProducts("ssyncd,lsyncd,syncthing");
+    List<String> products =
+        selectProducts(
+            SystemBench.configuredBaseline().isPresent()
+                ? "ssyncd,baseline"
+                : "ssyncd,lsyncd,syncthing");
     for (int round = 0; round < rounds; round++) {
       for (String name : products) {
         Path own = directory.resolve(name + round);
@@ -76,6 +82,7 @@ final class DirectoryBenchmark {
       boolean available =
           switch (name) {
             case "ssyncd" -> true;
+            case "baseline" -> SystemBench.configuredBaseline().isPresent();
             case "lsyncd" ->
                 MeasuredProcess.isInstalled(name) && MeasuredProcess.isInstalled("rsync");
             case "syncthing" ->
@@ -95,6 +102,9 @@ final class DirectoryBenchmark {
         switch (name) {
           case "lsyncd" -> new LsyncdReplicator(own, trees);
           case "syncthing" -> new SyncthingReplicator(own, trees);
+          case "baseline" ->
+              new SsyncdReplicator(own, trees, false)
+                  .running(SystemBench.configuredBaseline().orElseThrow());
           default -> new SsyncdReplicator(own, trees, false);
         }) {
       DirectoryMeter meter = new DirectoryMeter(name, product, trees, results);
@@ -102,7 +112,7 @@ final class DirectoryBenchmark {
       meter.warmUp();
       // Only a JVM has an idle load that takes long to measure.
       meter.measureChangesAndIdleLoad(
-          Integer.getInteger("ssyncd.bench.seconds", name.equals("ssyncd") ? 10 : 3));
+          Integer.getInteger("ssyncd.bench.seconds", product instanceof SsyncdReplicator ? 10 : 3));
       meter.measureMemory();
       meter.measureRestart(0);
     }
@@ -160,6 +170,7 @@ final class DirectoryBenchmark {
         List.of("firstCopyS", "firstCopyCpuS", "visibleP50Ms", "changeCpuS", "restartS")) {
       results.writeRatio(out, "toSyncthing." + field, "ssyncd." + field, "syncthing." + field);
       results.writeRatio(out, "toLsyncd." + field, "ssyncd." + field, "lsyncd." + field);
+      results.writeRatio(out, "toBaseline." + field, "ssyncd." + field, "baseline." + field);
     }
     results.writeToJson(out);
     return equal;

@@ -7,6 +7,7 @@ import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.SystemdSocket;
 import io.ssyncd.testkit.TestClusterMember;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -59,6 +60,11 @@ final class SsyncdReplicator implements DirectoryReplicator {
       Files.write(file, Host.createLoopbackHosts(writers()).stream().map(Host::address).toList());
     }
     return Files.readAllLines(file).stream().map(address -> new Host(address, List.of())).toList();
+  }
+
+  SsyncdReplicator running(UnpackedDistribution release) {
+    cluster.members().forEach(member -> member.setInstalledDistribution(release));
+    return this;
   }
 
   DaemonCluster cluster() {
