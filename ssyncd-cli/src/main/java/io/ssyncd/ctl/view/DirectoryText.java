@@ -30,7 +30,11 @@ public final class DirectoryText {
                   + ", "
                   + (set.number("toFetch") > 0 ? toFetch : "changes are not yet published");
           case "first-copy" -> "first copy, " + (set.is("scanning") ? "scanning, " : "") + toFetch;
-          case "held" -> "HOLDING " + count(set.number("held"), "local change");
+          case "held" ->
+              "HOLDING "
+                  + count(
+                      set.number("held"),
+                      set.is("receiveOnly") ? "local change" : "deleted or replaced file");
           case "full" -> "DISK FULL, " + toFetch;
           default -> set.text("state").replace('-', ' ').toUpperCase(Locale.ROOT);
         };
@@ -101,7 +105,7 @@ public final class DirectoryText {
       out.append(restore);
     } else if (set.number("held") > 0) {
       if (!set.is("receiveOnly")) {
-        out.append(notice("To publish the held changes to the other members, run:"));
+        out.append(notice("To delete or replace these files on all members, run:"));
         out.append(line("    ssyncdctl directories confirm ", set.text("name")));
       }
       out.append(notice("To revert the held changes on this member, run:")).append(restore);

@@ -107,7 +107,9 @@ class DirectoryCommandsTest {
     statuses = List.of(status("up", State.HELD, 0));
     assertThat(DirectoryText.formatStatus(send("status", "{}").result))
         .contains(
-            "HOLDING 500 local changes", "directories confirm up\n", "directories restore up\n");
+            "HOLDING 500 deleted or replaced files",
+            "directories confirm up\n",
+            "directories restore up\n");
   }
 
   @Test

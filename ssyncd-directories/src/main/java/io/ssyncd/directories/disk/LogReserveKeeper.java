@@ -64,6 +64,10 @@ public final class LogReserveKeeper implements Runnable {
   @Override
   public void run() {
     Path directory = reserve.logDirectory();
+    if (!Files.isDirectory(directory)) {
+      // Services start before the log is created.
+      return;
+    }
     try {
       long held = reserve.bytes();
       fileSystem = fileSystem.isEmpty() ? Files.getFileStore(directory).type() : fileSystem;

@@ -66,6 +66,8 @@ public interface SystemCalls {
 
   int fsync(int fd);
 
+  int statvfs(@In byte[] path, @Out long[] result);
+
   int inotify_init1(int flags);
 
   int inotify_add_watch(int fd, @In byte[] path, int mask);

@@ -46,6 +46,18 @@ public final class Tree implements AutoCloseable {
     return path;
   }
 
+  /**
+   * Returns how many inodes must be freed until the given share is free. btrfs has no such limit.
+   */
+  public static long missingInodes(Path path, int percent) {
+    // In struct statvfs, f_files and f_ffree follow five other 64-bit fields.
+    long[] struct = new long[16];
+    return SystemCalls.LIBC.statvfs(Descriptor.cString(RawPaths.fromText(path.toString())), struct)
+            < 0
+        ? 0
+        : struct[5] / 100 * percent - struct[6];
+  }
+
   public EntryStat rootStat() {
     return rootStat;
   }

@@ -269,8 +269,8 @@ final class HeldChanges {
         () -> store.receiveOnly ? index.held.isEmpty() : index.get(Variable.BRAKE) == 0)) {
       throw new RefusedException(
           store.self
-              + " holds no changes to revert. To bring back a deleted or replaced file, give its"
-              + " path");
+              + " holds no changes to revert. If another member reports them, run the command"
+              + " there. To bring back a deleted or replaced file, give its path");
     }
     List<String> problems = new ArrayList<>();
     AtomicLong count = new AtomicLong();

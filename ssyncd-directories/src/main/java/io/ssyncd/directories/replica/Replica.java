@@ -318,6 +318,7 @@ final class Replica implements AutoCloseable {
     sweepTombstones();
     // The files that users write on this member need space too.
     reporter.belowMinFree = !keptFiles.evictor.makeRoom(1);
+    keptFiles.evictor.freeInodes();
     receiver.setFailedCount(reporter.refresh());
   }
 

@@ -112,8 +112,12 @@ final class Restorer {
     return discard(path, Protocol.DISMISS);
   }
 
-  Result emptyTrash(String path) {
-    return discard(path, Protocol.DELETE_KEPT);
+  Result emptyTrash(String path) throws RefusedException {
+    Result result = discard(path, Protocol.DELETE_KEPT);
+    if (!path.isEmpty() && result.count() == 0 && result.problems().isEmpty()) {
+      throw new RefusedException("the trash has no files at " + RawPaths.display(path));
+    }
+    return result;
   }
 
   /**
@@ -230,8 +234,8 @@ final class Restorer {
 
   private String explainNoMatch(boolean anyKept, String id) {
     String name = store.config.name();
-    if (!anyKept && store.locked(() -> store.index.get(Variable.BRAKE)) != 0) {
-      return "no member keeps a file at that path, but "
+    if (id.isEmpty() && store.locked(() -> store.index.get(Variable.BRAKE)) != 0) {
+      return "no kept file at that path can be restored, but "
           + store.self
           + " holds a mass deletion. To revert it, run ssyncdctl directories restore "
           + name;

@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,7 +42,7 @@ final class TrashEvictor {
 
   private interface Visitor {
     /** Returns whether to continue. */
-    boolean visit(Group group, Kept kept, long allocatedBytes) throws IOException;
+    boolean visit(Group group, Kept kept, long gain) throws IOException;
   }
 
   /** The paths that are being restored. Nothing at or below them is dropped. */
@@ -70,12 +71,26 @@ final class TrashEvictor {
     try {
       return bytes <= store.spareBytes() || evict(bytes);
     } catch (IOException e) {
-      log.warn(
-          "Directory {}: cannot drop files from the trash: {}",
-          store.config.name(),
-          e.getMessage());
-      backOff();
+      onFailure(e);
       return false;
+    }
+  }
+
+  /**
+   * Many small files can exhaust the inodes before the space, so {@code min-free} applies to those
+   * too.
+   */
+  void freeInodes() {
+    long missing =
+        Tree.missingInodes(store.config.path(), Math.max(1, store.config.minFreePercent()));
+    if (missing > 0
+        && !isPaused()
+        && missing <= store.locked(store.index.kept::summarize).trashFiles()) {
+      try (Tree tree = store.openTree()) {
+        drop(tree, missing, stat -> 1);
+      } catch (IOException e) {
+        onFailure(e);
+      }
     }
   }
 
@@ -84,36 +99,22 @@ final class TrashEvictor {
     KeptTable.Summary trash = store.locked(store.index.kept::summarize);
     if (missing <= 0
         || missing > trash.trashBytes() + BLOCK_BYTES * trash.trashFiles()
-        || (missing >= minUnavailableBytes && Store.now() < pausedUntil)) {
+        || (missing >= minUnavailableBytes && isPaused())) {
       return missing <= 0;
     }
     try (Tree tree = store.openTree()) {
       AtomicLong available = new AtomicLong();
-      visit(tree, (group, kept, size) -> available.addAndGet(size) < missing);
+      visit(
+          tree,
+          EntryStat::allocatedBytes,
+          (group, kept, size) -> available.addAndGet(size) < missing);
       if (available.get() < missing) {
         minUnavailableBytes = available.get() + 1;
         pausedUntil = Store.now() + MIN_PAUSE_MS;
         return false;
       }
       long freeBefore = tree.path().toFile().getFreeSpace();
-      AtomicLong freed = new AtomicLong();
-      AtomicLong files = new AtomicLong();
-      Set<Group> needed = EnumSet.noneOf(Group.class);
-      visit(
-          tree,
-          (group, kept, size) -> {
-            if (freed.get() >= missing && !needed.contains(group)) {
-              return false;
-            }
-            needed.add(group);
-            keptFiles.deleteFromTrash(tree, kept);
-            files.incrementAndGet();
-            // The search takes time in proportion to the trash, so it must not be repeated for each
-            // file.
-            return freed.addAndGet(size) < missing
-                || files.get() < (trash.trashFiles() - Store.BATCH) / 100;
-          });
-      report(files.get());
+      drop(tree, missing, EntryStat::allocatedBytes);
       if (bytes > store.spareBytes()) {
         NativeFiles.syncFileSystem(tree.path());
       }
@@ -129,6 +130,40 @@ final class TrashEvictor {
     }
   }
 
+  private synchronized void drop(Tree tree, long missing, ToLongFunction<EntryStat> gainOf)
+      throws IOException {
+    // The search takes time in proportion to the trash, so it must not be repeated for each file.
+    long minFiles = (store.locked(store.index.kept::summarize).trashFiles() - Store.BATCH) / 100;
+    AtomicLong freed = new AtomicLong();
+    AtomicLong files = new AtomicLong();
+    Set<Group> needed = EnumSet.noneOf(Group.class);
+    visit(
+        tree,
+        gainOf,
+        (group, kept, gain) -> {
+          if (freed.get() >= missing && !needed.contains(group)) {
+            return false;
+          }
+          needed.add(group);
+          keptFiles.deleteFromTrash(tree, kept);
+          files.incrementAndGet();
+          return freed.addAndGet(gain) < missing || files.get() < minFiles;
+        });
+    if (files.get() > 0) {
+      report(files.get());
+    }
+  }
+
+  private void onFailure(IOException e) {
+    log.warn(
+        "Directory {}: cannot drop files from the trash: {}", store.config.name(), e.getMessage());
+    backOff();
+  }
+
+  private synchronized boolean isPaused() {
+    return Store.now() < pausedUntil;
+  }
+
   private synchronized void backOff() {
     // Reset the backoff after a quiet period.
     pauseMs =
@@ -140,7 +175,8 @@ final class TrashEvictor {
   }
 
   /** Visits the files whose deletion frees space. */
-  private void visit(Tree tree, Visitor visitor) throws IOException {
+  private void visit(Tree tree, ToLongFunction<EntryStat> gainOf, Visitor visitor)
+      throws IOException {
     for (Group group : Group.values()) {
       for (List<Kept> page = page(group, null);
           !page.isEmpty();
@@ -155,8 +191,8 @@ final class TrashEvictor {
           if (stat != null
               && stat.isFile()
               && stat.links() == 1
-              && stat.allocatedBytes() > 0
-              && !visitor.visit(group, kept, stat.allocatedBytes())) {
+              && gainOf.applyAsLong(stat) > 0
+              && !visitor.visit(group, kept, gainOf.applyAsLong(stat))) {
             return;
           }
         }

@@ -97,4 +97,17 @@ class TrashEvictionTest extends ClusterFixture {
     until(() -> trash().isEmpty());
     cluster.awaitEqual();
   }
+
+  @Test
+  void givesWayWhenTheInodesRunOut() throws Exception {
+    b.stop();
+    b.shell("mount -o remount,nr_inodes=200 \"$PWD\"");
+    cluster.minFreePercent = 30;
+    b.start();
+    for (int i = 0; i < 5; i++) {
+      a.shell("for n in $(seq 40); do echo " + i + " $n > $n; done");
+      cluster.awaitEqual();
+    }
+    until(() -> b.status().trashDropped() > 0);
+  }
 }
