@@ -27,6 +27,8 @@ public final class Descriptor implements AutoCloseable {
   private static final int AT_NO_AUTOMOUNT = 0x800;
   private static final int AT_EMPTY_PATH = 0x1000;
   private static final int STATX_BASIC_STATS = 0x7FF;
+  private static final long FS_IOC_FIEMAP = 0xC020660BL;
+  private static final int FIEMAP_EXTENT_SHARED = 0x2000;
   private static final long UTIME_OMIT = (1L << 30) - 2;
 
   /** O_NONBLOCK keeps the call from hanging if an uploader has put a named pipe in place. */
@@ -232,6 +234,22 @@ public final class Descriptor implements AutoCloseable {
             ? LIBC.fremovexattr(fd, cString(attribute))
             : LIBC.fsetxattr(fd, cString(attribute), value, value.length, 0),
         "setting its ACL");
+  }
+
+  /**
+   * Returns whether a snapshot or a reflink shares the file's first blocks. ZFS does not report
+   * that.
+   */
+  public boolean sharesBlocks() {
+    // This is struct fiemap with one struct fiemap_extent. The offsets are those of fm_length,
+    // fm_extent_count and fe_flags.
+    ByteBuffer map =
+        ByteBuffer.allocate(32 + 56)
+            .order(ByteOrder.nativeOrder())
+            .putLong(8, Long.MAX_VALUE)
+            .putInt(24, 1);
+    return LIBC.ioctl(fd, FS_IOC_FIEMAP, map.array()) == 0
+        && (map.getInt(32 + 40) & FIEMAP_EXTENT_SHARED) != 0;
   }
 
   boolean hasWriter(Path nameInWarning) {

@@ -66,6 +66,8 @@ public interface SystemCalls {
 
   int fsync(int fd);
 
+  int ioctl(int fd, long request, byte[] argument);
+
   int statvfs(@In byte[] path, @Out long[] result);
 
   int inotify_init1(int flags);

@@ -1,5 +1,6 @@
 package io.ssyncd.directories.replica;
 
+import io.ssyncd.directories.disk.Descriptor;
 import io.ssyncd.directories.disk.EntryStat;
 import io.ssyncd.directories.disk.LogReserveKeeper;
 import io.ssyncd.directories.disk.Tree;
@@ -121,7 +122,8 @@ final class TrashEvictor {
       if (bytes > store.spareBytes()
           && tree.path().toFile().getFreeSpace() <= freeBefore
           && LogReserveKeeper.copiesOnWrite(Files.getFileStore(tree.path()).type())) {
-        // A snapshot may hold the blocks. Further attempts would then empty the trash for nothing.
+        // A ZFS snapshot may hold the blocks. Further attempts would then empty the trash for
+        // nothing.
         backOff();
         return false;
       }
@@ -192,11 +194,18 @@ final class TrashEvictor {
               && stat.isFile()
               && stat.links() == 1
               && gainOf.applyAsLong(stat) > 0
+              && !sharesBlocks(tree, kept)
               && !visitor.visit(group, kept, gainOf.applyAsLong(stat))) {
             return;
           }
         }
       }
+    }
+  }
+
+  private static boolean sharesBlocks(Tree tree, Kept kept) throws IOException {
+    try (Descriptor file = KeptFiles.directory(tree, kept).open(KeptFiles.name(kept.id()))) {
+      return file != null && file.sharesBlocks();
     }
   }
 

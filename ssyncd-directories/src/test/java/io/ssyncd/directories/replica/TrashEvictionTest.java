@@ -6,8 +6,11 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.directories.DirectoryStatus.State;
 import io.ssyncd.directories.KeptFile;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -109,5 +112,30 @@ class TrashEvictionTest extends ClusterFixture {
       cluster.awaitEqual();
     }
     until(() -> b.status().trashDropped() > 0);
+  }
+
+  @Test
+  void keepsTheFilesThatASnapshotHolds() throws Exception {
+    assumeTrue(
+        Files.readString(Path.of("/proc/filesystems")).contains("btrfs")
+            && ExternalCommand.findExecutable("mkfs.btrfs").isPresent(),
+        "btrfs is not available");
+    unmount();
+    b.shell(
+        "rm -r ../data; truncate -s 128M ../disk; mkfs.btrfs -qM ../disk; mount -o loop ../disk"
+            + " \"$PWD\"");
+    cluster.minFreePercent = 70;
+    b.start();
+    upload("log", 8);
+    upload("log", 8);
+    b.shell("btrfs subvolume snapshot -r . .ssyncd/snapshot");
+    long spare = b.root.toFile().getUsableSpace() - b.root.toFile().getTotalSpace() / 100 * 70;
+    a.shell("head -c " + (spare + (2 << 20)) + " /dev/urandom > big");
+    b.awaitState(State.FULL);
+    assertThat(trash()).containsExactly("log");
+
+    b.shell("btrfs subvolume delete -c .ssyncd/snapshot; btrfs filesystem sync .");
+    cluster.awaitEqual();
+    assertThat(trash()).isEmpty();
   }
 }
