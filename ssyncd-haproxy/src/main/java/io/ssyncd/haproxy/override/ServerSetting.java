@@ -124,6 +124,9 @@ final class ServerSetting {
   private @Nullable OverrideRecord override;
   private Relevance relevance = Relevance.CURRENT;
 
+  /** Whether the override is recent, and the last review was its first. */
+  private boolean justArrived;
+
   /** When {@link ServerInstance#REPLACEMENT_GRACE} ends, if it is running. */
   private long obsoleteMs = Long.MAX_VALUE;
 
@@ -360,6 +363,10 @@ final class ServerSetting {
     boolean wasObsolete = relevance == Relevance.OBSOLETE;
     obsoleteMs = Long.MAX_VALUE;
     override = found;
+    justArrived =
+        found != null
+            && found.changeId() != history.changeId()
+            && nowMs - found.changedMs() < ServerInstance.NEXT_SERVER_MS;
     if (instance == null || found == null || found.occurrences().isEmpty()) {
       history = History.NONE;
       commanded = "";
@@ -473,7 +480,7 @@ final class ServerSetting {
     return name.equals(WEIGHT) ? candidate.equals("0") : !candidate.equals(READY);
   }
 
-  /** Returns whether that will be so once the reviewed override is written. */
+  /** Returns whether new clients will be kept away once the reviewed override is written. */
   boolean willExcludeServer() {
     return history.applied().isEmpty() ? excludesServer() : excludesServer(history.applied());
   }
@@ -505,11 +512,12 @@ final class ServerSetting {
   }
 
   /**
-   * Ends the hold if it stems from a balancer that has replaced the server since.
+   * Ends the hold if it stems from a balancer that has replaced the server, or is replacing it.
    *
    * @param lastResort whether it suffices that the override has ended there in any way
    * @param visited whether a script has added a server here too. If not, the hold relies on a
-   *     server that this balancer lacks.
+   *     server that this balancer lacks. That is decided only when the hold arrives, because the
+   *     evidence of an addition expires.
    */
   void releaseIfReplacedAtOrigin(boolean lastResort, boolean visited) {
     if (isHeld()
@@ -517,7 +525,7 @@ final class ServerSetting {
         && override != null
         && (relevance == Relevance.DISPLACING
             || override.isReplacedAtOrigin()
-            || (isHeldAfterAddition() && (!visited || override.hasEndedAtOrigin()))
+            || (isHeldAfterAddition() && ((justArrived && !visited) || override.hasEndedAtOrigin()))
             || (lastResort && override.hasEndedAtOrigin()))) {
       log.warn(
           "{} returns to service, because {} is replacing servers, and this balancer has too"

@@ -419,6 +419,23 @@ class ReplacedServersTest extends OverrideFixture {
   }
 
   @Test
+  void maintenanceAfterAnAdditionOnAllBalancersDoesNotExpire() throws Exception {
+    for (Balancer each : List.of(one, two)) {
+      send(each, "add server shop/c " + NEW, "enable server shop/c");
+    }
+    send(one, "disable server shop/a; disable server shop/b");
+    assertThat(states("a")).containsOnly("maint 1");
+
+    clockStep = Duration.ofHours(1);
+    send(one, "set weight shop/c 5");
+    assertThat(states("a")).containsOnly("maint 1");
+    two.stopDaemon();
+    two.startDaemon();
+    settle();
+    assertThat(states("a")).containsOnly("maint 1");
+  }
+
+  @Test
   void successorsWithNewNamesDoNotEmptyTheOthersBackendEither() throws Exception {
     for (String server : List.of("shop/a", "shop/b")) {
       send(
