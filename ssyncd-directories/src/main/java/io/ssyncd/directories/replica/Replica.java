@@ -41,7 +41,10 @@ final class Replica implements AutoCloseable {
   private static final int OLD_FILES_PER_COMMIT = 64;
   private static final long NEW_DIRECTORIES_SCAN_MS = 200;
   private static final long UNWATCHED_SCAN_MS = 60_000;
+
+  /** Limits the time that each supervision spends on removing tombstones. */
   private static final long SWEEP_MS = 100;
+
   private static final long CLEANUP_MS = 60_000;
   private static final long LAZY_COMMIT_MS = 5_000;
   private static final long MOUNT_CHECK_MS = 5_000;

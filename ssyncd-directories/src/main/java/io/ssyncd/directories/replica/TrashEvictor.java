@@ -66,7 +66,7 @@ final class TrashEvictor {
 
   /**
    * Drops files until the bytes fit above {@code min-free}, and returns false if the trash cannot
-   * provide it. The caller must not hold the store's lock.
+   * free that much space. The caller must not hold the store's lock.
    */
   boolean makeRoom(long bytes) {
     try {

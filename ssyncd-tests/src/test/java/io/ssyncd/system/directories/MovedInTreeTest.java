@@ -48,6 +48,7 @@ class MovedInTreeTest {
       trees.awaitEqualTrees();
       Files.move(dir.resolve("import"), trees.root("lb1").resolve("import"));
       long moved = System.nanoTime();
+      // The guarantee starts at this time. Until then, status may exit with 0.
       Thread.sleep(SETTLE.plusSeconds(MAX_LAG_SECONDS).toMillis());
 
       boolean lagged = missingFiles(trees) > 0;
