@@ -11,6 +11,7 @@ import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.TestClusterMember;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -145,14 +146,15 @@ class HostResourcesTest {
       DiskReserve reserve = new DiskReserve(dir.resolve("disk/data/log"));
       cluster.awaitThat("a reserve", () -> reserve.bytes() > 70 << 20);
 
-      for (int version = 0; !full.hasWarning("directory-full"); version++) {
-        int size = (16 << 20) + version;
-        Files.write(dir.resolve("uploads/file"), new byte[size]);
-        cluster.awaitThat(
-            "a transfer or a refusal",
-            () ->
-                dir.resolve("disk/uploads/file").toFile().length() == size
-                    || full.hasWarning("directory-full"));
+      // These versions do not fit beside the log's reserve, so the trash must give way.
+      for (int version = 0; version < 10; version++) {
+        upload(cluster, "file", (16 << 20) + version);
+        assertThat(full.hasWarning("directory-full")).as("refusal of version " + version).isFalse();
+        assertThat(dir.resolve("disk").toFile().getUsableSpace()).isGreaterThan(55 << 20);
+      }
+      for (int count = 0; !full.hasWarning("directory-full"); count++) {
+        assertThat(count).as("accepted uploads of 16 MiB").isLessThan(16);
+        upload(cluster, "file" + count, (16 << 20) - count - 1);
       }
       assertThat(dir.resolve("disk").toFile().getUsableSpace()).isGreaterThan(55 << 20);
 
@@ -166,10 +168,20 @@ class HostResourcesTest {
       cluster.awaitReplicatedStateConvergence();
       assertThat(full.readDaemonLog()).doesNotContain("will stop because", "Cannot load", "halted");
 
-      shell("rm disk/uploads/huge uploads/file");
+      shell("rm disk/uploads/huge uploads/file*");
       cluster.awaitThat("a running directory", () -> !full.hasWarning("directory-full"));
     } finally {
       shell("umount -l disk");
     }
+  }
+
+  /** Writes a file on lb1, and waits until lb2 has received or refused it. */
+  private void upload(DaemonCluster cluster, String name, int size) throws IOException {
+    Files.write(dir.resolve("uploads").resolve(name), new byte[size]);
+    cluster.awaitThat(
+        "a transfer or a refusal of " + name,
+        () ->
+            dir.resolve("disk/uploads").resolve(name).toFile().length() == size
+                || cluster.member("lb2").hasWarning("directory-full"));
   }
 }
