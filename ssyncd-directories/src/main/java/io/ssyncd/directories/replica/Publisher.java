@@ -416,7 +416,7 @@ final class Publisher {
       if (source == null && isReversion(row, content)) {
         hold(path, stat, content, /* counts= */ true);
       } else {
-        boolean found = row == null && source == null && predatesJoin(stat);
+        boolean found = row == null && source == null && predatesJoin(path, stat);
         Version next =
             store
                 .index
@@ -480,12 +480,21 @@ final class Publisher {
    * age.
    */
   private long createdMs(EntryStat stat) {
-    long created =
-        (stat.createdNanos() != 0 ? stat.createdNanos() : stat.modifiedNanos()) / NANOS_PER_MS;
+    long created = birthMs(stat);
     return created > store.index.get(Variable.CREATED) ? created : 0;
   }
 
-  private boolean predatesJoin(EntryStat stat) {
+  private static long birthMs(EntryStat stat) {
+    return (stat.createdNanos() != 0 ? stat.createdNanos() : stat.modifiedNanos()) / NANOS_PER_MS;
+  }
+
+  /** Returns whether an entry without a row belongs to the copy with which this member joined. */
+  private boolean predatesJoin(String path, EntryStat stat) {
+    // The first copy does not wait for open or settling files. The join continues for such a file
+    // while it blocks the cluster's version, even if it has changed since.
+    if (birthMs(stat) < store.index.get(Variable.JOINED) && store.index.pending.contains(path)) {
+      return true;
+    }
     long scanEnded = store.index.get(Variable.FIRST_SCAN_ENDED);
     long written = Math.min(stat.modifiedNanos(), stat.changedNanos());
     long changedMs = stat.changedNanos() / NANOS_PER_MS;

@@ -7,6 +7,7 @@ import io.ssyncd.directories.DirectoryStatus.State;
 import io.ssyncd.directories.index.DirectoryIndex;
 import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import io.ssyncd.directories.merge.Author;
+import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -112,5 +113,66 @@ class JoinTest extends ClusterFixture {
     b.write("d/0", "truncated");
     b.awaitState(State.HELD);
     assertThat(a.read("d/0")).isEqualTo("d0");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aRestoreAfterTheMarkerWasDeletedChangesNoOtherMember(boolean archiveHasMarker)
+      throws Exception {
+    a.write("video", "intact", 1000);
+    cluster.start();
+    c.stop();
+    c.shell("tar cf ../backup.tar .ssyncd/marker; rm .ssyncd/marker; printf int > video");
+    if (archiveHasMarker) {
+      c.shell("tar xf ../backup.tar");
+    }
+    c.start();
+    if (!archiveHasMarker) {
+      c.awaitState(State.MARKER_MISSING);
+      c.directory.refill();
+    }
+    cluster.awaitEqual();
+
+    assertThat(a.read("video")).isEqualTo("intact");
+    assertThat(kept(true)).containsExactly("int");
+  }
+
+  @Test
+  void aCopyThatSettlesAfterTheJoinStillLoses() throws Exception {
+    cluster.bigFileBytes = 3;
+    cluster.maxLag = Duration.ofSeconds(2);
+    a.write("video", "intact", 1000);
+    cluster.start();
+    c.stop();
+    c.shell("rm -r ../data; printf int > video");
+    c.start();
+    until(() -> c.status().failed() == 1 && c.status().state() == State.CURRENT);
+
+    // The new time ends the wait for big-settle, and is later than that of the intact file.
+    c.shell("chmod g+w video; touch -d '2 minutes ago' video");
+    cluster.awaitEqual();
+
+    assertThat(a.read("video")).isEqualTo("intact");
+    assertThat(kept(true)).containsExactly("int");
+  }
+
+  @Test
+  void aJoiningMembersNewerFilesLoseAgainstAnEditAndADeletion() throws Exception {
+    a.shell("for name in edited deleted other; do echo original > $name; done; cp -a * " + c.root);
+    a.start();
+    b.start();
+    until(() -> b.status().state() == State.CURRENT && a.status().state() == State.CURRENT);
+    a.shell("printf 'older edit' > edited; rm deleted");
+    until(() -> b.tree().equals(a.tree()));
+    c.write("edited", "newer edit");
+    c.write("deleted", "newer upload");
+
+    c.start();
+    cluster.awaitEqual();
+
+    assertThat(a.tree()).containsOnlyKeys("edited", "other");
+    assertThat(a.read("edited")).isEqualTo("older edit");
+    assertThat(kept(true)).containsExactlyInAnyOrder("newer edit", "newer upload");
+    until(() -> c.status().conflicts() == 2);
   }
 }
