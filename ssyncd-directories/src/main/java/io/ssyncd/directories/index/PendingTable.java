@@ -77,10 +77,12 @@ public final class PendingTable {
         != 0;
   }
 
+  /** An offer that replaces another keeps its {@code since}, because the path still lags. */
   public void put(Offer offer, boolean big, long due, @Nullable String error) {
     mayHaveRows = true;
     db.update(
-        "INSERT OR REPLACE INTO pending VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?)",
+        "INSERT OR REPLACE INTO pending VALUES(?1, ?2, ?3, ?4, ?5, coalesce((SELECT min(since, ?6)"
+            + " FROM pending WHERE path = ?1 AND peer = ?2), ?6), ?7, ?8, ?9)",
         offer.path(),
         offer.peer(),
         offer.sequence(),
@@ -97,6 +99,13 @@ public final class PendingTable {
     return offer.sequence()
         == db.number(
             "SELECT seq FROM pending WHERE path = ? AND peer = ?", offer.path(), offer.peer());
+  }
+
+  /** Returns whether any peer still offers this version, or a later one of the same path. */
+  public boolean hasVersionOrSuccessor(Offer offer) {
+    return isCurrent(offer)
+        || select("WHERE path = ?", offer.path()).stream()
+            .anyMatch(each -> each.version().seen().contains(offer.version().dot()));
   }
 
   public void remove(Offer offer) {
@@ -117,7 +126,11 @@ public final class PendingTable {
         remove(offer);
       }
     }
-    db.update("UPDATE pending SET due = 0 WHERE path = ? AND due > 0", path);
+    // The path has advanced, so an untried offer now lags only since it arrived and became due.
+    db.update(
+        "UPDATE pending SET since = CASE attempts WHEN 0 THEN max(since, due) ELSE since END,"
+            + " due = 0 WHERE path = ? AND due > 0",
+        path);
   }
 
   public List<Offer> due(String peer, boolean big, long now, int limit) {

@@ -96,7 +96,7 @@ final class Installer {
 
   private Outcome merge(Incoming item) throws IOException {
     Row row = index.entries.get(item.path());
-    if (row == null && item.retried && !index.pending.isCurrent(item.offer)) {
+    if (row == null && item.retried && !index.pending.hasVersionOrSuccessor(item.offer)) {
       // A tombstone may have come and gone during the transfer.
       return Outcome.DONE;
     }

@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
@@ -110,6 +111,9 @@ final class LocalCluster implements AutoCloseable {
 
     /** Responses to this member break off after this many bytes. */
     volatile int responseLimit = Integer.MAX_VALUE;
+
+    /** Each response with a large file waits for a permit on its way to this member. */
+    final Semaphore largeTransfers = new Semaphore(Integer.MAX_VALUE);
 
     volatile SharedDirectory directory;
 
@@ -234,6 +238,9 @@ final class LocalCluster implements AutoCloseable {
         requireReachable(target);
         ByteArrayOutputStream response = new ByteArrayOutputStream();
         target.directory.handle(name, request, response);
+        if (response.size() > Publisher.SMALL_FILE_BYTES) {
+          largeTransfers.acquireUninterruptibly();
+        }
         requireReachable(target);
         return reader.read(
             new DataInputStream(

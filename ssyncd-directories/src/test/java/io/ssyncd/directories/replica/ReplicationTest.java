@@ -291,4 +291,30 @@ class ReplicationTest extends ClusterFixture {
     assertThat(differing.differences()).extracting(Difference::path).containsExactly("d/7");
     assertThat(differing.problems()).singleElement().asString().startsWith("c was not compared");
   }
+
+  @Test
+  void installsAFileThatIsRepublishedDuringItsTransferAndReportsTheWholeWait() throws Exception {
+    cluster.start();
+    c.stop();
+    b.largeTransfers.drainPermits();
+    try {
+      a.shell("head -c 300000 /dev/urandom > log");
+      until(b.largeTransfers::hasQueuedThreads);
+      long began = Store.now();
+      a.shell("printf x >> log");
+      until(() -> a.status().bytes() == 300_001);
+      a.write("later", "x");
+      until(() -> b.status().files() == 1);
+      Duration waited = Duration.ofMillis(Store.now() - began);
+      assertThat(b.status().lag()).isGreaterThanOrEqualTo(waited);
+
+      b.largeTransfers.release();
+      until(() -> b.has("log"));
+      assertThat(b.root.resolve("log")).hasSize(300_000);
+      until(() -> b.status().lag().toMillis() < Store.now() - began - 20);
+    } finally {
+      b.largeTransfers.release(100);
+    }
+    until(() -> b.tree().equals(a.tree()));
+  }
 }
