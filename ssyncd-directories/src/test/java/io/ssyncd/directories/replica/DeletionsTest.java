@@ -81,6 +81,7 @@ class DeletionsTest extends ClusterFixture {
     cluster.start();
     writeFiles(a, "tmp", 150);
     cluster.awaitEqual();
+    until(() -> b.status().files() == 153);
     c.stop();
     b.shell("rm -r tmp d/0");
     until(() -> a.status().files() == 2);
