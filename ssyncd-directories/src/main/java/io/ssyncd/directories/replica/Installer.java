@@ -130,6 +130,8 @@ final class Installer {
         && !row.version().isTombstone()
         && !next.isTombstone()
         && row.version().content().hasSameData(next.content())
+        // The same data may have been deleted and uploaded again.
+        && row.version().seen().containsAll(next.edits())
         && tree.stat(row.path()) == null;
   }
 

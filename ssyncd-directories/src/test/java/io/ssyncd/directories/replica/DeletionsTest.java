@@ -133,4 +133,24 @@ class DeletionsTest extends ClusterFixture {
     cluster.awaitEqual();
     assertThat(b.tree()).containsOnlyKeys("later");
   }
+
+  @Test
+  void aNewUploadOfTheSameDataWinsAgainstAHeldDeletion() throws Exception {
+    writeFiles(a, "d", 5);
+    cluster.start();
+    a.isolated = true;
+    a.shell("rm -r d");
+    a.awaitState(State.HELD);
+    b.shell("rm d/0");
+    until(() -> !c.has("d/0"));
+    b.write("d/0", "d0");
+    until(() -> c.has("d/0"));
+    b.write("later", "x");
+
+    a.isolated = false;
+    until(() -> a.has("later"));
+    a.directory.confirm();
+    cluster.awaitEqual();
+    assertThat(b.tree()).containsOnlyKeys("d/", "d/0", "later");
+  }
 }
