@@ -304,9 +304,7 @@ final class Replica implements AutoCloseable {
                 && publisher.inspectedUntil() > firstScanEnded) {
               store.index.set(Variable.INDEXED, 1);
             }
-            if (store.index.get(Variable.CHANGED) > store.index.get(Variable.CAUGHT_UP)) {
-              store.setCaughtUp(reporter.waitingSince());
-            }
+            recordCaughtUp();
             if (store.index.hasChanges() && Store.now() - lastCommit > LAZY_COMMIT_MS) {
               store.commit(tree);
               lastCommit = Store.now();
@@ -323,6 +321,19 @@ final class Replica implements AutoCloseable {
     reporter.belowMinFree = !keptFiles.evictor.makeRoom(1);
     keptFiles.evictor.freeInodes();
     receiver.setFailedCount(reporter.refresh());
+  }
+
+  /**
+   * After a crash, the lag counts from {@link Variable#CAUGHT_UP}. Each update costs a commit, so
+   * an idle member lets it age by half of {@code max-lag}. The caller holds the lock.
+   */
+  private void recordCaughtUp() {
+    long recorded = store.index.get(Variable.CAUGHT_UP);
+    long actual = reporter.waitingSince();
+    if (store.index.get(Variable.CHANGED) > recorded
+        || actual - Store.fromWallClock(recorded) > store.config.maxLag().toMillis() / 2) {
+      store.setCaughtUp(actual);
+    }
   }
 
   /** Uses the rules of release 1.3.0 once all peers run it, and until one is downgraded. */

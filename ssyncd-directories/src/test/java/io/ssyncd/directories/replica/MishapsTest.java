@@ -7,8 +7,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.ssyncd.directories.Directories.RefusedException;
 import io.ssyncd.directories.DirectoryStatus.State;
 import io.ssyncd.directories.KeptFile;
+import io.ssyncd.directories.index.DirectoryIndex;
+import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -214,5 +217,21 @@ class MishapsTest extends ClusterFixture {
     b.start();
     cluster.awaitEqual();
     assertThat(b.read("cache/2")).isEqualTo("cache2");
+  }
+
+  @Test
+  void aCrashDoesNotTurnIdleTimeIntoLag() throws Exception {
+    cluster.maxLag = Duration.ofSeconds(2);
+    a.write("file", "x");
+    cluster.start();
+    long idle = System.currentTimeMillis() + cluster.maxLag.toMillis();
+    until(
+        () -> {
+          // A copy of the open index has only what a crash would leave.
+          a.shell("rm -rf ../crashed; cp -r ../data ../crashed");
+          try (DirectoryIndex index = new DirectoryIndex(base.resolve("a/crashed/uploads.db"))) {
+            return index.get(Variable.CAUGHT_UP) > idle;
+          }
+        });
   }
 }
