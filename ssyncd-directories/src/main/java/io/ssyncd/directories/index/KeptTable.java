@@ -14,6 +14,15 @@ import org.jspecify.annotations.Nullable;
 public final class KeptTable {
   private static final String SELECT = "SELECT id, path, reason, time, content FROM kept ";
 
+  /**
+   * Selects the trash, except the renamed files that a pending offer still needs. A file's type and
+   * hash are the first 35 bytes of its content, which follows the first byte of a version.
+   */
+  private static final String DISPOSABLE =
+      "reason <> 0 AND NOT (reason = "
+          + Reason.MOVED.ordinal()
+          + " AND substr(content, 1, 35) IN (SELECT substr(version, 2, 35) FROM pending))";
+
   private final Database db;
   private final Variables variables;
 
@@ -100,12 +109,19 @@ public final class KeptTable {
         limit);
   }
 
+  /** Returns some of the {@link #DISPOSABLE} files that were kept before a time. */
   public List<Kept> trashBefore(long time, int limit) {
-    return db.list(SELECT + "WHERE reason <> 0 AND time < ? LIMIT ?", KeptTable::read, time, limit);
+    return db.list(
+        SELECT + "WHERE " + DISPOSABLE + " AND time < ? LIMIT ?", KeptTable::read, time, limit);
+  }
+
+  /** Returns when the oldest file in the trash was kept, or {@code Long.MAX_VALUE}. */
+  public long oldestTrashTime() {
+    return db.number("SELECT coalesce(min(time), ?) FROM kept WHERE reason <> 0", Long.MAX_VALUE);
   }
 
   /**
-   * Returns a page of the trash, oldest first.
+   * Returns a page of the {@link #DISPOSABLE} files, oldest first.
    *
    * @param repeated true for the files whose path has a newer one in the trash, and false for the
    *     others
@@ -113,7 +129,9 @@ public final class KeptTable {
   public List<Kept> trashAfter(@Nullable Kept after, boolean repeated, int limit) {
     return db.list(
         SELECT
-            + "WHERE reason <> 0 AND (time, id) > (?, ?) AND ? = EXISTS(SELECT 1 FROM kept newer"
+            + "WHERE "
+            + DISPOSABLE
+            + " AND (time, id) > (?, ?) AND ? = EXISTS(SELECT 1 FROM kept newer"
             + " INDEXED BY kept_path WHERE newer.path = kept.path AND newer.reason <> 0 AND"
             + " (newer.time, newer.id) > (kept.time, kept.id)) ORDER BY time, id LIMIT ?",
         KeptTable::read,

@@ -221,9 +221,10 @@ final class KeptFiles {
           deleteFromTrash(tree, kept);
         }
       } while (expired.size() == Store.BATCH);
+      long oldest = Math.min(limit, store.locked(table::oldestTrashTime));
       for (String day : days(tree, TRASH)) {
         // The margin of an hour protects a change that began just before midnight.
-        if (day.compareTo(day(limit - TimeUnit.HOURS.toMillis(1))) < 0) {
+        if (day.compareTo(day(oldest - TimeUnit.HOURS.toMillis(1))) < 0) {
           Descriptor directory = tree.privateDirectory(TRASH + "/" + day);
           directory.list(name -> delete(directory, name));
           tree.privateDirectory(TRASH).removeDirectory(day);

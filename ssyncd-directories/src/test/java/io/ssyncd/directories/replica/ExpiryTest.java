@@ -9,6 +9,7 @@ import io.ssyncd.directories.index.DirectoryIndex;
 import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import io.ssyncd.directories.index.KeptTable;
 import io.ssyncd.directories.index.KeptTable.Kept;
+import io.ssyncd.directories.index.PendingTable.Offer;
 import io.ssyncd.directories.merge.Content;
 import io.ssyncd.directories.merge.Version;
 import io.ssyncd.directories.merge.Version.Origin;
@@ -26,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 class ExpiryTest {
   private static final Content CONTENT =
-      new Content(Content.Type.FILE, Bytes.EMPTY, 1, 0, 0644, "root", "root");
+      new Content(Content.Type.FILE, Bytes.of(new byte[32]), 1, 0, 0644, "root", "root");
 
   @TempDir Path root;
   @TempDir Path data;
@@ -66,6 +67,24 @@ class ExpiryTest {
     Files.delete(conflict);
     keptFiles.forgetMissingConflicts();
     assertThat(store.index.kept.summarize().conflicts()).isZero();
+  }
+
+  @Test
+  void aRenamedFileDoesNotExpireWhileItsNewPathIsRefused() throws IOException {
+    KeptFiles keptFiles = new KeptFiles(store);
+    Path moved = keep(keptFiles, 1, Reason.MOVED, 9);
+    Path deleted = keep(keptFiles, 2, Reason.DELETED, 9);
+    Version renamed = Version.after(null, Origin.WRITTEN, CONTENT, store.index.nextDot());
+    Offer offer = new Offer("b", 1, "new", renamed, 0, 2);
+    store.index.pending.put(offer, /* big= */ false, 0, "its owner does not exist");
+
+    keptFiles.expireTrash();
+    assertThat(moved).exists();
+    assertThat(deleted).doesNotExist();
+
+    store.index.pending.remove(offer);
+    keptFiles.expireTrash();
+    assertThat(moved.getParent()).doesNotExist();
   }
 
   private Path keep(KeptFiles keptFiles, long id, Reason reason, int daysAgo) throws IOException {
