@@ -93,6 +93,12 @@ final class Store implements AutoCloseable {
   /** The size of the last file below {@code big-file} that did not fit on the disk. */
   volatile long refusedBytes;
 
+  /**
+   * The space that only root may use, as last measured. It cannot be measured while root uses some
+   * of it, so it starts at ext4's default of 5%.
+   */
+  private volatile long rootReserveBytes;
+
   private volatile @Nullable Exception failure;
 
   interface Work<T> {
@@ -122,6 +128,7 @@ final class Store implements AutoCloseable {
     this.receiveOnly = config.receiveOnly().contains(self);
     this.index = index;
     this.minFreeBytes = minFreeBytes;
+    this.rootReserveBytes = config.path().toFile().getTotalSpace() / 20;
     this.throttle = throttle;
     this.stopped = stopped;
     this.excluded = matcher(config.exclude());
@@ -438,7 +445,19 @@ final class Store implements AutoCloseable {
 
   /** Returns how many bytes may be fetched before the free space falls below {@code min-free}. */
   long spareBytes() {
-    return config.path().toFile().getUsableSpace() - Math.max(minFreeBytes, ownMinFreeBytes());
+    return usableBytes() - Math.max(minFreeBytes, ownMinFreeBytes());
+  }
+
+  /** The kernel never reports less than 0. This result is negative while root uses its reserve. */
+  private long usableBytes() {
+    long usable = config.path().toFile().getUsableSpace();
+    long free = config.path().toFile().getFreeSpace();
+    if (usable > 0) {
+      rootReserveBytes = free - usable;
+      return usable;
+    }
+    // Only a file system without a reserve runs out of free blocks completely.
+    return free == 0 ? 0 : Math.min(0, free - rootReserveBytes);
   }
 
   private long ownMinFreeBytes() {

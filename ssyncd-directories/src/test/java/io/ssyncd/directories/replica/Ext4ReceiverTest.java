@@ -1,0 +1,87 @@
+package io.ssyncd.directories.replica;
+
+import static io.ssyncd.directories.replica.LocalCluster.until;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.directories.DirectoryStatus.Failure;
+import io.ssyncd.directories.DirectoryStatus.State;
+import io.ssyncd.testkit.NetworkNamespace;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** The member {@code b} has a small ext4 file system, with blocks that are reserved for root. */
+@Tag("directories")
+class Ext4ReceiverTest extends ClusterFixture {
+  /** The ACL does not fit in a block of 1 KiB. */
+  private static final String SET_LONG_ACL = "setfacl -m $(seq -s, -f u:%g:rX 50001 50200) ";
+
+  @BeforeEach
+  void mountExt4() throws Exception {
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "mounting needs root");
+    b.shell(
+        "truncate -s 16M ../disk; mkfs.ext4 -q -b 1024 -m 30 ../disk; mount -o loop ../disk"
+            + " \"$PWD\"; rmdir \"$PWD/lost+found\"");
+    a.shell("echo x > index.html; mkdir album; head -c 1M /dev/urandom > album/photo");
+    cluster.start();
+  }
+
+  @AfterEach
+  void unmount() throws Exception {
+    b.stop();
+    b.shell("! mountpoint -q . || umount -l \"$PWD\"");
+  }
+
+  private void fillDisk(long reservedBytesToUse) throws Exception {
+    long bytes = b.root.toFile().getUsableSpace() + reservedBytesToUse;
+    b.shell("fallocate -l " + bytes + " .ssyncd/filler");
+    b.awaitState(State.FULL);
+  }
+
+  @Test
+  void refusesAnAclThatItCannotStoreAndRecovers() throws Exception {
+    a.shell(
+        "mkdir ../private; echo x > ../private/child; echo x > ../file; "
+            + SET_LONG_ACL
+            + "../private ../file; mv ../private ../file .");
+    until(() -> b.status().failed() == 3 && c.has("private/child") && c.has("file"));
+    assertThat(b.status().failures())
+        .extracting(Failure::path)
+        .containsExactlyInAnyOrder("file", "private", "private/child");
+    a.write("ordinary", "x");
+    until(() -> b.has("ordinary"));
+    assertThat(b.tree()).containsOnlyKeys("album/", "album/photo", "index.html", "ordinary");
+
+    a.shell("setfacl -x $(seq -s, -f u:%g 50002 50200) private file");
+    cluster.awaitEqual();
+    assertThat(b.acls()).isEqualTo(a.acls()).contains("user:50001:r");
+  }
+
+  @Test
+  void keepsARenamedFileOnAFullDiskWhileItRefusesTheNewPath() throws Exception {
+    long fetched = b.status().fetchedBytes();
+    a.shell(SET_LONG_ACL + "album album/photo; mv album holiday");
+    until(() -> b.status().failed() == 2 && b.status().trashFiles() == 1 && !b.has("album"));
+    fillDisk(100_000);
+    assertThat(b.status().trashDropped()).isZero();
+
+    b.shell("rm .ssyncd/filler");
+    a.shell("setfacl -Rb holiday");
+    cluster.awaitEqual();
+    assertThat(b.status().fetchedBytes()).isEqualTo(fetched);
+  }
+
+  @Test
+  void dropsTheTrashOnlyIfThatAlsoFreesTheReservedBlocks() throws Exception {
+    a.shell("rm album/photo");
+    cluster.awaitEqual();
+    fillDisk(3 << 20);
+    assertThat(b.status().trashDropped()).isZero();
+
+    b.shell("truncate -s -2560K .ssyncd/filler");
+    until(() -> b.status().trashDropped() == 1);
+    cluster.awaitEqual();
+  }
+}
