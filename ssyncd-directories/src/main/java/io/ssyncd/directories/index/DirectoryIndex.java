@@ -67,7 +67,10 @@ public final class DirectoryIndex implements AutoCloseable {
     UPGRADED,
     /** 1 once the peers have confirmed {@link #UPGRADED}, so that ACLs are replicated. */
     ACLS,
-    /** The rows of the table gap after the last start with release 1.3.0 or later. */
+    /**
+     * How often the index had been opened when release 1.3.0 or later last opened it. Every release
+     * adds a row to the table gap at each start, so more rows than this reveal a downgrade.
+     */
     STARTS,
     /** See {@code Marker.createdNanos}. */
     MARKER_CREATED,
@@ -212,7 +215,12 @@ public final class DirectoryIndex implements AutoCloseable {
     return get(Variable.FIRST_COPY) != 0 && get(Variable.JOINED) == 0;
   }
 
-  /** For a found entry whose replacement has not been installed yet, the join continues. */
+  /**
+   * Returns the author of a local change to a path. After the first copy, the author is still
+   * joining if the row holds a found entry and a peer's version of the path is pending.
+   *
+   * @param row the path's current row, or null if it has none
+   */
   public Author authorOf(@Nullable Row row) {
     long joinId = get(Variable.JOIN_ID);
     boolean joining =

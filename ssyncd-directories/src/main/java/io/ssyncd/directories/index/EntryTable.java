@@ -233,7 +233,7 @@ public final class EntryTable {
     db
         .list(SELECT + "WHERE seq > ? AND seq <= ? AND +kind = 0", EntryTable::read, from, to)
         .stream()
-        .filter(row -> row.version().temporary())
+        .filter(row -> row.version().allowsEarlySweep())
         .forEach(this::expire);
     variables.set(Variable.SWEPT, Math.max(from, to));
     return to != 0;

@@ -59,7 +59,7 @@ public final class HeldTable {
    *
    * @param counting those that count towards {@code max-delete}
    * @param absentFiles the deleted files, whether they count or not
-   * @param files the changes that are in either group
+   * @param files the changes that delete a file or count towards {@code max-delete}, each once
    */
   public record Ready(long changes, long counting, long absentFiles, long files) {
     public static final Ready UNLIMITED = new Ready(ALL, ALL, ALL, ALL);

@@ -15,6 +15,9 @@ import org.jspecify.annotations.Nullable;
  * @param writer the random positive ID of the index
  * @param joinId 0 if release 1.2.0 created the index
  * @param upgraded whether all members of the directory run release 1.3.0 or later
+ * @param joining whether the join still lasts for this path: during the first copy, and until the
+ *     cluster's version has replaced a found entry. New entries, and changes to entries that only
+ *     joining members have written, then get the join ID.
  */
 public record Author(long writer, long joinId, boolean upgraded, boolean joining) {
   private static final int RANDOM_BITS = 20;
@@ -42,8 +45,8 @@ public record Author(long writer, long joinId, boolean upgraded, boolean joining
     Dot dot = new Dot(asJoiner ? joinId : writer, counter);
     Version next = Version.after(previous, origin, content, dot);
     if (previous == null || previous.isTombstone()) {
-      boolean temporary = createdMs != 0 && (previous == null || previous.temporary());
-      return next.withExtension(next.history(), createdMs, temporary ? Version.MAX_HOPS : 0);
+      boolean earlySweep = createdMs != 0 && (previous == null || previous.allowsEarlySweep());
+      return next.withExtension(next.history(), createdMs, earlySweep ? Version.MAX_HOPS : 0);
     }
     if (upgraded && previous.content().hasSameData(content)) {
       return Version.after(previous, previous.origin(), content, dot)
@@ -60,8 +63,8 @@ public record Author(long writer, long joinId, boolean upgraded, boolean joining
             origin,
             previous.content(),
             new Dot(continuesJoin(previous) ? joinId : writer, counter));
-    boolean temporary = upgraded && previous.temporary() && previous.isShortLivedAt(nowMs);
-    return next.withExtension(next.history(), 0, temporary ? Version.MAX_HOPS : 0);
+    boolean earlySweep = upgraded && previous.allowsEarlySweep() && previous.isShortLivedAt(nowMs);
+    return next.withExtension(next.history(), 0, earlySweep ? Version.MAX_HOPS : 0);
   }
 
   private boolean continuesJoin(Version previous) {

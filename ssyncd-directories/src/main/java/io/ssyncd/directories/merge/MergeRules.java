@@ -34,7 +34,7 @@ public final class MergeRules {
    * @param upgraded see {@link Author#upgraded}
    */
   public static Version merge(@Nullable Version local, Version remote, boolean upgraded) {
-    if (local == null && remote.isTombstone() && remote.temporary()) {
+    if (local == null && remote.isTombstone() && remote.allowsEarlySweep()) {
       return remote.withExtension(remote.edits(), remote.createdMs(), remote.hops() - 1);
     }
     if (local == null || local.equals(remote)) {
@@ -57,7 +57,7 @@ public final class MergeRules {
         local.seen().join(remote.seen()),
         sameEdit ? local.edits().join(remote.edits()) : winner.edits(),
         sameWrite ? Math.max(local.createdMs(), remote.createdMs()) : winner.createdMs(),
-        remote.temporary() ? local.hops() : 0);
+        remote.allowsEarlySweep() ? local.hops() : 0);
   }
 
   private static boolean remoteWins(Version local, Version remote, boolean upgraded) {

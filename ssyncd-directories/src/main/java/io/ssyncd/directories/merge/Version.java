@@ -20,9 +20,8 @@ import org.jspecify.annotations.Nullable;
  * @param edits {@code history} as of the last change of the contents
  * @param createdMs when a user created the entry, in milliseconds since the epoch; 0 if that is
  *     unknown or was before the setup
- * @param hops positive if the version is {@link #temporary}. A tombstone loses one hop at each
- *     member that has no row for its path, so it cannot circulate forever among members that sweep
- *     it.
+ * @param hops positive if {@link #allowsEarlySweep}. A tombstone loses one hop at each member that
+ *     has no row for its path, so it cannot circulate forever among members that sweep it.
  */
 public record Version(
     Origin origin,
@@ -88,10 +87,11 @@ public record Version(
   }
 
   /**
-   * Returns whether all entries that were deleted at this path were {@linkplain #isShortLivedAt
-   * short-lived}.
+   * Returns whether the path has held no long-lived entry that was deleted, and no entry of unknown
+   * age. Such a tombstone is swept once every member has it. A live version passes this property to
+   * its tombstone only if it is still {@linkplain #isShortLivedAt short-lived} at its deletion.
    */
-  public boolean temporary() {
+  public boolean allowsEarlySweep() {
     return hops > 0;
   }
 
@@ -132,7 +132,7 @@ public record Version(
   }
 
   private boolean hasExtension() {
-    return createdMs != 0 || temporary() || !edits.equals(history);
+    return createdMs != 0 || allowsEarlySweep() || !edits.equals(history);
   }
 
   /**

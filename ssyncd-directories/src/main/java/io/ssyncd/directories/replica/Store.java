@@ -503,7 +503,11 @@ final class Store implements AutoCloseable {
     close(now());
   }
 
-  /** Closes the store after {@link #setCaughtUp}. */
+  /**
+   * Closes the index. Unless the store has failed, it first commits {@link Variable#CAUGHT_UP}.
+   *
+   * @param caughtUp the time of the oldest waiting change, on the clock of {@link #now}
+   */
   void close(long caughtUp) {
     lock.lock();
     try (index) {

@@ -15,9 +15,9 @@
  *   <li>Delete ({@code HeldChanges}, {@code DeletionBrake}): Deletions wait in a table. A new file
  *       with the same hash turns one into a rename. The rest go out when they pause, unless the
  *       brake holds.
- *   <li>Merge ({@code MergeRules}): The rules are pure. {@code Version} has two vectors: {@code
- *       seen} makes the members converge, and {@code history} tells a replaced file from the loser
- *       of a conflict.
+ *   <li>Merge ({@code MergeRules}): The rules are pure. {@code Version} has three vectors: {@code
+ *       seen} makes the members converge, {@code history} tells a replaced file from the loser of a
+ *       conflict, and {@code edits} tells new contents from new attributes.
  *   <li>Fetch ({@code Receiver}, {@code ContentFetcher}): Files up to 256 KiB travel with their
  *       page of rows. Larger and failed ones wait in a table, which two other threads work through.
  *   <li>Install ({@code Installer}, {@code IntentRunner}): Stage, sync, record the intents, rename,

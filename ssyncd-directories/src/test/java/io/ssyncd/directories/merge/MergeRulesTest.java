@@ -87,10 +87,10 @@ class MergeRulesTest {
     assertThat(merge(tombstone, merge(null, tombstone))).isEqualTo(tombstone);
 
     for (int hop = 0; hop < Version.MAX_HOPS; hop++) {
-      assertThat(tombstone.temporary()).isTrue();
+      assertThat(tombstone.allowsEarlySweep()).isTrue();
       tombstone = merge(null, tombstone);
     }
-    assertThat(tombstone.temporary()).isFalse();
+    assertThat(tombstone.allowsEarlySweep()).isFalse();
   }
 
   @Test

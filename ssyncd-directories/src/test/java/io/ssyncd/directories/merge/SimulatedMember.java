@@ -236,7 +236,7 @@ final class SimulatedMember {
     }
     long limit = rules.sweepLimit(installed);
     for (Row row : List.copyOf(index.values())) {
-      if (row.sequence <= limit && row.version.isTombstone() && row.version.temporary()) {
+      if (row.sequence <= limit && row.version.isTombstone() && row.version.allowsEarlySweep()) {
         oracle.swept(name, row.path);
         index.remove(row.path);
       }

@@ -303,6 +303,6 @@ final class SimulationOracle {
             version.history(),
             version.seen(),
             version.edits(),
-            version.temporary() ? ", temporary" : "");
+            version.allowsEarlySweep() ? ", temporary" : "");
   }
 }
