@@ -440,7 +440,8 @@ final class SettingDescriptions {
         "directories.sets.NAME.min-free",
         "Sets the minimum free space in the directory's file system. To keep it free, the"
             + " member drops files from its trash. If that would not suffice, it keeps the trash"
-            + " and pauses fetching.");
+            + " and pauses fetching. The trash also gives way to keep this share of the inodes"
+            + " free, and at least 1%.");
     describeKey(
         "directories.sets.NAME.max-lag",
         "Sets how long a change may wait to be scanned, published or fetched before"

@@ -180,7 +180,7 @@ record DirectoryHealth(String self, DirectoryConfig config, List<Member> others)
       all.add(
           warning(
               DIRECTORY_DELETIONS_HELD,
-              "a mass deletion of "
+              "the deletion or replacement of "
                   + count(status.held(), "file")
                   + " is held, so the other members keep their copies. On "
                   + self
@@ -195,7 +195,7 @@ record DirectoryHealth(String self, DirectoryConfig config, List<Member> others)
           warning(
               DIRECTORY_ENTRIES_FAILED,
               count(status.failed(), "path")
-                  + " cannot be replicated, but all others are. For the reasons, run "
+                  + " cannot be replicated, so the members' files may differ. For the reasons, run "
                   + command("status")
                   + "."));
     }

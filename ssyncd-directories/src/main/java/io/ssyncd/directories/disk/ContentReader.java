@@ -102,8 +102,8 @@ public final class ContentReader {
     }
     if (Acls.controlsAccess(acl)) {
       throw new IOException(
-          "it has an ACL, which is replicated only once the other members have responded, and all"
-              + " run release 1.3.0 or later");
+          "it has an ACL, which is not replicated before another member has responded, or while a"
+              + " member may run release 1.2.0");
     }
     // As in release 1.2.0, a default ACL stays on its member.
     return Acls.controlsAccess(known) ? "" : known;

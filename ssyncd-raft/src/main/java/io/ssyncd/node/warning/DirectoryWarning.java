@@ -52,8 +52,9 @@ public enum DirectoryWarning implements WarningType {
       "A mass deletion waits for confirmation",
       "On that member, run ssyncdctl directories confirm NAME or restore NAME.",
       "A shared directory was emptied on this member, or more files than `max-delete` allows were"
-          + " deleted or replaced by older ones. The other members keep their copies of the files"
-          + " whose changes are held.",
+          + " deleted or replaced by older ones. For an hour after a restore under the running"
+          + " daemon, every deletion and replacement is held. The other members keep their copies"
+          + " of the files whose changes are held.",
       "On this member, `ssyncdctl directories confirm NAME` replicates the changes, and"
           + " `ssyncdctl directories restore NAME` undoes them. List paths that are cleared"
           + " routinely, such as caches, in `max-delete-exempt`."),
@@ -74,8 +75,8 @@ public enum DirectoryWarning implements WarningType {
       "This member cannot publish or install some entries of a shared directory, such"
           + " as devices, links that point out of the tree, or files whose owner is unknown"
           + " here or whose ACL cannot be applied. If a file was renamed to a path that cannot"
-          + " be published, the other members keep it under its old name. All other entries"
-          + " are replicated.",
+          + " be published, the other members keep it under its old name. Deletions that may"
+          + " be such renames wait too. All other changes are replicated.",
       "`ssyncdctl directories status NAME` lists up to ten entries with their causes. Fix them, or"
           + " add them to `exclude` on all members. The daemon retries."),
   DIRECTORY_PEER_FAILING(
