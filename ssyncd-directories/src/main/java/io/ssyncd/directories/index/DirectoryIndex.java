@@ -96,6 +96,11 @@ public final class DirectoryIndex implements AutoCloseable {
      * No unpublished or pending change is older than this time, in milliseconds since the epoch.
      */
     CAUGHT_UP,
+    /**
+     * When the directory was last closed with no change to inspect, in milliseconds since the
+     * epoch.
+     */
+    STOPPED_IDLE,
     /** The sequence number up to which the tombstones of short-lived entries have been removed. */
     SWEPT,
     /**
@@ -116,7 +121,9 @@ public final class DirectoryIndex implements AutoCloseable {
     CHANGED,
     /** The number of deletions that made the brake hold, or 0 if it does not hold. */
     BRAKE,
-    /** When a restore was noticed under the running daemon, in milliseconds since the epoch. */
+    /**
+     * When a restore began to hold all deletions and replacements, in milliseconds since the epoch.
+     */
     RESTORED,
     /** The highest sequence number of an expired tombstone. */
     EXPIRED,

@@ -73,6 +73,15 @@ final class ChangeQueue {
     return due;
   }
 
+  /** Removes and returns all changes, whether they are due or not. */
+  synchronized List<Change> drain() {
+    List<Change> all = List.copyOf(byDue);
+    byDue.clear();
+    byPath.clear();
+    bytes = 0;
+    return all;
+  }
+
   /** Returns the earliest due time of the changes that are queued or in progress. */
   synchronized long oldestDue() {
     return byDue.isEmpty() ? takenDue : Math.min(takenDue, byDue.first().due);

@@ -31,7 +31,8 @@ import org.slf4j.LoggerFactory;
  * lets an operator confirm or revert them. Thread-safe.
  *
  * <p>If an outdated marker appears under a running daemon, every deletion and replacement is held
- * for an hour, because the restore of a backup may still be running.
+ * for an hour, because the restore of a backup may still be running. The {@link RestoreDetector}
+ * can start the same hold.
  */
 final class HeldChanges {
   private static final Logger log = LoggerFactory.getLogger(HeldChanges.class);
@@ -82,7 +83,8 @@ final class HeldChanges {
     }
     if (!store.receiveOnly) {
       long evaluated = Store.now();
-      long inspectedUntil = publisher.inspectedUntil();
+      // What any scan finds absent may be missing from a backup.
+      long inspectedUntil = publisher.restoreDetector.isRunning() ? 0 : publisher.inspectedUntil();
       if (publisher.failures.getAndClearPathRemoved()) {
         // The refused path may have been renamed again.
         store.runLocked(

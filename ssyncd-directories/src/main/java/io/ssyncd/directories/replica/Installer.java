@@ -377,6 +377,7 @@ final class Installer {
         && item.mayKeepDirectory
         // Entries that are not indexed yet may have tombstones.
         && index.get(Variable.INDEXED) != 0
+        && !publisher.restoreDetector.isRunning()
         && !store.mayLackTombstones()
         && !index.pending.hasRecentOfferBelow(item.path())) {
       keepDirectory(step);

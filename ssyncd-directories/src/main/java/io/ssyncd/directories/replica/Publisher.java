@@ -53,6 +53,11 @@ final class Publisher {
   /** The large files that scans have found, which must not delay new uploads. */
   final ChangeQueue oldFiles = new ChangeQueue(this::requestScan);
 
+  /** The changes that wait for the {@link #restoreDetector}. */
+  private final ChangeQueue deferred = new ChangeQueue(this::requestScan);
+
+  final RestoreDetector restoreDetector;
+
   /** Whether a full scan is running. */
   volatile boolean scanning = true;
 
@@ -96,6 +101,7 @@ final class Publisher {
     this.store = store;
     this.config = store.config;
     this.watcher = watcher;
+    this.restoreDetector = new RestoreDetector(store);
     this.eventsLostSince =
         Store.fromWallClock(store.locked(() -> store.index.get(Variable.CAUGHT_UP)));
   }
@@ -147,6 +153,16 @@ final class Publisher {
    */
   boolean mayBeMissingChanges() {
     return unscannedSince() != Long.MAX_VALUE || changes.oldestDue() < Store.now() - 1_000;
+  }
+
+  boolean isIdle() {
+    return unscannedSince() == Long.MAX_VALUE && queued() == 0;
+  }
+
+  /** Ends the detection of a restore, and queues the changes that have waited for it. */
+  void releaseDeferred() {
+    restoreDetector.finish();
+    deferred.drain().forEach(changes::add);
   }
 
   long queued() {
@@ -236,6 +252,14 @@ final class Publisher {
     }
     // The source of a rename does not wait for its target to settle.
     ContentReader.requireValidPath(change.path);
+    if (row != null && restoreDetector.mayBeRestored(stat)) {
+      long settled = stat.changedNanos() / NANOS_PER_MS + config.settle().toMillis();
+      deferred.add(new Change(change.path, Store.fromWallClock(settled)));
+      if (!restoreDetector.isRunning()) {
+        releaseDeferred();
+      }
+      return null;
+    }
     long waitMs = stat.isDirectory() ? 0 : remainingQuietMs(change, stat);
     long openMs = Store.now() - change.firstSeen;
     boolean overdue =
@@ -412,7 +436,9 @@ final class Publisher {
     } else if (store.receiveOnly) {
       hold(path, stat, content, /* counts= */ false);
     } else {
-      Version source = publishRenameSource(tree, content);
+      // A backup may have a file under its former name.
+      Version source =
+          row != null && store.restoreMayBeRunning() ? null : publishRenameSource(tree, content);
       if (source == null && isReversion(row, content)) {
         hold(path, stat, content, /* counts= */ true);
       } else {
@@ -456,9 +482,11 @@ final class Publisher {
     return null;
   }
 
-  /** Returns whether a file looks as if it came from a backup that is older than the path's row. */
+  /**
+   * Returns whether an entry looks as if it came from a backup that is older than the path's row.
+   */
   private boolean isReversion(@Nullable Row row, Content content) {
-    if (row == null || !content.isFile()) {
+    if (row == null || content.isDirectory()) {
       return false;
     }
     Content previous = row.version().content();
@@ -469,6 +497,7 @@ final class Publisher {
     }
     // Every edit is older than a file from a member whose clock is ahead.
     return changed
+        && content.isFile()
         && !row.version().isTombstone()
         && content.modifiedNanos() < previous.modifiedNanos()
         && previous.modifiedNanos() / NANOS_PER_MS <= System.currentTimeMillis()

@@ -217,6 +217,8 @@ final class Replica implements AutoCloseable {
     try (Scanner scanner = new Scanner(store, publisher, watcher, Wait.END_OF_SCAN, since)) {
       directories.forEach(each -> scanner.scan(each, depth));
     }
+    // The deferred changes may be the targets of renames, so they precede the release of deletions.
+    publisher.releaseDeferred();
     store.runLocked(
         () -> {
           store.index.held.scanEnded(Store.now());
@@ -421,7 +423,7 @@ final class Replica implements AutoCloseable {
   @Override
   public void close() {
     try (network) {
-      store.close(reporter.waitingSince());
+      store.close(reporter.waitingSince(), publisher.isIdle());
     }
   }
 }

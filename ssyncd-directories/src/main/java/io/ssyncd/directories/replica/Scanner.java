@@ -263,6 +263,9 @@ final class Scanner implements AutoCloseable {
       if (EntryStat.fingerprintOf(stat) == child.fingerprint() && !aclsDiffer) {
         return;
       }
+      if (stat != null) {
+        publisher.restoreDetector.examine(path, stat, reader);
+      }
     } catch (IOException e) {
       publisher.failures.put(path, String.valueOf(e.getMessage()));
       return;

@@ -73,7 +73,7 @@ final class Store implements AutoCloseable {
    */
   final Set<String> incompleteRelays = ConcurrentHashMap.newKeySet();
 
-  private final boolean newIndex;
+  final boolean newIndex;
 
   /** When the index was created, on the clock of {@link #now}. */
   private final long created;
@@ -500,21 +500,25 @@ final class Store implements AutoCloseable {
 
   @Override
   public void close() {
-    close(now());
+    close(now(), /* idle= */ false);
   }
 
   /**
    * Closes the index. Unless the store has failed, it first commits {@link Variable#CAUGHT_UP}.
    *
    * @param caughtUp the time of the oldest waiting change, on the clock of {@link #now}
+   * @param idle whether no local change awaits inspection, not even an open or settling file
    */
-  void close(long caughtUp) {
+  void close(long caughtUp, boolean idle) {
     lock.lock();
     try (index) {
       boolean wasRunning = failure == null;
       stop(new StopException(Cause.CLOSED, "the directory was closed"));
       if (wasRunning) {
         setCaughtUp(caughtUp);
+        if (idle) {
+          index.set(Variable.STOPPED_IDLE, System.currentTimeMillis());
+        }
         index.commit();
       }
     } finally {

@@ -43,7 +43,8 @@
  *
  * <p>The member then deletes its index, and takes a new writer ID, so that no counter is reused. It
  * then joins like a new member; see {@code Author}. A restored marker with the current generation
- * is recognized by the creation time of its file.
+ * is recognized by the creation time of its file. {@code RestoreDetector} covers a restore that
+ * leaves the marker in place.
  */
 @NullMarked
 package io.ssyncd.directories.replica;
