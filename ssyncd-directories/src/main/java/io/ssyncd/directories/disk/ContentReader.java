@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ContentReader {
   public static final int CHUNK_BYTES = 64 * 1024;
-  private static final int SETUID_AND_SETGID = 06000;
+  public static final int SETUID_AND_SETGID = 06000;
 
   private final Tree tree;
   private final Progress progress;
@@ -102,8 +102,8 @@ public final class ContentReader {
     }
     if (Acls.controlsAccess(acl)) {
       throw new IOException(
-          "it has an ACL, which is not replicated before another member has responded, or while a"
-              + " member may run release 1.2.0");
+          "it has an ACL, which is replicated once another member has responded and no member"
+              + " runs release 1.2.0. Start or upgrade the other members");
     }
     // As in release 1.2.0, a default ACL stays on its member.
     return Acls.controlsAccess(known) ? "" : known;

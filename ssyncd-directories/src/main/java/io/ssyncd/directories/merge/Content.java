@@ -50,6 +50,10 @@ public record Content(
     return new Content(type, data, size, modifiedNanos, mode, owner, group, newAcl);
   }
 
+  public Content withMode(int newMode) {
+    return new Content(type, data, size, modifiedNanos, newMode, owner, group, acl);
+  }
+
   public Content withData(Bytes newData, long newSize, long newModifiedNanos) {
     return new Content(type, newData, newSize, newModifiedNanos, mode, owner, group, acl);
   }

@@ -74,6 +74,21 @@ class AclsTest extends ClusterFixture {
   }
 
   @Test
+  void aCopyKeepsItsSetuidAndSetgidBitsUnlessAChangeMayGrantAccess() throws Exception {
+    a.shell("touch touched narrowed widened acl; chmod 754 *");
+    cluster.start();
+    a.shell("chmod ug+s *");
+    a.write("earlier", "x");
+    until(() -> b.has("earlier"));
+    b.shell("touch touched; chmod o-r narrowed; chmod o+x widened; setfacl -m u:daemon:rx acl");
+    b.write("later", "x");
+    until(() -> a.has("later"));
+    a.shell("stat -c '%n %a' acl narrowed touched widened > ../modes");
+    assertThat(Files.readAllLines(a.root.resolveSibling("modes")))
+        .containsExactly("acl 754", "narrowed 6750", "touched 6754", "widened 755");
+  }
+
+  @Test
   void refusesAnAclWithAnUnknownUser() throws Exception {
     cluster.start();
     try (Tree tree = new Tree(a.root)) {
