@@ -141,9 +141,12 @@ public final class KeptTable {
         limit);
   }
 
-  public List<Kept> conflictsAfter(long id, int limit) {
+  public List<Kept> after(long id, boolean trashToo, int limit) {
     return db.list(
-        SELECT + "WHERE id > ? AND reason = 0 ORDER BY id LIMIT ?", KeptTable::read, id, limit);
+        SELECT + "WHERE id > ?" + (trashToo ? "" : " AND reason = 0") + " ORDER BY id LIMIT ?",
+        KeptTable::read,
+        id,
+        limit);
   }
 
   public Summary summarize() {

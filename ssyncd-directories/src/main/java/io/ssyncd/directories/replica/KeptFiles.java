@@ -266,16 +266,21 @@ final class KeptFiles {
     }
   }
 
-  /** Stops counting the losers of conflicts that an operator has deleted by hand. */
-  void forgetMissingConflicts() throws IOException {
+  /**
+   * Stops counting the losers of conflicts that an operator has deleted by hand.
+   *
+   * @param trashToo whether to check the trash too, whose deleted files keep their rows in a crash
+   */
+  void forgetMissing(boolean trashToo) throws IOException {
     try (Tree tree = store.openTree()) {
-      List<Kept> page = store.locked(() -> table.conflictsAfter(0, Store.BATCH));
+      List<Kept> page = store.locked(() -> table.after(0, trashToo, Store.BATCH));
       while (!page.isEmpty()) {
         for (Kept kept : page) {
+          store.throttleOrStop();
           forgetIfMissing(tree, kept);
         }
         long last = page.get(page.size() - 1).id();
-        page = store.locked(() -> table.conflictsAfter(last, Store.BATCH));
+        page = store.locked(() -> table.after(last, trashToo, Store.BATCH));
       }
     }
   }

@@ -65,6 +65,7 @@ final class Replica implements AutoCloseable {
   private volatile long firstScanEnded = Long.MAX_VALUE;
   private long lastCommit = Store.now();
   private long nextMountCheck;
+  private boolean trashChecked;
   private Set<String> mounts = Set.of();
 
   Replica(Store store, DirectoryNetwork network, LongAdder fetchedBytes) {
@@ -249,9 +250,13 @@ final class Replica implements AutoCloseable {
       if (store.locked(() -> store.index.get(Variable.KEPT_UNREAD)) != 0) {
         keptFiles.readCatalogues();
       }
+      if (!trashChecked) {
+        trashChecked = true;
+        keptFiles.forgetMissing(/* trashToo= */ true);
+      }
       Signal.pause(CLEANUP_MS);
       keptFiles.expireTrash();
-      keptFiles.forgetMissingConflicts();
+      keptFiles.forgetMissing(/* trashToo= */ false);
       try (Tree tree = store.openTree()) {
         new Staging(tree, store.throttle).clean(/* temporaryToo= */ false);
       }

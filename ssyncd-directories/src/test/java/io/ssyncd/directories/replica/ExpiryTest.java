@@ -65,7 +65,7 @@ class ExpiryTest {
     assertThat(store.index.kept.summarize()).isEqualTo(new KeptTable.Summary(1, 1, 1));
 
     Files.delete(conflict);
-    keptFiles.forgetMissingConflicts();
+    keptFiles.forgetMissing(/* trashToo= */ false);
     assertThat(store.index.kept.summarize().conflicts()).isZero();
   }
 

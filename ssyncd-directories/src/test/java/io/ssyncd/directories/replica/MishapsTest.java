@@ -234,4 +234,22 @@ class MishapsTest extends ClusterFixture {
           }
         });
   }
+
+  @Test
+  void forgetsTrashFilesThatWereDeletedJustBeforeACrash() throws Exception {
+    writeFiles(a, "d", 3);
+    cluster.start();
+    a.shell("rm d/0 d/1");
+    until(() -> b.status().trashFiles() == 2);
+    String dropped =
+        b.directory.listKept("d/0", false).files().stream()
+            .filter(each -> each.member().equals("b"))
+            .findAny()
+            .orElseThrow()
+            .location();
+    b.stop();
+    Files.delete(b.root.resolve(dropped));
+    b.start();
+    until(() -> b.status().trashFiles() == 1);
+  }
 }
