@@ -132,7 +132,7 @@ record DirectoryHealth(String self, DirectoryConfig config, List<Member> others)
           Optional.of(
               warning(
                   DIRECTORY_FULL,
-                  "this member fetches no files, because "
+                  "this member cannot fetch all files, because "
                       + status.reason()
                       + ". Free up space there."
                       + (status.trashFiles() == 0

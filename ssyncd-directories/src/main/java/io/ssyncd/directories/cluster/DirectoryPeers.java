@@ -157,7 +157,7 @@ final class DirectoryPeers {
     Endpoint directory = byName.get(in.readUTF());
     String identity = in.readUTF();
     if (!logOpen) {
-      throw new IOException("the member has not joined the cluster yet");
+      throw new IOException("the member is starting, or has not joined the cluster yet");
     }
     // Certificates carry only the cluster's name, which two histories can share.
     if (!identity.equals(link.clusterIdentity().orElse(""))) {
@@ -231,7 +231,7 @@ final class DirectoryPeers {
         while (!logOpen && !closed) {
           long left = deadline - System.nanoTime();
           if (left <= 0) {
-            throw new IOException(self + " has not joined the cluster yet");
+            throw new IOException(self + " is starting, or has not joined the cluster yet");
           }
           TimeUnit.NANOSECONDS.timedWait(DirectoryPeers.this, left);
         }

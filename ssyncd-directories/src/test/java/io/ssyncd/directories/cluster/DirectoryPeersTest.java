@@ -86,9 +86,9 @@ class DirectoryPeersTest {
     try (starting;
         DirectoryNetwork running = start("b", "id", config()).openNetwork(config())) {
       assertThatThrownBy(() -> echo(starting, "b", Duration.ofMillis(1)))
-          .hasMessage("a has not joined the cluster yet");
+          .hasMessage("a is starting, or has not joined the cluster yet");
       assertThatThrownBy(() -> echo(running, "a", TIMEOUT))
-          .hasMessage("a: the member has not joined the cluster yet");
+          .hasMessage("a: the member is starting, or has not joined the cluster yet");
     }
     assertThatThrownBy(() -> echo(starting, "b", TIMEOUT)).hasMessageContaining("cancelled");
   }

@@ -28,10 +28,10 @@ public enum DirectoryWarning implements WarningType {
       WarningPrivacy.PUBLIC,
       "A shared directory has too little free space",
       "Enlarge the file system, or free up space on it.",
-      "This member has paused fetching files, because the file system of a shared directory has"
-          + " less free space than `min-free`, or than twice `cluster.min-free` if it also holds"
-          + " the Raft log. If `data-dir`, which holds the index, has less than `cluster.min-free`,"
-          + " this member also stops publishing. The other members continue.",
+      "This member does not fetch the files that would leave the file system of a shared directory"
+          + " with less free space than `min-free`, or than twice `cluster.min-free` if it also"
+          + " holds the Raft log. If `data-dir`, which holds the index, has less than"
+          + " `cluster.min-free`, this member also stops publishing. The other members continue.",
       "Enlarge the file system or free up space; fetching then resumes. The trash is"
           + " dropped automatically only if that makes enough room. `ssyncdctl directories"
           + " trash NAME --empty` deletes it on all members. The losers of conflicts and file"
@@ -71,14 +71,15 @@ public enum DirectoryWarning implements WarningType {
       Severity.DEGRADED,
       WarningPrivacy.PRIVATE,
       "Some entries of a shared directory are not replicated",
-      "Fix or exclude the entries in ssyncdctl directories status NAME.",
+      "Follow the reasons that ssyncdctl directories status NAME gives.",
       "This member cannot publish or install some entries of a shared directory, such"
           + " as devices, links that point out of the tree, or files whose owner is unknown"
           + " here or whose ACL cannot be applied. If a file was renamed to a path that cannot"
           + " be published, the other members keep it under its old name. Deletions that may"
           + " be such renames wait too. All other changes are replicated.",
       "`ssyncdctl directories status NAME` lists up to ten entries with their causes. Fix them, or"
-          + " add them to `exclude` on all members. The daemon retries."),
+          + " add them to `exclude` on all members. The daemon retries. Entries with ACLs need no"
+          + " action while only the first member runs."),
   DIRECTORY_PEER_FAILING(
       Severity.DEGRADED,
       WarningPrivacy.PRIVATE,
